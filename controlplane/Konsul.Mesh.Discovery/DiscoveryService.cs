@@ -17,7 +17,6 @@ namespace Konsul.Mesh.Discovery;
 public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<ProxyStream, Task> _streams = new();
-    private readonly ConcurrentDictionary<(string Node, string ProxyId), long> _closed = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly StreamContext _context;
 
@@ -29,6 +28,8 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
     }
 
     public DiscoveryOptions Options => _context.Options;
+
+    public IStreamGate? Gate { get; init; }
 
     /// <summary>The open streams, oldest first.</summary>
     public ImmutableArray<ConnectedProxy> ConnectedProxies =>
@@ -49,21 +50,6 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
 
         var version = _context.Cache.TrustBundle(view, TrustDomain.ForCluster(ca.ClusterId)).Version;
         return (streams.Count, streams.Count(s => s.HeldTrustBundle != version));
-    }
-
-    /// <summary>The node and proxy ID of each open stream, unordered. Cheap enough to poll.</summary>
-    public IEnumerable<(string Node, string ProxyId)> ConnectedNames => _streams.Keys.Select(s => s.Name);
-
-    /// <summary>The streams that closed within a period. Older ones are forgotten.</summary>
-    public IEnumerable<(string Node, string ProxyId)> ClosedWithin(TimeSpan period)
-    {
-        foreach (var closed in _closed)
-        {
-            if (_context.Time.GetElapsedTime(closed.Value) <= period)
-                yield return closed.Key;
-            else
-                _closed.TryRemove(closed);
-        }
     }
 
     public override Task StreamDeltas(
@@ -89,6 +75,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         }
 
         var stream = new ProxyStream(_context, first.Node!, visibility, responseStream);
+        Gate?.Enter(stream.Name.Node, stream.Name.ProxyId, first.HonorsPushback);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _streams[stream] = ended.Task;
         _context.Meter.StreamOpened();
@@ -109,8 +96,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         finally
         {
             _context.Meter.StreamClosed();
-            if (_context.Store.View.Catalog.Instance(stream.Name.Node, stream.Name.ProxyId) is not null)
-                _closed[stream.Name] = _context.Time.GetTimestamp();
+            Gate?.Leave(stream.Name.Node, stream.Name.ProxyId);
             _streams.TryRemove(stream, out _);
             ended.SetResult();
         }

@@ -28,6 +28,8 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
     /// <summary>Heartbeats share the connection of this client's stream, which spreads them over the servers.</summary>
     public DiscoveryClient? Discovery { get; set; }
 
+    public StreamKeepalive Keepalive => servers.Keepalive;
+
     public Task<ApiResult> LoginAsync(string method, string bearerToken, CancellationToken cancellation) =>
         PostAsync("/v1/acl/login", null, new JsonObject { ["AuthMethod"] = method, ["BearerToken"] = bearerToken }, cancellation);
 

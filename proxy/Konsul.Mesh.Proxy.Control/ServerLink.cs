@@ -15,6 +15,9 @@ namespace Konsul.Mesh.Proxy.Control;
 /// <summary>The connections to one server, HTTP/2 over TLS; gRPC and HTTP API share them.</summary>
 internal sealed class ServerLink : IDisposable
 {
+    /// <summary>Fixed: konsul-proxy turns off dynamic window sizing, which follows every keepalive with a PING.</summary>
+    private const int StreamWindow = 512 * 1024;
+
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>A server that owes a response and sends nothing at all for this long may be dead. Anything less is slow.</summary>
@@ -38,7 +41,7 @@ internal sealed class ServerLink : IDisposable
     /// <param name="connectTimeout">By default <see cref="ConnectTimeout"/>.</param>
     public ServerLink(
         string address, RemoteCertificateValidationCallback validate, TimeProvider time,
-        Func<X509Certificate2?>? leaf = null, TimeSpan? connectTimeout = null)
+        Func<X509Certificate2?>? leaf = null, TimeSpan? connectTimeout = null, Action<SslClientAuthenticationOptions>? configureTls = null)
     {
         (Address, Activity) = (address, new LinkActivity(time));
         var handler = GrpcHttpHandler.Create();
@@ -46,6 +49,7 @@ internal sealed class ServerLink : IDisposable
         handler.ConnectTimeout = connectTimeout ?? ConnectTimeout;
         handler.ConnectCallback = (context, cancellation) => ConnectAsync(context.DnsEndPoint, time, cancellation);
         handler.KeepAlivePingTimeout = PingTimeout;
+        handler.InitialHttp2StreamWindowSize = StreamWindow;
         handler.PlaintextStreamFilter = (context, _) => ValueTask.FromResult(Activity.Track(context.PlaintextStream));
         handler.SslOptions = new SslClientAuthenticationOptions
         {
@@ -67,6 +71,7 @@ internal sealed class ServerLink : IDisposable
             },
             LocalCertificateSelectionCallback = leaf is null ? null : (_, _, _, _, _) => leaf()!,
         };
+        configureTls?.Invoke(handler.SslOptions);
         _http = new HttpMessageInvoker(outer);
         _channel = GrpcChannel.ForAddress(
             $"https://{address}", new GrpcChannelOptions { HttpHandler = outer, MaxReceiveMessageSize = DirectoryDelta.MaxMessageBytes });

@@ -43,17 +43,29 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
     {
         var (failures, candidates, pause) = (0, 0, Interval);
         Silence? silence = null;
+        servers.Keepalive.Acknowledged += _ =>
+        {
+            discovery.Pacer.Spread = servers.Keepalive.ReconnectSpread;
+            discovery.RecordContact();
+        };
         while (true)
         {
             await Task.Delay(pause, time, cancellation);
+            if (discovery.Pacer.HoldOff > TimeSpan.Zero)
+            {
+                pause = Interval;
+                continue;
+            }
+
             var state = discovery.State;
 
             // A denied stream tries one server after another, and is not followed.
             var link = servers.Link(state.Denial is null ? discovery.Server : servers.Preferred);
             servers.ResetSilent(except: link);
             var started = time.GetTimestamp();
-            var validFor = HeartbeatValidity - time.GetElapsedTime(link.LastHeartbeat);
-            var hasHeartbeat = state.Connected && link.LastHeartbeat != 0 && validFor > TimeSpan.Zero;
+            var validFor = link.LastHeartbeat == 0 ? TimeSpan.Zero : HeartbeatValidity - time.GetElapsedTime(link.LastHeartbeat);
+            validFor = TimeSpan.FromTicks(Math.Max(validFor.Ticks, servers.Keepalive.HealthyFor.Ticks));
+            var hasHeartbeat = state.Connected && validFor > TimeSpan.Zero;
 
             // A silent connection is not waited for again: after a partition, TCP retransmits later than a new one connects.
             silence = !hasHeartbeat && silence?.Link == link && !silence.HasEnded ? silence : null;
@@ -64,7 +76,8 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
             if (health is Health.Healthy or Health.Slow)
             {
                 servers.Timeouts.RecordResponse();
-                if (failures > 0 || discovery.State is { Connected: false, Denial: null, Disconnects: > 0 })
+                var wasAway = failures > 0 || discovery.State is { Connected: false, Denial: null, Disconnects: > 0 };
+                if (wasAway && discovery.Pacer.HoldOff <= TimeSpan.Zero)
                     serverBack();
                 (failures, candidates) = (0, 0);
                 pause = hasHeartbeat ? validFor + TimeSpan.FromMilliseconds(10) : Interval;
@@ -76,17 +89,23 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
                 discovery.MarkUnresponsive();
             if (health == Health.Silent || (health == Health.Unhealthy ? failures % UnhealthyThreshold == 0 : failures >= OutageThreshold))
             {
-                bool HasRecovered() => silence?.HasEnded ?? (health != Health.Unhealthy && link.Activity.LastReceived > started);
+                // An election that gave the candidate a leader has probably given this server one too.
+                async Task<bool> HasRecovered() => silence?.HasEnded ?? (health == Health.Unhealthy
+                    ? await CheckAsync(link, discovery.State.Connected, cancellation) == Health.Healthy
+                    : link.Activity.LastReceived > started);
                 var isReplaced = await TryReplaceAsync(link, discovery.ServerAfter(++candidates), HasRecovered, cancellation);
 
                 // It may receive again by now, but a heartbeat in flight would still wait for TCP to retransmit.
                 if (isReplaced && health == Health.Silent)
                     link.Activity.Abort();
+
+                // Each candidate costs a handshake, and in a large mesh the likely cause is overload.
+                pause += isReplaced ? TimeSpan.Zero : discovery.Pacer.Backoff(candidates);
             }
         }
     }
 
-    private async Task<bool> TryReplaceAsync(ServerLink link, string address, Func<bool> hasRecovered, CancellationToken cancellation)
+    private async Task<bool> TryReplaceAsync(ServerLink link, string address, Func<Task<bool>> hasRecovered, CancellationToken cancellation)
     {
         // Behind a load balancer or a name with several records, a new connection to the same address can reach another server.
         var isSameAddress = address == link.Address;
@@ -96,7 +115,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
             var health = await CheckAsync(candidate, hasStream: false, cancellation);
             if (health == Health.Silent && address != discovery.Server)
                 servers.Reset(candidate);
-            if (health != Health.Healthy || hasRecovered() || !discovery.TryRedirect(link.Address, address))
+            if (health != Health.Healthy || await hasRecovered() || !discovery.TryRedirect(link.Address, address))
                 return false;
             if (isSameAddress)
                 servers.Replace(link, candidate);

@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Wire.V1;
@@ -34,6 +35,11 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     public AclCredential Credential => _credential;
 
     public TimeoutBackoff Timeouts { get; } = new();
+
+    public StreamKeepalive Keepalive { get; } = new(time, SystemRandom.Instance);
+
+    /// <summary>Adjusts the TLS options of new links, for a process that simulates many proxies.</summary>
+    public Action<SslClientAuthenticationOptions>? ConfigureTls { get; init; }
 
     /// <summary>The node that this proxy registers on, which scopes ids in the agent API; null if it does not register.</summary>
     public string? Node { get; init; }
@@ -192,7 +198,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     /// <summary>A link outside the pool, to try before <see cref="Replace"/>.</summary>
     public ServerLink CreateLink(string address) =>
-        new(address, Validate, time, ValidLeaf, Timeouts.Scale(ServerLink.ConnectTimeout));
+        new(address, Validate, time, ValidLeaf, Timeouts.Scale(ServerLink.ConnectTimeout) + (Keepalive.ReconnectSpread / 4), ConfigureTls);
 
     public void Dispose() => RemoveAll(link => link.Dispose());
 

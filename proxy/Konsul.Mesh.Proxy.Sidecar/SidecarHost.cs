@@ -115,8 +115,10 @@ internal sealed partial class SidecarHost : IAsyncDisposable
         _state.Watch(identity);
 
         var log = _context.Logging.Factory.CreateLogger(LogCategories.TrafficReporter);
-        await using var reporter = _options.Engine.ReportTraffic ? new TrafficReporter(engine, node, FindServer, _context.Time, log) : null;
-        var joining = JoinAsync(node, identity, engine, byHost, inbound);
+        await using var reporter = new TrafficReporter(
+            _options.Engine.ReportTraffic ? new EngineReports(engine) : null, node, _servers.Keepalive,
+            () => ReportTarget.Of(_servers, _state.Discovery), _context.Time, log);
+        var joining = JoinAsync(node, identity, engine, byHost, inbound, reporter);
         if (await Task.WhenAny(joining, draining) == joining)
         {
             await joining;
@@ -138,13 +140,15 @@ internal sealed partial class SidecarHost : IAsyncDisposable
     }
 
     /// <summary>Joins the mesh and runs the background loops until stopped.</summary>
-    private async Task JoinAsync(ProxyNode node, IdentityClient identity, ProxyEngine engine, LocalListeners byHost, IPEndPoint? inbound)
+    private async Task JoinAsync(
+        ProxyNode node, IdentityClient identity, ProxyEngine engine, LocalListeners byHost, IPEndPoint? inbound, TrafficReporter reporter)
     {
         var registration = await PrepareRegistrationAsync(node, inbound);
         var renewing = RenewAsync(identity);
         var discovery = _api.Discovery = CreateDiscovery(node, identity, engine, byHost);
         engine.ServiceLoader = discovery.Services;
         _state.Watch(discovery);
+        discovery.ConnectionChanged += reporter.OnTargetChanged;
         if (!_hotRestart.HasParent && await discovery.RestoreAsync())
         {
             _log.LogInformation("Serving the cached configuration from {Directory} until a server responds.", _options.CacheDirectory);
@@ -154,6 +158,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
         var monitor = new ServerMonitor(_servers, discovery, _state.RetryNow, _context.Time);
         List<Task> loops = [renewing, RunDiscoveryAsync(identity, discovery), monitor.RunAsync(_stop.Token)];
         loops.AddRange(RegisterAsync(node, registration), _trust.RetrySavesAsync(_stop.Token));
+        loops.Add(new StreamRebalancer(_servers, discovery, node, _context.Time).RunAsync(_stop.Token));
         if (_login is not null)
         {
             loops.Add(_login.RunAsync(_stop.Token));
@@ -180,11 +185,6 @@ internal sealed partial class SidecarHost : IAsyncDisposable
     }
 
     private Task OpenEndpointsAsync() => _endpoints.StartAsync(_hotRestart, _stop.Token);
-
-    /// <summary>Bypasses <see cref="ServerPool.Dial"/>, so that a refused report never counts against the token.</summary>
-    private ReportTarget? FindServer() => _state.Discovery is { ConnectedSince: { } since, Server: var server }
-        ? new ReportTarget(_servers.Link(server).Invoker, _servers.Credential, since)
-        : null;
 
     private Task LoggedInAsync() => _login?.LoggedIn.WaitAsync(_stop.Token) ?? Task.CompletedTask;
 
@@ -353,7 +353,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
         },
         _context.Logging.Factory.CreateLogger<DiscoveryClient>());
 
-    private async Task ShutDownAsync(ProxyEngine engine, TrafficReporter? reporter)
+    private async Task ShutDownAsync(ProxyEngine engine, TrafficReporter reporter)
     {
         var started = _context.Time.GetTimestamp();
         await _stop.CancelAsync();
@@ -370,7 +370,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
         // The last report follows the drain but needs the token, and the logout must not miss the deadline.
         await draining.WaitAsync(login is null ? Timeout.InfiniteTimeSpan : TimeLeft(LogoutMargin), _context.Time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await (reporter?.DisposeAsync() ?? default);
+        await reporter.DisposeAsync();
         await (login?.LogoutAsync(_context.Drain.Forced) ?? Task.CompletedTask);
         await draining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _log.LogInformation("Drained.");

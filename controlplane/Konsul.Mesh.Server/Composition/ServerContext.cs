@@ -31,7 +31,9 @@ internal sealed class ServerContext
             InitialToken = Identity.PrimaryDatacenter == Datacenter ? settings.ManagementToken : null,
         };
         Acl = new AclResolver(State, AclSettings, Datacenter, Time, Logger<AclResolver>());
-        (ApiMetrics, Timers, Heartbeats) = (new(parts.Metrics), new(Time), new(Time));
+        (ApiMetrics, Timers, Presence) = (new(parts.Metrics), new(Time), new(Time));
+        Pace = new FleetPace(() => State.View.Catalog, Time);
+        Heartbeats = new Heartbeats(Presence, Pace);
         Queries = new BlockingQueries(State, ApiMetrics, Timers, parts.Random, clients.Closing);
     }
 
@@ -52,6 +54,11 @@ internal sealed class ServerContext
     public HttpApiMetrics ApiMetrics { get; }
 
     public SharedDeadlines Timers { get; }
+
+    /// <summary>This server's discovery streams and recent heartbeats.</summary>
+    public PresenceSet Presence { get; }
+
+    public FleetPace Pace { get; }
 
     public Heartbeats Heartbeats { get; }
 

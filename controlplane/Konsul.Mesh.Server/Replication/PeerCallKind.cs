@@ -17,7 +17,7 @@ internal static class PeerCallKind
     /// <summary>Renews a session on the leader.</summary>
     public const ushort RenewSession = ClusterNode.FirstHostKind + 3;
 
-    /// <summary>Lists only the IDs of connected proxies; the leader polls it every second.</summary>
+    /// <summary>Lists the changes of a server's streams and heartbeats; the leader polls it every second.</summary>
     public const ushort ListConnected = ClusterNode.FirstHostKind + 4;
 
     /// <summary>Resets a TTL check's timer on the server that runs it.</summary>

@@ -21,6 +21,7 @@ using Konsul.Mesh.Server.Features.Diagnostics;
 using Konsul.Mesh.Server.Features.EtcdGateway;
 using Konsul.Mesh.Server.Features.Events;
 using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.Server.Features.Fleet;
 using Konsul.Mesh.Server.Features.HealthChecks;
 using Konsul.Mesh.Server.Features.Intentions;
 using Konsul.Mesh.Server.Features.Keys;
@@ -75,11 +76,14 @@ internal sealed class ServerModules
         var federation = new FederationModule(server, _ca, tokens);
         _links = federation.Links;
         var api = new ApiSettings(server.Datacenter) { Tokens = tokens, Remote = _links };
-        _discovery = ProxiesModule.Map(server, _links.Services, () => StatusEndpoints.LeaderAddress(state, server.Identity).Length > 0);
+        bool HasLeader() => StatusEndpoints.LeaderAddress(state, server.Identity).Length > 0;
+        var fleet = new FleetModule(server, HasLeader);
+        _liveness = new LivenessModule(server, fleet);
+        _discovery = ProxiesModule.Map(server, _links.Services, HasLeader, _liveness.Presence);
         _roots = new RootsModule(server, _ca, Keys.Keyring, _discovery, _links.PrimaryCa);
         _roots.Map();
         Sessions = new SessionsModule(server);
-        Traffic = new TrafficModule(server, _callers);
+        Traffic = new TrafficModule(server, _callers, fleet.Keepalives);
         var host = new ClusterHost(state, Keys.Keyring, Sessions.Deadlines, server.PeerCalls);
         Log = server.Own(new ServerLog(settings, parts, host));
         Declared = server.Own(
@@ -93,7 +97,6 @@ internal sealed class ServerModules
         Cluster = new ClusterModule(server, _links);
         Queries = new QueriesModule(server, api, _links);
         _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate);
-        _liveness = new LivenessModule(server, _discovery, Checks.Workloads);
         _database = new DatabaseModule(server, Keys.Cipher);
 
         Keys.Map(() => _ca.Authority.IsOpen);
@@ -191,7 +194,7 @@ internal sealed class ServerModules
         var membership = Cluster.Open(Log.Node, Log.Etcd, ready);
         var orphans = Checks.Open();
         var rotation = _roots.Open(_links.IsTrustedRemotelyAsync);
-        var liveness = _liveness.Open();
+        var liveness = _liveness.Open(Checks.Workloads);
         await Log.RunUntilStoppedAsync(stop => JoinAsync(membership, stop), cancellation);
 
         _ca.Certificate.Start();

@@ -12,6 +12,7 @@ internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, Delta
 
     private readonly SemaphoreSlim _writeLock = new(1);
     private TaskCompletionSource<bool?> _echo = NewEcho();
+    private volatile ITimer? _idle;
 
     /// <returns>Null at the end of the stream.</returns>
     /// <exception cref="TimeoutException">The server stayed silent after a probe.</exception>
@@ -36,6 +37,8 @@ internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, Delta
         await WriteAsync(new DeltaRequest()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return await echo;
     }
+
+    public void PostponeProbe() => _idle?.Change(options.ProbeInterval, Timeout.InfiniteTimeSpan);
 
     /// <summary>Sends <see cref="DiscoveryClientOptions.SettingErrors"/> whenever they change, until cancelled.</summary>
     public async Task ReportSettingsAsync(CancellationToken cancellation)
@@ -66,11 +69,15 @@ internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, Delta
     private async Task<bool> MoveNextAsync()
     {
         var next = call.ResponseStream.MoveNext(CancellationToken.None);
-        try
+        if (!next.IsCompleted)
         {
-            return await next.WaitAsync(options.ProbeInterval, options.Time);
+            var idle = new TaskCompletionSource();
+            using var timer = _idle = options.Time.CreateTimer(
+                static s => ((TaskCompletionSource)s!).TrySetResult(), idle, options.ProbeInterval, Timeout.InfiniteTimeSpan);
+            await Task.WhenAny(next, idle.Task);
         }
-        catch (TimeoutException)
+
+        if (!next.IsCompleted)
         {
             // The timeout starts before the probe is sent, so that it also covers a blocked write.
             next = next.WaitAsync(options.ProbeTimeout, options.Time);

@@ -16,7 +16,7 @@ public sealed class DiscoveryClient
     private static readonly TimeSpan Settled = TimeSpan.FromSeconds(1);
 
     /// <summary>All proxies of a server lose it at once, so they spread their first attempts over this time.</summary>
-    private static readonly TimeSpan ReconnectSpread = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinSpread = TimeSpan.FromSeconds(1);
 
     private readonly DiscoveryClientOptions _options;
     private readonly ILogger _log;
@@ -25,6 +25,7 @@ public sealed class DiscoveryClient
     private readonly Lock _lock = new();
     private volatile int _server;
     private bool _isRedirected;
+    private RpcException? _failure;
     private volatile DiscoveryCall? _call;
     private volatile DiscoveryState _state = DiscoveryState.Initial;
     private volatile TaskCompletionSource _hint = NewHint();
@@ -33,6 +34,7 @@ public sealed class DiscoveryClient
     {
         ArgumentOutOfRangeException.ThrowIfZero(options.Servers.Count);
         _options = options;
+        Pacer = new ReconnectPacer(options.Servers.Count, options.Time, options.Random);
         _log = log ?? NullLogger.Instance;
         _session = new DiscoverySession(options.Node, options.UsesDirectory, options.Shards);
         Services = new ServiceLoader(_session, options, _log, () => Publish(Applied));
@@ -50,6 +52,18 @@ public sealed class DiscoveryClient
 
     /// <summary>The snapshot in force; <see cref="ProxySnapshot.Empty"/> until one was applied.</summary>
     public ProxySnapshot Snapshot => _session.Snapshot;
+
+    /// <summary>Raised when <see cref="DiscoveryState.ConnectedSince"/> has changed.</summary>
+    public event Action? ConnectionChanged;
+
+    public ReconnectPacer Pacer { get; }
+
+    /// <summary>The server has responded on the stream's connection, which makes a probe unnecessary.</summary>
+    public void RecordContact()
+    {
+        _call?.PostponeProbe();
+        Publish(s => s with { LastContact = _options.Time.GetUtcNow() });
+    }
 
     /// <summary>A server was just seen alive by other means: a pause before the next try ends now.</summary>
     public void RetryNow() => _hint.TrySetResult();
@@ -126,7 +140,7 @@ public sealed class DiscoveryClient
         {
             string address;
             lock (_lock)
-                (address, _isRedirected) = (Server, false);
+                (address, _isRedirected, _failure) = (Server, false, null);
             var started = _options.Time.GetTimestamp();
             var reason = await StreamOnceAsync(address, writer, cancellation);
             _hint = NewHint();
@@ -137,21 +151,33 @@ public sealed class DiscoveryClient
 
             var settled = _state.Connected && _options.Time.GetElapsedTime(started) >= Settled;
             failures = settled ? 1 : failures + 1;
-            lock (_lock)
-                _server = _isRedirected ? _server : (_server + 1) % _servers.Length;
+            var holdOff = ChooseNextServer(failures, _options.Time.GetElapsedTime(started));
             Publish(s => s with { Connected = false, ConnectedSince = null, LastError = reason, Disconnects = s.Disconnects + 1 });
             var rounds = 1 + ((failures - 1) / _options.Servers.Count);
 
             // Back off between rounds only: the next server of a round may be healthy.
             var delay = BackoffPolicy.Delay(failures % _options.Servers.Count == 0 ? rounds : 1, _options.Random)
-                + (settled ? ReconnectSpread * _options.Random.NextDouble() : TimeSpan.Zero);
+                + (settled ? MinSpread * _options.Random.NextDouble() : TimeSpan.Zero) + holdOff;
             _log.Log(
                 BackoffPolicy.LevelOf(failures),
                 "Discovery stream to {Server} closed: {Reason} Reconnecting in {Delay} ms.", address, reason, (int)delay.TotalMilliseconds);
-            await _hint.Task.WaitAsync(delay, _options.Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Pause.UntilAsync(_hint, delay, _options.Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         Publish(s => s with { Connected = false, ConnectedSince = null });
+    }
+
+    /// <returns>The delay that pacing adds.</returns>
+    private TimeSpan ChooseNextServer(int failures, TimeSpan took)
+    {
+        lock (_lock)
+        {
+            var delay = Pacer.OnFailure(_isRedirected ? null : _failure, failures, took);
+
+            // A server that refuses expects the proxy back, and another one would cost a handshake.
+            _server = _isRedirected || Pacer.IsRefused ? _server : (_server + 1) % _servers.Length;
+            return delay;
+        }
     }
 
     /// <summary>Runs one stream and returns the reason that it ended.</summary>
@@ -167,6 +193,7 @@ public sealed class DiscoveryClient
             using var call = new DiscoveryCall(stub.StreamDeltas(_options.Headers?.Invoke(), cancellationToken: ended.Token), _options);
             foreach (var request in _session.Open())
             {
+                request.HonorsPushback = request.Node is not null;
                 await call.SendAsync(request);
             }
 
@@ -203,6 +230,7 @@ public sealed class DiscoveryClient
         }
         catch (RpcException e)
         {
+            _failure = e;
             if (e.StatusCode is StatusCode.NotFound or StatusCode.PermissionDenied)
             {
                 Publish(s => s with { Denial = e.Status.Detail });
@@ -314,6 +342,7 @@ public sealed class DiscoveryClient
     private DiscoveryState Accepted(DiscoveryState state)
     {
         var now = _options.Time.GetUtcNow();
+        Pacer.Reset();
         var since = state.ConnectedSince ?? now;
         return state with { Connected = true, ConnectedSince = since, LastContact = now, LastError = "", Denial = null };
     }
@@ -322,7 +351,11 @@ public sealed class DiscoveryClient
 
     private void Publish(Func<DiscoveryState, DiscoveryState> change)
     {
+        DiscoveryState before, after;
         lock (_lock)
-            _state = change(_state);
+            _state = after = change(before = _state);
+
+        if (before.ConnectedSince != after.ConnectedSince)
+            ConnectionChanged?.Invoke();
     }
 }

@@ -52,6 +52,9 @@ internal sealed class SelfRegistration(
     /// <summary>Why the app on a port is unhealthy; null when it is healthy.</summary>
     public Func<int, TimeProvider, CancellationToken, Task<string?>> Probe { get; init; } = AppProbe.CheckAsync;
 
+    /// <summary>False if every change of health is announced with <see cref="Wake"/>.</summary>
+    public bool PollsHealth { get; init; } = true;
+
     /// <summary>Completes at the first successful registration.</summary>
     public Task Registered => _registered.Task;
 
@@ -62,6 +65,10 @@ internal sealed class SelfRegistration(
 
     /// <summary>A 0.1.0 server keeps the registration on its own node and gives it no version.</summary>
     private bool IsOnServerNode => _version.ModifyIndex == 0;
+
+    private bool IsHoldingOff => api.Discovery?.Pacer.HoldOff > TimeSpan.Zero;
+
+    private bool IsPaced => IsHoldingOff || api.Keepalive.PacesHeartbeats;
 
     /// <summary>Reports a change now instead of at the next probe.</summary>
     public void Wake() => _wake.TrySetResult();
@@ -87,22 +94,18 @@ internal sealed class SelfRegistration(
     /// <summary>Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        while (!IsDeregistered)
+        api.Keepalive.HeartbeatRefused += Wake;
+        try
         {
-            var wake = _wake = NewSignal();
-            var problem = Unavailability() ?? (_service.Gateway is null ? await Probe(_service.Port, time, cancellation) : null);
-            var status = problem is null ? "passing" : "critical";
-
-            // With some slack, or a timer that fires early would add a whole probe interval.
-            if (!_isStale && (status != _reported || _failures > 0 || time.GetElapsedTime(_reportedAt) >= HeartbeatInterval * 0.9))
-                await HeartbeatAsync(status, problem, cancellation);
-            if (_isStale && !IsDeregistered)
-                await RegisterAsync(status, cancellation);
-
-            var pause = _failures > 0 ? BackoffPolicy.Delay(Math.Min(_failures, 5), SystemRandom.Instance)
-                : problem is null ? ProbeInterval : UnhealthyProbeInterval;
-            await wake.Task.WaitAsync(pause, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            cancellation.ThrowIfCancellationRequested();
+            while (!IsDeregistered)
+            {
+                var wake = _wake = NewSignal();
+                await Pause.UntilAsync(wake, await SyncAsync(cancellation), time, cancellation);
+            }
+        }
+        finally
+        {
+            api.Keepalive.Heartbeat = null;
         }
 
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellation);
@@ -121,6 +124,43 @@ internal sealed class SelfRegistration(
     }
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <returns>The time until the next round.</returns>
+    private async Task<TimeSpan> SyncAsync(CancellationToken cancellation)
+    {
+        var problem = Unavailability() ?? (_service.Gateway is null ? await Probe(_service.Port, time, cancellation) : null);
+        var status = problem is null ? "passing" : "critical";
+        var output = problem ?? (_service.Gateway is null ? "The app accepts connections." : "The gateway is ready.");
+
+        // Before the calls too, so that keepalives never vouch for health that a stalled request is about to withdraw.
+        UpdateKeepalive();
+        if (!_isStale && _failures > 0 && status == _reported && api.Keepalive.AcceptedFor > TimeSpan.Zero)
+            Succeeded(status);
+        if (!_isStale && (status != _reported || (_failures > 0 && !IsPaced) || UntilHeartbeat() <= TimeSpan.Zero))
+            await HeartbeatAsync(status, output, cancellation);
+        if (_isStale && !IsDeregistered)
+            await RegisterAsync(status, cancellation);
+        UpdateKeepalive();
+
+        return _failures > 0 ? BackoffPolicy.Delay(Math.Min(_failures, 5), SystemRandom.Instance)
+            : problem is not null ? UnhealthyProbeInterval
+            : !PollsHealth && UntilHeartbeat() is var left && left > ProbeInterval ? left
+            : ProbeInterval;
+
+        void UpdateKeepalive() => api.Keepalive.Heartbeat =
+            new() { ModifyIndex = _isStale ? 0 : _version.ModifyIndex, Passing = problem is null, Output = output };
+    }
+
+    /// <summary>The time until an unchanged heartbeat must be sent over HTTP.</summary>
+    private TimeSpan UntilHeartbeat()
+    {
+        if (IsHoldingOff && !api.Discovery!.Pacer.IsRefused)
+            return HeartbeatInterval;
+
+        // With some slack, or a timer that fires early would add a whole probe interval.
+        var interval = IsPaced ? api.Keepalive.HeartbeatValidity : HeartbeatInterval * 0.9;
+        return TimeSpan.FromTicks(Math.Max(api.Keepalive.AcceptedFor.Ticks, (interval - time.GetElapsedTime(_reportedAt)).Ticks));
+    }
 
     private async Task RegisterAsync(string status, CancellationToken cancellation)
     {
@@ -142,10 +182,8 @@ internal sealed class SelfRegistration(
         _registered.TrySetResult();
     }
 
-    private async Task HeartbeatAsync(string status, string? problem, CancellationToken cancellation)
+    private async Task HeartbeatAsync(string status, string output, CancellationToken cancellation)
     {
-        var output = problem ?? (_service.Gateway is null ? "The app accepts connections." : "The gateway is ready.");
-
         // The interval runs from the request, so that a slow response does not delay the next heartbeat further.
         _reportedAt = time.GetTimestamp();
         var result = await api.HeartbeatAsync(RegistrationBody.CheckId(id), status, output, _version, cancellation);

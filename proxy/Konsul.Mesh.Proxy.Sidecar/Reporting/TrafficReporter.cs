@@ -1,12 +1,13 @@
 using Grpc.Core;
-using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Reporting;
 
 /// <summary>
-/// Sends the engine's traffic and taps to the server that holds the discovery stream. It never chooses a server or closes a connection,
+/// Sends traffic, taps and keepalives to the server that holds the discovery stream. It never chooses a server or closes a connection,
 /// and no failure of it affects the proxy.
 /// </summary>
 internal sealed class TrafficReporter : IAsyncDisposable
@@ -14,13 +15,16 @@ internal sealed class TrafficReporter : IAsyncDisposable
     private const int MinIntervalMs = 100;
     private const int MaxIntervalMs = 300_000;
     private const int TapsPerMessage = 32;
+
+    /// <summary>In a large mesh, intervals end on multiples of this on the clock. A server handles reports faster in batches.</summary>
+    private const int SlotMs = 250;
     private static readonly TimeSpan DefaultInterval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan UnsupportedBackoff = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromMilliseconds(500);
 
-    private readonly ProxyEngine _engine;
+    private readonly IReportSource? _source;
+    private readonly StreamKeepalive _keepalive;
     private readonly ProxyNode _node;
     private readonly Func<ReportTarget?> _target;
     private readonly TimeProvider _time;
@@ -31,17 +35,24 @@ internal sealed class TrafficReporter : IAsyncDisposable
     private readonly Task _collecting;
     private readonly Task _streaming;
     private volatile Task _stream = Task.CompletedTask;
+    private TaskCompletionSource _targetChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _stopping;
     private int _failures;
+    private TimeSpan _interval = DefaultInterval;
 
-    /// <summary>Starts reporting. <paramref name="target"/> returns null while there is no discovery stream.</summary>
-    public TrafficReporter(ProxyEngine engine, ProxyNode node, Func<ReportTarget?> target, TimeProvider time, ILogger log)
+    /// <summary>Starts reporting.</summary>
+    /// <param name="source">Null to send only keepalives.</param>
+    /// <param name="target">Returns null while there is no discovery stream. Announce changes with <see cref="OnTargetChanged"/>.</param>
+    public TrafficReporter(
+        IReportSource? source, ProxyNode node, StreamKeepalive keepalive, Func<ReportTarget?> target, TimeProvider time, ILogger log)
     {
-        (_engine, _node, _target, _time, _log) = (engine, node, target, time, log);
+        (_source, _node, _keepalive, _target, _time, _log) = (source, node, keepalive, target, time, log);
         _buffer = new IntervalBuffer(time);
         _timer = new PeriodicTimer(DefaultInterval, time);
         (_collecting, _streaming) = (CollectAsync(), StreamAsync());
     }
+
+    public void OnTargetChanged() => Volatile.Read(ref _targetChanged).TrySetResult();
 
     /// <summary>Sends the last interval, if a stream is open.</summary>
     public ValueTask DisposeAsync() => new(_stopping ??= StopAsync());
@@ -50,8 +61,12 @@ internal sealed class TrafficReporter : IAsyncDisposable
     {
         _timer.Dispose();
         await _collecting;
-        Collect(isLast: true);
-        await _stream.WaitAsync(ExitTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_source is not null)
+        {
+            Collect(isLast: true);
+            await _stream.WaitAsync(ExitTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         await _stop.CancelAsync();
         await _streaming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stop.Dispose();
@@ -59,15 +74,37 @@ internal sealed class TrafficReporter : IAsyncDisposable
 
     private async Task CollectAsync()
     {
-        while (await _timer.WaitForNextTickAsync())
+        while (_source is not null && await _timer.WaitForNextTickAsync())
         {
+            if (_keepalive.ReconnectSpread > TimeSpan.Zero && _interval.TotalMilliseconds % SlotMs == 0)
+            {
+                var late = ((_time.GetUtcNow().Millisecond + (SlotMs / 2)) % SlotMs) - (SlotMs / 2);
+                SetPeriod(_interval - TimeSpan.FromMilliseconds(late));
+            }
+            else if (_timer.Period != _interval)
+            {
+                SetPeriod(_interval);
+            }
+
             Collect(isLast: false);
+        }
+    }
+
+    private void SetPeriod(TimeSpan period)
+    {
+        try
+        {
+            _timer.Period = period;
+        }
+        catch (ObjectDisposedException)
+        {
+            // The reporter is stopping.
         }
     }
 
     private void Collect(bool isLast)
     {
-        var interval = ReportMapping.ToWire(_engine.CollectTraffic());
+        var interval = _source!.Collect();
         interval.Last = isLast;
         _buffer.Add(interval);
     }
@@ -77,34 +114,46 @@ internal sealed class TrafficReporter : IAsyncDisposable
         var (failed, failedAt, backoff) = ((ReportTarget?)null, 0L, TimeSpan.Zero);
         while (true)
         {
-            if (_target() is { } target && (target != failed || _time.GetElapsedTime(failedAt) >= backoff))
+            _stop.Token.ThrowIfCancellationRequested();
+            var (changed, target) = (WatchTarget(), _target());
+            var left = backoff - _time.GetElapsedTime(failedAt);
+            if (target is null || (target == failed && left > TimeSpan.Zero))
             {
-                var stream = StreamOnceAsync(target);
-                _stream = stream;
-                (failed, backoff, failedAt) = (target, await stream, _time.GetTimestamp());
+                await Pause.UntilAsync(changed, target is null ? Timeout.InfiniteTimeSpan : left, _time, _stop.Token);
+                continue;
             }
 
-            await Task.Delay(Poll, _time, _stop.Token);
+            var stream = StreamOnceAsync(target);
+            _stream = stream;
+            (failed, backoff, failedAt) = (target, await stream, _time.GetTimestamp());
         }
+    }
+
+    /// <summary>Call it before reading the target.</summary>
+    private TaskCompletionSource WatchTarget()
+    {
+        Interlocked.Exchange(ref _targetChanged, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        return _targetChanged;
     }
 
     /// <returns>How long to wait before trying the same target again.</returns>
     private async Task<TimeSpan> StreamOnceAsync(ReportTarget target)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        using var idle = new PeriodicTimer(Timeout.InfiniteTimeSpan, _time);
         try
         {
             using var call = new Traffic.TrafficClient(target.Invoker).Report(target.Token.Headers, cancellationToken: ended.Token);
 
             // The receiver reports the call's status, also after a failed write.
-            Task[] helpers = [SendAsync(call.RequestStream, ended.Token), FollowAsync(target, ended)];
+            Task[] helpers = [SendAsync(call.RequestStream, idle, ended.Token), FollowAsync(target, ended)];
             try
             {
-                await ReceiveAsync(call.ResponseStream, ended.Token);
+                await ReceiveAsync(call.ResponseStream, target, idle, ended.Token);
             }
             finally
             {
-                _engine.Taps.Use([]);
+                _source?.UseTaps([]);
                 await ended.CancelAsync();
                 await Task.WhenAll(helpers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -112,6 +161,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
         {
             _log.LogDebug("The server does not accept traffic reports.");
+            _keepalive.Acknowledge(new KeepaliveAck());
             return UnsupportedBackoff;
         }
         catch (Exception e)
@@ -127,43 +177,62 @@ internal sealed class TrafficReporter : IAsyncDisposable
     /// <summary>Ends the call once discovery has moved. It stays while discovery has no stream, which is the case during a drain.</summary>
     private async Task FollowAsync(ReportTarget target, CancellationTokenSource ended)
     {
-        while ((_target() ?? target) == target)
+        while (WatchTarget() is var changed && (_target() ?? target) == target)
         {
-            await _buffer.Added.WaitAsync(ended.Token);
+            await changed.Task.WaitAsync(ended.Token);
         }
 
         await ended.CancelAsync();
     }
 
-    private async Task ReceiveAsync(IAsyncStreamReader<ReportControl> controls, CancellationToken cancellation)
+    private async Task ReceiveAsync(
+        IAsyncStreamReader<ReportControl> controls, ReportTarget target, PeriodicTimer idle, CancellationToken cancellation)
     {
         await foreach (var control in controls.ReadAllAsync(cancellation))
         {
-            _failures = control.Acknowledged > 0 ? 0 : _failures;
+            _failures = control is { Acknowledged: > 0 } or { IntervalMs: 0, Keepalive: not null } ? 0 : _failures;
             _buffer.Acknowledge(control.Acknowledged);
             var interval = TimeSpan.FromMilliseconds(Math.Clamp(control.IntervalMs, MinIntervalMs, MaxIntervalMs));
-            if (control.IntervalMs > 0 && interval != _timer.Period)
+            if (control.IntervalMs > 0 && interval != _interval)
             {
-                _timer.Period = interval;
+                SetPeriod(_interval = interval);
             }
 
             if (control.Taps is { } taps)
             {
-                _engine.Taps.Use(taps.Taps.Select(ReportMapping.ToFilter));
+                _source?.UseTaps(taps.Taps);
+            }
+
+            if (control.Keepalive is { } ack && target == _target())
+            {
+                _keepalive.Acknowledge(ack);
+
+                // Reports that are frequent enough carry every keepalive.
+                var period = _source is not null && _interval <= _keepalive.Interval ? Timeout.InfiniteTimeSpan : _keepalive.Interval;
+                if (idle.Period != period)
+                {
+                    idle.Period = period;
+                }
+            }
+            else if (control is { Keepalive: null, IntervalMs: > 0 })
+            {
+                _keepalive.Acknowledge(_source is null ? throw new RpcException(new Status(StatusCode.Unimplemented, "")) : new());
             }
         }
     }
 
-    private async Task SendAsync(IClientStreamWriter<ProxyReport> reports, CancellationToken cancellation)
+    private async Task SendAsync(IClientStreamWriter<ProxyReport> reports, PeriodicTimer idle, CancellationToken cancellation)
     {
-        await reports.WriteAsync(new ProxyReport { Node = _node, Status = Status() }, cancellation);
-        var (sent, records, tapped) = (0UL, _engine.Taps.Records, Task.CompletedTask);
+        await reports.WriteAsync(new ProxyReport { Node = _node, Status = Status(), Keepalive = Keepalive() }, cancellation);
+        var (sent, tapped, due) = (0UL, Task.CompletedTask, idle.WaitForNextTickAsync(cancellation).AsTask());
         while (true)
         {
             var (added, report) = (_buffer.Added, new ProxyReport());
             if (_buffer.After(sent) is { } interval)
             {
-                await reports.WriteAsync(new ProxyReport { Status = Status(), Intervals = { interval } }, cancellation);
+                (report.Status, report.Keepalive) = (Status(), Keepalive());
+                report.Intervals.Add(interval);
+                await reports.WriteAsync(report, cancellation);
                 sent = interval.Sequence;
                 if (interval.Last)
                 {
@@ -174,21 +243,28 @@ internal sealed class TrafficReporter : IAsyncDisposable
                 continue;
             }
 
-            while (report.Taps.Count < TapsPerMessage && records.TryRead(out var record))
+            while (report.Taps.Count < TapsPerMessage && _source?.ReadTap() is { } tap)
             {
-                report.Taps.Add(ReportMapping.ToWire(record));
+                report.Taps.Add(tap);
             }
 
-            if (report.Taps.Count > 0)
+            if (due.IsCompleted && await due)
+            {
+                (report.Keepalive, due) = (Keepalive(), idle.WaitForNextTickAsync(cancellation).AsTask());
+            }
+
+            if (report.Taps.Count > 0 || report.Keepalive is not null)
             {
                 await reports.WriteAsync(report, cancellation);
                 continue;
             }
 
-            tapped = tapped.IsCompleted ? records.WaitToReadAsync(cancellation).AsTask() : tapped;
-            await await Task.WhenAny(added, tapped);
+            tapped = tapped.IsCompleted ? _source?.WaitForTapAsync(cancellation) ?? due : tapped;
+            await await Task.WhenAny(added, tapped, due);
         }
     }
 
-    private ProxyStatus Status() => ReportMapping.Status(_engine, _node.Version, _time.GetUtcNow());
+    private Keepalive Keepalive() => new() { Heartbeat = _keepalive.Heartbeat };
+
+    private ProxyStatus? Status() => _source?.Status(_node.Version, _time.GetUtcNow());
 }

@@ -1,28 +1,17 @@
-using System.Collections.Concurrent;
 using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Api.Features.Workloads;
 
 /// <summary>The heartbeats that this server received lately. The leader collects them; they never enter the log. Thread-safe.</summary>
-internal sealed class Heartbeats(TimeProvider time)
+internal sealed class Heartbeats(PresenceSet presence, FleetPace pace)
 {
-    /// <summary>Longer than the 2 s between two heartbeats, so a healthy workload is in every report.</summary>
-    private static readonly TimeSpan Window = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan AgentInterval = TimeSpan.FromSeconds(2);
 
-    private readonly ConcurrentDictionary<ProxyKey, long> _received = new();
+    /// <summary>Added to the time between two heartbeats, so that a healthy sender is always present.</summary>
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
     public static ProxyKey KeyOf(HealthCheck check) => new(check.Node, LivenessChecks.AppCheckPrefix + check.ServiceId);
 
-    public void Record(HealthCheck check) => _received[KeyOf(check)] = time.GetTimestamp();
-
-    public IEnumerable<ProxyKey> Recent()
-    {
-        foreach (var heartbeat in _received)
-        {
-            if (time.GetElapsedTime(heartbeat.Value) <= Window)
-                yield return heartbeat.Key;
-            else
-                _received.TryRemove(heartbeat);
-        }
-    }
+    public void Record(HealthCheck check) => presence.Renew(
+        KeyOf(check), Margin + (check.ServiceId.Length == 0 ? AgentInterval : pace.KeepaliveInterval + pace.ReconnectSpread));
 }

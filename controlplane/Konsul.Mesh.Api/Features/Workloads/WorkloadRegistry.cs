@@ -74,6 +74,20 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
         await RespondAsync(context, caller);
     }
 
+    /// <summary>The app check of a proxy whose heartbeat would succeed and write nothing; otherwise null.</summary>
+    public static HealthCheck? FindUnchanged(CatalogView catalog, ProxyKey proxy, ulong modifyIndex, CheckStatus status, string output)
+    {
+        var (node, suffix) = (proxy.Node, SidecarTranslator.IdOf(""));
+        var isSidecar = catalog.Instance(node, proxy.Id)?.Kind == ServiceKind.ConnectProxy;
+        var id = isSidecar && proxy.Id.EndsWith(suffix, StringComparison.Ordinal) ? proxy.Id[..^suffix.Length] : proxy.Id;
+        return modifyIndex > 0 && modifyIndex == ModifyIndex(catalog, node, id) && !KubernetesCatalog.IsPod(catalog.Node(node))
+            && WorkloadChecks.Of(catalog, node, id) is { } check && WorkloadChecks.IsMonitored(check)
+            && check.Status == status && check.Output == CheckOutput.Truncate(output, check.Definition.OutputMaxSize)
+            && !StaleAliases(catalog, check).Any()
+                ? check
+                : null;
+    }
+
     /// <summary>Records a heartbeat. A 0.1.0 proxy that failed over from its server is monitored by the leader from here on.</summary>
     public async Task ReportAsync(HealthCheck check, CheckStatus status, string output, CancellationToken cancellationToken)
     {
@@ -95,9 +109,7 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
             await state.TryProposeAsync(register, cancellationToken);
         }
 
-        var catalog = state.View.Catalog;
-        var own = SidecarTranslator.WithSidecar(catalog, check.Node, check.ServiceId).SelectMany(id => catalog.ChecksOf(check.Node, id));
-        if (AliasCheckRunner.Stale(catalog, own).ToList() is { Count: > 0 } aliases)
+        if (StaleAliases(state.View.Catalog, check).ToList() is { Count: > 0 } aliases)
             await state.TryProposeAsync(new UpdateChecks { Updates = [.. aliases] }, cancellationToken);
     }
 
@@ -114,6 +126,9 @@ internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbe
 
         await RespondAsync(context, caller);
     }
+
+    private static IEnumerable<CheckUpdate> StaleAliases(CatalogView catalog, HealthCheck check) => AliasCheckRunner.Stale(
+        catalog, SidecarTranslator.WithSidecar(catalog, check.Node, check.ServiceId).SelectMany(id => catalog.ChecksOf(check.Node, id)));
 
     private static HealthCheck? AppCheck(ApiContext context, CatalogView catalog, WorkloadCaller caller, string id) =>
         WorkloadChecks.Of(catalog, caller.Node, id) is { } check && context.Includes(check.Namespace) ? check : null;

@@ -1,10 +1,8 @@
-using System.Text;
+using Google.Protobuf;
 using Konsul.Mesh.Api.Features.Workloads;
-using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Replication;
-using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Liveness;
@@ -13,30 +11,34 @@ namespace Konsul.Mesh.Server.Features.Liveness;
 /// Collects the sidecars that have a stream or a recent heartbeat on any server. An unresponsive server's last report is kept until its
 /// sidecars have had time to fail over, so that they are not marked dead with it. Not thread-safe.
 /// </summary>
-internal sealed class ConnectedSidecars(
-    ReplicatedState state, DiscoveryService discovery, Heartbeats heartbeats, IServerPeers peers, TimeProvider time, ILogger log)
+internal sealed class ConnectedSidecars(LocalPresence local, FleetPace pace, IServerPeers peers, TimeProvider time, ILogger log)
 {
-    /// <summary>Cannot occur in a name or ID.</summary>
-    private const char Separator = '\t';
-
     /// <summary>Heartbeats leave an unresponsive server well within this time; streams may take longer.</summary>
     private static readonly TimeSpan RememberFor = TimeSpan.FromSeconds(10);
 
-    private readonly Dictionary<string, (IReadOnlyList<ProxyKey> Sidecars, long At)> _known = [];
+    private readonly Dictionary<(string Server, ulong Run), Report> _reports = [];
+    private HashSet<ProxyKey>? _all;
+    private uint _fairShare;
     private int _incomplete;
 
-    /// <returns>Null while a server that may have proxies does not report them.</returns>
+    /// <returns>The same immutable set while nothing changes. Null while a server that may have proxies does not report them.</returns>
     public async Task<IReadOnlySet<ProxyKey>?> CollectAsync(CancellationToken cancellationToken)
     {
-        var answers = await peers.CallEachAsync(PeerCallKind.ListConnected, default, cancellationToken);
-        foreach (var (server, answer) in answers)
-        {
-            if (!answer.IsEmpty)
-                _known[server] = (Decode(answer.Span), time.GetTimestamp());
-        }
+        var request = new PresenceRequest { FairShare = _fairShare };
+        foreach (var ((_, run), report) in _reports.Where(r => r.Value.Version is not null))
+            request.Versions[run] = report.Version!.Value;
 
-        foreach (var gone in _known.Where(k => time.GetElapsedTime(k.Value.At) > SidecarLiveness.UnseenFor).Select(k => k.Key).ToList())
-            _known.Remove(gone);
+        var answers = await peers.CallEachAsync(PeerCallKind.ListConnected, request.ToByteArray(), cancellationToken);
+        var updates = answers.Where(a => !a.Response.IsEmpty)
+            .ToDictionary(a => a.Server, a => PresenceText.Decode(a.Response.Span) ?? PresenceUpdate.Parser.ParseFrom(a.Response.Span));
+        updates[""] = local.Read(request);
+        foreach (var (server, update) in updates)
+            Apply(server, update);
+        Expire(updates);
+
+        // A 0.1.0 server does not count its streams, and an unresponsive one may still have some.
+        var isCounted = updates.Count > answers.Count && updates.Values.All(u => u.Run != 0);
+        _fairShare = isCounted ? (uint)Math.Ceiling(updates.Values.Average(u => u.Streams)) : 0;
         if (peers.ServeWhileUnreachable && answers.FirstOrDefault(a => a.Response.IsEmpty).Server is { } silent)
         {
             if (++_incomplete % 60 == 10)
@@ -45,33 +47,50 @@ internal sealed class ConnectedSidecars(
         }
 
         _incomplete = 0;
-        var remote = _known.Values.SelectMany(k => time.GetElapsedTime(k.At) <= RememberFor
-            ? k.Sidecars
-            : k.Sidecars.Where(s => !s.Id.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal)));
-        return Own(state.View.Catalog, discovery, heartbeats).Concat(remote).ToHashSet();
+        return _all ??= [.. _reports.Values.SelectMany(r => r.Keys)];
     }
 
-    /// <summary>One line per sidecar. A leading blank line distinguishes an empty list from no response.</summary>
-    public static byte[] Encode(CatalogView catalog, DiscoveryService discovery, Heartbeats heartbeats)
+    private void Apply(string server, PresenceUpdate update)
     {
-        var text = new StringBuilder("\n");
-        foreach (var (node, id) in Own(catalog, discovery, heartbeats))
-            text.Append(node).Append(Separator).Append(id).Append('\n');
-        return Encoding.UTF8.GetBytes(text.ToString());
+        if (update.Full || !_reports.TryGetValue((server, update.Run), out var report))
+            report = _reports[(server, update.Run)] = new Report();
+        report.Keys.UnionWith(update.Added.Select(k => new ProxyKey(k.Node, k.Id)));
+        report.Keys.ExceptWith(update.Removed.Select(k => new ProxyKey(k.Node, k.Id)));
+        (report.Version, report.At) = (update.Version, time.GetTimestamp());
+        if (update.Full || update.Added.Count + update.Removed.Count > 0)
+            _all = null;
     }
 
-    private static IReadOnlyList<ProxyKey> Decode(ReadOnlySpan<byte> answer) =>
-    [
-        .. Encoding.UTF8.GetString(answer).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(Separator))
-            .Where(parts => parts.Length == 2).Select(parts => new ProxyKey(parts[0], parts[1])),
-    ];
+    /// <summary>A server may restart before its proxies have reconnected, so the report of its previous run lasts for the grace.</summary>
+    private void Expire(Dictionary<string, PresenceUpdate> updates)
+    {
+        foreach (var (source, report) in _reports.Where(r => updates.GetValueOrDefault(r.Key.Server)?.Run != r.Key.Run))
+        {
+            var overdue = time.GetElapsedTime(report.At) - pace.FailoverGrace;
+            if (overdue > (updates.ContainsKey(source.Server) ? TimeSpan.Zero : SidecarLiveness.UnseenFor))
+            {
+                _reports.Remove(source);
+                _all = null;
+            }
+            else if (time.GetElapsedTime(report.At) > RememberFor && report.Keys.RemoveWhere(IsExpiredHeartbeat) > 0)
+            {
+                (report.Version, _all) = (null, null);
+            }
 
-    /// <summary>
-    /// A closed stream counts until its sidecar has a liveness check. A sidecar that died between two polls would otherwise never get one.
-    /// </summary>
-    private static IEnumerable<ProxyKey> Own(CatalogView catalog, DiscoveryService discovery, Heartbeats heartbeats) =>
-        discovery.ClosedWithin(SidecarLiveness.UnseenFor)
-            .Where(n => catalog.Instance(n.Node, n.ProxyId) is { } proxy
-                && catalog.Check(n.Node, SidecarLiveness.CheckIdOf(proxy.Id, proxy.Namespace)) is null)
-            .Concat(discovery.ConnectedNames).Select(n => new ProxyKey(n.Node, n.ProxyId)).Concat(heartbeats.Recent());
+            // A node agent's key has no service ID. Agents do not spread their reconnects, so they get no grace.
+            bool IsExpiredHeartbeat(ProxyKey key) => overdue > RememberFor
+                ? key.Id.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal)
+                : key.Id == LivenessChecks.AppCheckPrefix;
+        }
+    }
+
+    private sealed class Report
+    {
+        public HashSet<ProxyKey> Keys { get; } = [];
+
+        /// <summary>Null once the keys differ from every version of the server.</summary>
+        public ulong? Version { get; set; }
+
+        public long At { get; set; }
+    }
 }

@@ -32,6 +32,7 @@ internal sealed class LivenessMonitor : IAsyncDisposable
     private readonly WorkloadLiveness _workloads;
     private readonly AgentLiveness _agents;
     private readonly Func<CancellationToken, Task<IReadOnlySet<ProxyKey>?>> _connected;
+    private readonly FleetPace _pace;
     private readonly TimeSpan _grace;
     private readonly CheckReporter _reporter;
     private readonly TimeProvider _time;
@@ -46,12 +47,12 @@ internal sealed class LivenessMonitor : IAsyncDisposable
     /// <param name="connected">The streams and heartbeats of all servers; null while they are not known.</param>
     /// <param name="grace">How long a new leader observes before acting.</param>
     public LivenessMonitor(
-        ReplicatedState state, ServerNodes servers, WorkloadChecks workloads,
+        ReplicatedState state, ServerNodes servers, WorkloadChecks workloads, FleetPace pace,
         Func<IReadOnlySet<string>> alive, Func<CancellationToken, Task<IReadOnlySet<ProxyKey>?>> connected,
         TimeSpan grace, CheckReporter reporter, TimeProvider time, ILogger<LivenessMonitor> log)
     {
         (_state, _servers, _alive, _connected, _grace, _reporter, _time, _log) = (state, servers, alive, connected, grace, reporter, time, log);
-        (_tenure, _sidecars) = (new LeaderTenure(state, time), new SidecarLiveness(time));
+        (_pace, _tenure, _sidecars) = (pace, new LeaderTenure(state, time), new SidecarLiveness(time));
         (_workloads, _agents) = (new WorkloadLiveness(workloads, time), new AgentLiveness(time));
     }
 
@@ -119,14 +120,15 @@ internal sealed class LivenessMonitor : IAsyncDisposable
         }
 
         _lastObserved = _time.GetTimestamp();
-        var (critical, reaped) = _workloads.Evaluate(before, connected);
+        var (critical, reaped) = _workloads.Evaluate(before, connected, _pace.FailoverGrace);
         foreach (var dead in reaped)
             _log.LogInformation("Reaping {ServiceId} on node {Node}: no heartbeat", dead.ServiceIds[0], dead.Node);
         var (failed, gone) = _agents.Evaluate(before, connected);
         foreach (var some in reaped.Concat(gone).Concat(_workloads.EmptyNodes(_state.View.Catalog)).Chunk(MaxChecksPerCommand))
             await _reporter.ProposeAsync(new Batch { Commands = [.. some] }, _stopping.Token);
 
-        var (missing, stale) = _sidecars.Evaluate(_state.View.Catalog, connected, _time.GetElapsedTime(_observingSince));
+        var observed = _time.GetElapsedTime(_observingSince) - _pace.FailoverGrace;
+        var (missing, stale) = _sidecars.Evaluate(_state.View.Catalog, connected, observed);
         var registrations = missing.GroupBy(c => c.Node, StringComparer.Ordinal)
             .SelectMany(node => node.Chunk(MaxChecksPerCommand).Select(some => Registration(node.Key, some)));
         foreach (var some in registrations.Chunk(MaxChecksPerCommand))

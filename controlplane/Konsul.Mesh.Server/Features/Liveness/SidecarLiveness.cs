@@ -18,30 +18,43 @@ internal sealed class SidecarLiveness(TimeProvider time)
     private const string Connected = "Discovery stream open";
     private const string Lost = "Discovery stream lost: the sidecar has gone or cannot reach the servers";
     private readonly Dictionary<ProxyKey, long> _lastSeen = [];
-    private IReadOnlyList<HealthCheck> _checks = [];
-    private ulong _checksIndex;
+    private IReadOnlySet<ProxyKey> _connected = new HashSet<ProxyKey>();
+    private ILookup<ProxyKey, HealthCheck>? _checks;
+    private (ulong Checks, ulong Services, ulong Nodes) _indexes;
+    private List<HealthCheck> _missing = [];
+
+    /// <summary>The checks whose status disagrees with the streams.</summary>
+    private List<HealthCheck> _differing = [];
+    private long _evaluatedAt;
 
     public static string CheckIdOf(string proxyId, string? ns = null) => CatalogName.CheckId(ns, "sidecar:", proxyId);
 
     /// <summary>Discards observations, which become stale while another server leads.</summary>
-    public void Forget() => _lastSeen.Clear();
+    public void Forget()
+    {
+        _lastSeen.Clear();
+        _connected = new HashSet<ProxyKey>();
+    }
 
-    /// <param name="connected">All streams of all servers.</param>
+    /// <summary>The proxy, if it lacks its check. The health of a pod's records is the controller's to report.</summary>
+    public static ServiceInstance? Unchecked(CatalogView catalog, ProxyKey key) =>
+        !KubernetesCatalog.IsPod(catalog.Node(key.Node)) && catalog.Instance(key.Node, key.Id) is { Kind: not ServiceKind.Typical } proxy
+        && catalog.Check(key.Node, CheckIdOf(proxy.Id, proxy.Namespace)) is null
+            ? proxy
+            : null;
+
+    /// <param name="connected">All streams of all servers. Immutable.</param>
     /// <param name="ledFor">How long this server has led.</param>
     public (IReadOnlyList<HealthCheck> Missing, IReadOnlyList<CheckUpdate> Stale) Evaluate(
         CatalogView catalog, IReadOnlySet<ProxyKey> connected, TimeSpan ledFor)
     {
         var now = time.GetTimestamp();
-        foreach (var key in connected)
-            _lastSeen[key] = now;
+        Compare(catalog, connected);
+        _evaluatedAt = now;
         foreach (var gone in _lastSeen.Where(s => time.GetElapsedTime(s.Value, now) > UnseenFor).Select(s => s.Key).ToList())
             _lastSeen.Remove(gone);
 
-        // The health of a pod's records is the controller's to report.
-        var missing = connected.Where(k => !KubernetesCatalog.IsPod(catalog.Node(k.Node)))
-            .Select(k => catalog.Instance(k.Node, k.Id)).OfType<ServiceInstance>()
-            .Where(i => i.Kind != ServiceKind.Typical && catalog.Check(i.Node, CheckIdOf(i.Id, i.Namespace)) is null).Select(New).ToList();
-        return (missing, [.. Checks(catalog).Select(c => Update(c, connected, ledFor, now)).OfType<CheckUpdate>()]);
+        return (_missing, [.. _differing.Select(c => Update(c, connected, ledFor, now)).OfType<CheckUpdate>()]);
     }
 
     private CheckUpdate? Update(HealthCheck check, IReadOnlySet<ProxyKey> connected, TimeSpan ledFor, long now)
@@ -53,12 +66,30 @@ internal sealed class SidecarLiveness(TimeProvider time)
         return lost && check.Status != CheckStatus.Critical ? ToUpdate(check, CheckStatus.Critical, Lost) : null;
     }
 
-    /// <summary>Cached until a check changes.</summary>
-    private IReadOnlyList<HealthCheck> Checks(CatalogView catalog)
+    /// <summary>Does nothing while neither has changed.</summary>
+    private void Compare(CatalogView catalog, IReadOnlySet<ProxyKey> connected)
     {
-        if (catalog.ChecksIndex != _checksIndex)
-            (_checks, _checksIndex) = ([.. catalog.AllChecks.Where(c => c.Type == CheckKind.Sidecar)], catalog.ChecksIndex);
-        return _checks;
+        var indexes = (catalog.ChecksIndex, catalog.ServicesIndex, catalog.NodesIndex);
+        if (indexes == _indexes && connected == _connected)
+            return;
+        if (_checks is null || catalog.ChecksIndex != _indexes.Checks)
+            _checks = catalog.AllChecks.Where(c => c.Type == CheckKind.Sidecar).ToLookup(c => new ProxyKey(c.Node, c.ServiceId));
+        foreach (var key in _connected.Where(k => !connected.Contains(k)))
+            _lastSeen[key] = _evaluatedAt;
+
+        (_indexes, _connected) = (indexes, connected);
+        _missing =
+        [
+            .. connected.Where(k => !k.Id.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal) && !_checks.Contains(k))
+                .Select(k => Unchecked(catalog, k)).OfType<ServiceInstance>().Select(New),
+        ];
+        _differing =
+        [
+            .. from proxy in _checks
+               from check in proxy
+               where check.Status != (connected.Contains(proxy.Key) ? CheckStatus.Passing : CheckStatus.Critical)
+               select check,
+        ];
     }
 
     private static CheckUpdate ToUpdate(HealthCheck check, CheckStatus status, string output) =>

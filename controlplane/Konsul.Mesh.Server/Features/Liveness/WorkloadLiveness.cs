@@ -26,29 +26,37 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
     private const int MaxSilentPercent = 15;
 
     private readonly ServerNodes _nodes = new(WorkloadNodes.Is);
-    private Dictionary<ProxyKey, (long At, bool WasHeard)> _last = [];
+    private Dictionary<ProxyKey, (HealthCheck Check, long Since, bool WasHeard)> _absent = [];
+    private IReadOnlySet<ProxyKey>? _heard;
+    private ulong _checksIndex;
+    private int _monitored;
+    private long _evaluatedAt;
+    private (ulong Checks, ulong Services, ulong Nodes) _emptyAt;
     private HashSet<string> _emptyNodes = [];
     private long _suspendedAt = time.GetTimestamp();
 
-    public void Reset() => (_last, _emptyNodes) = ([], []);
+    public void Reset() => (_absent, _heard, _emptyNodes, _emptyAt) = ([], null, [], default);
 
     /// <param name="catalog">Read before the heartbeats were collected, so that nothing in it is newer than they are.</param>
-    /// <param name="heard">The recent heartbeats of all servers.</param>
-    public (List<CheckUpdate> Critical, List<Deregister> Reaped) Evaluate(CatalogView catalog, IReadOnlySet<ProxyKey> heard)
+    /// <param name="heard">The recent heartbeats of all servers. Immutable.</param>
+    /// <param name="grace">Added to <see cref="FirstHeartbeatTimeout"/>.</param>
+    public (List<CheckUpdate> Critical, List<Deregister> Reaped) Evaluate(
+        CatalogView catalog, IReadOnlySet<ProxyKey> heard, TimeSpan grace = default)
     {
-        var (now, before) = (time.GetTimestamp(), _last);
+        var now = time.GetTimestamp();
+        if (heard != _heard || catalog.ChecksIndex != _checksIndex)
+            FindAbsent(catalog, heard, now);
+        _evaluatedAt = now;
+
         (List<CheckUpdate> critical, List<Deregister> reaped) = ([], []);
-        _last = new(before.Count);
         List<(HealthCheck Check, TimeSpan Silence)> silent = [];
-        foreach (var check in checks.All(catalog).Where(WorkloadChecks.IsMonitored))
+        foreach (var (check, since, wasHeard) in _absent.Values)
         {
-            var key = Heartbeats.KeyOf(check);
-            var (at, wasHeard) = _last[key] = heard.Contains(key) ? (now, true) : before.GetValueOrDefault(key, (now, false));
-            if (time.GetElapsedTime(at, now) is var silence && silence >= (wasHeard ? CriticalAfter : FirstHeartbeatTimeout))
+            if (time.GetElapsedTime(since, now) is var silence && silence >= (wasHeard ? CriticalAfter : FirstHeartbeatTimeout + grace))
                 silent.Add((check, silence));
         }
 
-        if (silent.Count * 100 > _last.Count * MaxSilentPercent)
+        if (silent.Count * 100 > _monitored * MaxSilentPercent)
             _suspendedAt = now;
 
         // Workloads return from a partition one by one, so the last of them get the whole delay again.
@@ -75,9 +83,31 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
     /// <summary>Workload nodes that were empty at the previous call too.</summary>
     public List<Deregister> EmptyNodes(CatalogView catalog)
     {
-        var before = _emptyNodes;
-        _emptyNodes = [.. _nodes.In(catalog).Where(n => !catalog.InstancesOn(n).Any() && !catalog.Checks(n).Any())];
+        var (before, indexes) = (_emptyNodes, (catalog.ChecksIndex, catalog.ServicesIndex, catalog.NodesIndex));
+        if (indexes != _emptyAt)
+        {
+            var occupied = catalog.AllInstances.Select(i => i.Node);
+            (_emptyNodes, _emptyAt) = ([.. _nodes.In(catalog).Except(occupied).Where(n => !catalog.Checks(n).Any())], indexes);
+        }
+
         return [.. _emptyNodes.Where(before.Contains).Select(n => new Deregister { Node = n })];
+    }
+
+    private void FindAbsent(CatalogView catalog, IReadOnlySet<ProxyKey> heard, long now)
+    {
+        (var before, _absent, _monitored) = (_absent, [], 0);
+        foreach (var check in checks.All(catalog).Where(c => c.Definition.Ttl == WorkloadChecks.MonitoredTtl))
+        {
+            _monitored++;
+            if (Heartbeats.KeyOf(check) is var key && !heard.Contains(key))
+            {
+                _absent[key] = before.TryGetValue(key, out var known) ? known with { Check = check }
+                    : _heard?.Contains(key) == true ? (check, _evaluatedAt, true)
+                    : (check, now, false);
+            }
+        }
+
+        (_heard, _checksIndex) = (heard, catalog.ChecksIndex);
     }
 
     private static CheckUpdate NoHeartbeat(HealthCheck check) =>

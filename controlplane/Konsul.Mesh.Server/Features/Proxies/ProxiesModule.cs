@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Server.Features.Proxies;
 /// <summary>The discovery stream and the list of connected proxies.</summary>
 internal static class ProxiesModule
 {
-    public static DiscoveryService Map(ServerContext server, IRemoteServices remote, Func<bool> hasLeader)
+    public static DiscoveryService Map(ServerContext server, IRemoteServices remote, Func<bool> hasLeader, IStreamGate gate)
     {
         var options = new DiscoveryOptions
         {
@@ -21,7 +21,10 @@ internal static class ProxiesModule
             DefaultAllow = server.Settings.DefaultIntention == IntentionAction.Allow,
             HasLeader = hasLeader,
         };
-        var discovery = new DiscoveryService(server.State.Store, options, server.Time, server.Parts.Logging.Factory, remote);
+        var discovery = new DiscoveryService(server.State.Store, options, server.Time, server.Parts.Logging.Factory, remote)
+        {
+            Gate = gate,
+        };
         server.Parts.Metrics.IncludeMeters(DiscoveryMeter.Name);
         server.Map(new MeshEndpoints(discovery, (id, c) => server.CallPeersAsync(PeerCallKind.ListProxies, id, c)));
         server.PeerCalls.Add(

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
@@ -35,14 +36,15 @@ internal sealed class EdgeSeries(MemoryAccount account, long baseMs, byte[] reco
     public static long StepMs(long ageMs) => ageMs <= 300_000 ? 10_000 : ageMs <= 900_000 ? 30_000 : 120_000;
 
     /// <returns>False if the account has no memory for it.</returns>
-    public bool TryAppend(long start, long end, TrafficStats stats, long now, ArrayBufferWriter<byte> scratch)
+    public bool TryAppend(long start, long end, TrafficStats stats, long now, Scratch scratch)
     {
-        scratch.ResetWrittenCount();
-        SeriesRecords.Write(scratch, start - baseMs, end - start, stats);
-        if (_length + scratch.WrittenCount > _buffer.Length && !TryCompact(scratch.WrittenCount, now))
+        var record = scratch.Record;
+        record.ResetWrittenCount();
+        SeriesRecords.Write(record, start - baseMs, end - start, stats);
+        if (_length + record.WrittenCount > _buffer.Length && !TryCompact(record.WrittenCount, now, scratch))
             return false;
-        scratch.WrittenSpan.CopyTo(_buffer.AsSpan(_length));
-        _length += scratch.WrittenCount;
+        record.WrittenSpan.CopyTo(_buffer.AsSpan(_length));
+        _length += record.WrittenCount;
         End = Math.Max(End, end);
         return true;
     }
@@ -55,11 +57,11 @@ internal sealed class EdgeSeries(MemoryAccount account, long baseMs, byte[] reco
         return end;
     }
 
-    private bool TryCompact(int extra, long now)
+    private bool TryCompact(int extra, long now, Scratch scratch)
     {
         if (now < _retryAt)
             return false;
-        var merged = Merge(now);
+        var merged = Merge(now, scratch);
         var needed = merged.Length + extra;
         var size = needed + Math.Max(needed / 5, 128);
         if (size > MaxBytes || !account.TryTake(size - _buffer.Length))
@@ -72,28 +74,58 @@ internal sealed class EdgeSeries(MemoryAccount account, long baseMs, byte[] reco
     }
 
     /// <summary>A merged record spans its intervals and not its step, so no count is split and rates stay right.</summary>
-    private ReadOnlySpan<byte> Merge(long now)
+    private ReadOnlySpan<byte> Merge(long now, Scratch scratch)
     {
-        var steps = new Dictionary<(long, long), (long Start, long End, TrafficStats Stats)>();
-        for (var record = new SeriesRecords(Records.Span, baseMs); record.MoveNext();)
+        var (_, slots, merged, stats) = scratch;
+        slots.Clear();
+        merged.ResetWrittenCount();
+        var offset = 0;
+        for (var record = new SeriesRecords(Records.Span, baseMs); record.MoveNext(); offset = record.Next)
         {
             var (age, duration) = (now - record.End, record.End - record.Start);
-            if (age > RetentionMs)
-                continue;
-            var key = age < UnmergedMs ? (record.Start, record.End) : (StepMs(age), (record.Start + (duration / 2)) / StepMs(age));
-            steps[key] = steps.TryGetValue(key, out var step)
-                ? (Math.Min(step.Start, record.Start), Math.Max(step.End, record.End), step.Stats)
-                : step = (record.Start, record.End, new TrafficStats());
-            record.AddTo(step.Stats, counts: 1, open: duration, rate: 0);
+            var (step, middle) = (StepMs(age), record.Start + (duration / 2));
+            if (age < UnmergedMs)
+                slots.Add(new Slot(record.Start, -duration, offset..record.Next));
+            else if (age <= RetentionMs)
+                slots.Add(new Slot(middle / step * step, step, offset..record.Next));
         }
 
-        var merged = new ArrayBufferWriter<byte>(_length + 16);
-        foreach (var (start, end, stats) in steps.Values.OrderBy(s => s.Start))
+        slots.Sort();
+        for (int first = 0, next = 1; first < slots.Count; first = next++)
         {
-            stats.Values[TrafficStats.OpenIndex] /= end - start;
-            SeriesRecords.Write(merged, start - baseMs, end - start, stats);
+            while (next < slots.Count && slots[next].CompareTo(slots[first]) == 0)
+                next++;
+            if (next == first + 1)
+                merged.Write(_buffer.AsSpan(slots[first].Bytes));
+            else
+                WriteSum(CollectionsMarshal.AsSpan(slots)[first..next], stats, merged);
         }
 
         return merged.WrittenSpan;
     }
+
+    private void WriteSum(ReadOnlySpan<Slot> slots, TrafficStats sum, ArrayBufferWriter<byte> to)
+    {
+        var (start, end) = (long.MaxValue, long.MinValue);
+        sum.Clear();
+        foreach (var slot in slots)
+        {
+            var record = new SeriesRecords(_buffer.AsSpan(slot.Bytes), baseMs);
+            record.MoveNext();
+            record.AddTo(sum, counts: 1, open: record.End - record.Start, rate: 0);
+            (start, end) = (Math.Min(start, record.Start), Math.Max(end, record.End));
+        }
+
+        sum.Values[TrafficStats.OpenIndex] /= end - start;
+        SeriesRecords.Write(to, start - baseMs, end - start, sum);
+    }
+
+    /// <summary>A record and the period that it merges into, whose length is negative if it is the record's own and not a step.</summary>
+    internal readonly record struct Slot(long Start, long Length, Range Bytes) : IComparable<Slot>
+    {
+        public int CompareTo(Slot other) => Start != other.Start ? Start.CompareTo(other.Start) : Length.CompareTo(other.Length);
+    }
+
+    /// <summary>Working memory that all series of a store share.</summary>
+    internal sealed record Scratch(ArrayBufferWriter<byte> Record, List<Slot> Slots, ArrayBufferWriter<byte> Merged, TrafficStats Sum);
 }

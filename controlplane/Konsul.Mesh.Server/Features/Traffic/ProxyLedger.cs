@@ -90,22 +90,33 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         return coverage;
     }
 
-    /// <summary>Compares the reports with the catalog.</summary>
-    /// <param name="open">Receives each gap that is not final.</param>
-    /// <returns>For each service, how many proxies are registered and how many of them do not report.</returns>
-    public Dictionary<string, (int Registered, int Silent)> Audit(CatalogView catalog, long now, Action<string, string, long, long> open)
+    /// <summary>Records the gaps that have become final.</summary>
+    public void Maintain(CatalogView catalog, long now)
     {
         Follow(catalog, now);
-        var counts = new Dictionary<string, (int Registered, int Silent)>();
         foreach (var (key, proxy) in _proxies)
         {
             if (proxy.DeregisteredMs > 0 && now - Math.Max(proxy.DeregisteredMs, proxy.LastReportMs) > KeepDeregisteredMs)
             {
                 FindMissing(proxy, now, gaps.Add);
                 _proxies.Remove(key);
-                continue;
             }
+            else if (proxy.DeregisteredMs == 0 && (proxy.UnreportedSinceMs > 0 || proxy.Runs is not [{ Ended: false }]))
+            {
+                SilentSince(proxy, catalog, now);
+            }
+        }
+    }
 
+    /// <summary>Compares the reports with the catalog.</summary>
+    /// <param name="open">Receives each gap that is not final.</param>
+    /// <returns>For each service, how many proxies are registered and how many of them do not report.</returns>
+    public Dictionary<string, (int Registered, int Silent)> Audit(CatalogView catalog, long now, Action<string, string, long, long> open)
+    {
+        Maintain(catalog, now);
+        var counts = new Dictionary<string, (int Registered, int Silent)>();
+        foreach (var proxy in _proxies.Values)
+        {
             FindMissing(proxy, now, open);
             if (proxy.DeregisteredMs > 0)
                 continue;

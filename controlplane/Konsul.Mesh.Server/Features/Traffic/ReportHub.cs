@@ -27,7 +27,7 @@ internal sealed class ReportHub(TimeProvider time)
     public int StreamsOf(string service)
     {
         lock (_lock)
-            return _streams.GetValueOrDefault(service)?.Count ?? 0;
+            return _streams.GetValueOrDefault(service)?.Count(s => s.AcceptsTaps) ?? 0;
     }
 
     /// <returns>False if its proxy has too many.</returns>

@@ -18,6 +18,7 @@ internal sealed class ReportStream(string node, string proxyId, string service, 
     private readonly Lock _lock = new();
     private ulong _acknowledged;
     private TapSet? _taps;
+    private KeepaliveAck? _keepalive;
 
     public string Node => node;
 
@@ -25,20 +26,30 @@ internal sealed class ReportStream(string node, string proxyId, string service, 
 
     public string Service => service;
 
+    /// <summary>False if the proxy reports no traffic.</summary>
+    public bool AcceptsTaps { get; init; } = true;
+
     public void Reauthorize()
     {
         lock (_lock)
             reauthorize();
     }
 
-    public void Acknowledge(ulong sequence)
+    /// <summary>Sends both in one message, or nothing if both are null.</summary>
+    public void Acknowledge(ulong? sequence, KeepaliveAck? keepalive)
     {
-        Volatile.Write(ref _acknowledged, sequence);
-        _due.Writer.TryWrite(true);
+        if (sequence is { } stored)
+            Volatile.Write(ref _acknowledged, stored);
+        if (keepalive is not null)
+            Volatile.Write(ref _keepalive, keepalive);
+        if (sequence is not null || keepalive is not null)
+            _due.Writer.TryWrite(true);
     }
 
     public void SetTaps(TapSet taps)
     {
+        if (!AcceptsTaps)
+            return;
         Volatile.Write(ref _taps, taps);
         _due.Writer.TryWrite(true);
     }
@@ -48,7 +59,16 @@ internal sealed class ReportStream(string node, string proxyId, string service, 
 
     /// <summary>Waits for something to send. Changes coalesce, so a slow reader holds no queue.</summary>
     public async ValueTask<ReportControl?> NextAsync(CancellationToken cancellationToken) =>
-        await _due.Reader.WaitToReadAsync(cancellationToken) && _due.Reader.TryRead(out _)
-            ? new ReportControl { Acknowledged = Volatile.Read(ref _acknowledged), Taps = Interlocked.Exchange(ref _taps, null) }
-            : null;
+        await _due.Reader.WaitToReadAsync(cancellationToken) ? Take() : null;
+
+    public ReportControl Take()
+    {
+        _due.Reader.TryRead(out _);
+        return new ReportControl
+        {
+            Acknowledged = Volatile.Read(ref _acknowledged),
+            Taps = Interlocked.Exchange(ref _taps, null),
+            Keepalive = Interlocked.Exchange(ref _keepalive, null),
+        };
+    }
 }

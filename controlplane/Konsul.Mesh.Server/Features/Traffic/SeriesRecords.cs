@@ -21,6 +21,9 @@ internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)
 
     public long End { get; private set; }
 
+    /// <summary>The offset after the current record.</summary>
+    public readonly int Next => _next;
+
     public static void Write(ArrayBufferWriter<byte> to, long start, long duration, TrafficStats stats)
     {
         Span<byte> record = stackalloc byte[MaxRecord];

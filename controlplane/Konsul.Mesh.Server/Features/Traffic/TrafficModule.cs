@@ -1,5 +1,6 @@
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Fleet;
 using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
@@ -9,7 +10,7 @@ internal sealed class TrafficModule
 {
     private readonly ServerContext _server;
 
-    public TrafficModule(ServerContext server, CallerIdentity callers)
+    public TrafficModule(ServerContext server, CallerIdentity callers, KeepaliveResponder keepalives)
     {
         _server = server;
         var (state, time) = (server.State, server.Time);
@@ -17,7 +18,7 @@ internal sealed class TrafficModule
         server.Own(new TrafficMetrics(server.Parts.Metrics) { Store = Store });
         var hub = new ReportHub(time);
         Replicator = new TrafficReplicator(Store, state, time, server.Logger<TrafficReplicator>());
-        Reports = new TrafficService(Store, hub, Replicator, callers, state, time, server.Logger<TrafficService>());
+        Reports = new TrafficService(Store, hub, Replicator, callers, keepalives, state, time, server.Logger<TrafficService>());
         server.Map(new TrafficEndpoints(Store, state), new TapEndpoints(hub, Replicator, state, time, server.Clients.Closing));
         server.PeerCalls.Add(PeerCallKind.PullTraffic, Replicator.OnPull);
         server.PeerCalls.Add(PeerCallKind.CopyTraffic, Replicator.OnCopy);

@@ -1,8 +1,10 @@
 using Grpc.Core;
+using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Fleet;
 using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Queries;
 using Konsul.Mesh.Wire.V1;
@@ -14,6 +16,9 @@ namespace Konsul.Mesh.Server.Features.Traffic;
 internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDisposable
 {
     private const int MaxIntervals = 256;
+
+    /// <summary>Each report is authorized, so the sweep over all streams matters only for those that send nothing.</summary>
+    private const int SweptPerSecond = 200;
 
     // A stream that sends more is read more slowly, so that it cannot flush others' reports out of the outbox.
     private const double BytesPerSecond = 256 << 10;
@@ -27,17 +32,19 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
     private readonly ReportHub _hub;
     private readonly TrafficReplicator _replicator;
     private readonly CallerIdentity _callers;
+    private readonly KeepaliveResponder _keepalives;
     private readonly ReplicatedState _state;
     private readonly TimeProvider _time;
     private readonly PeriodicTask _upkeep;
     private ulong _checkedIndex;
     private int _rounds;
+    private int _nextSweep;
 
     public TrafficService(
-        TrafficStore store, ReportHub hub, TrafficReplicator replicator, CallerIdentity callers, ReplicatedState state, TimeProvider time,
-        ILogger<TrafficService> log)
+        TrafficStore store, ReportHub hub, TrafficReplicator replicator, CallerIdentity callers, KeepaliveResponder keepalives,
+        ReplicatedState state, TimeProvider time, ILogger<TrafficService> log)
     {
-        (_store, _hub, _replicator, _callers, _state, _time) = (store, hub, replicator, callers, state, time);
+        (_store, _hub, _replicator, _callers, _keepalives, _state, _time) = (store, hub, replicator, callers, keepalives, state, time);
         _upkeep = new PeriodicTask("Cannot maintain the traffic window", _ => MaintainAsync(), TimeSpan.FromSeconds(1), time, log);
     }
 
@@ -74,13 +81,18 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
         var id = reports.Current.Node?.ProxyId ?? "";
         var node = _callers.NodeOf(id, reports.Current.Node?.Node ?? "", reports.Current.Node?.Host ?? "");
         var caller = _callers.Authorize(context, id, node);
-        var stream = new ReportStream(node, id, caller.Service, () => _callers.Renew(caller, id, node));
+        var stream = new ReportStream(node, id, caller.Service, () => _callers.Renew(caller, id, node))
+        {
+            AcceptsTaps = reports.Current is not { Status: null, Keepalive: not null },
+        };
         if (!_hub.TryAdd(stream))
             throw new RpcException(new Status(StatusCode.ResourceExhausted, $"\"{id}\" has too many open report streams."));
         var reading = ReadAsync(reports, stream, caller, ended.Token);
         try
         {
-            ReportControl? control = new() { IntervalMs = (uint)_store.Settings.ReportInterval.TotalMilliseconds };
+            // The first report has been handled, so this has the response to its keepalive.
+            var control = stream.Take();
+            control.IntervalMs = (uint)_store.Settings.ReportInterval.TotalMilliseconds;
             for (; control is not null; control = await stream.NextAsync(ended.Token))
                 await controls.WriteAsync(control, ended.Token);
         }
@@ -97,6 +109,7 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
     {
         var isGateway = _state.View.Catalog.Instance(stream.Node, stream.ProxyId) is { Kind: ServiceKind.TerminatingGateway };
         var unacknowledged = new Queue<(ulong Sequence, ulong Entry, long At)>();
+        var session = new KeepaliveResponder.Session(new ProxyKey(stream.Node, stream.ProxyId), stream.Service);
         var (debt, paidAt) = (0d, _time.GetTimestamp());
         try
         {
@@ -108,15 +121,19 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
                 stream.Reauthorize();
                 foreach (var e in report.Taps)
                     _hub.Publish(stream, e);
-                var cost = 64 + (report.Status is null ? 0 : 256) + report.Intervals.Sum(i => 256 + i.CalculateSize());
+                var cost = 64 + (report is { Status: null, Keepalive: null } ? 0 : 256)
+                    + report.Intervals.Sum(i => 256 + i.CalculateSize());
                 var entry = _store.Record(stream.Node, stream.ProxyId, stream.Service, report, isGateway ? LinkedTo(caller) : null);
                 if (report.Intervals.Count > 0)
                     unacknowledged.Enqueue((report.Intervals[^1].Sequence, entry, now));
+                var (replicated, acknowledged) = (_replicator.Replicated, (ulong?)null);
                 while (unacknowledged.TryPeek(out var next)
-                    && (next.Entry <= _replicator.Replicated || _time.GetElapsedTime(next.At, now) > AcknowledgeWithin))
+                    && (next.Entry <= replicated || _time.GetElapsedTime(next.At, now) > AcknowledgeWithin))
                 {
-                    stream.Acknowledge(unacknowledged.Dequeue().Sequence);
+                    acknowledged = unacknowledged.Dequeue().Sequence;
                 }
+
+                stream.Acknowledge(acknowledged, report.Keepalive is { } keepalive ? _keepalives.Respond(session, keepalive) : null);
 
                 (debt, paidAt) = (Math.Max(0, debt - (_time.GetElapsedTime(paidAt, now).TotalSeconds * BytesPerSecond)) + cost, now);
                 if (debt > BurstBytes)
@@ -146,7 +163,12 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
         if (_rounds++ % 5 == 0)
             _store.Maintain();
         var index = _state.View.Index;
-        foreach (var stream in index == _checkedIndex ? [] : _hub.Streams())
+        if (index == _checkedIndex || _rounds < _nextSweep)
+            return Task.CompletedTask;
+
+        var streams = _hub.Streams();
+        _nextSweep = _rounds + (streams.Count / SweptPerSecond);
+        foreach (var stream in streams)
         {
             try
             {

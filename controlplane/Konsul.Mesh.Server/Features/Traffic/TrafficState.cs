@@ -1,4 +1,3 @@
-using System.Buffers;
 using Google.Protobuf;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Wire.V1;
@@ -8,7 +7,8 @@ namespace Konsul.Mesh.Server.Features.Traffic;
 /// <summary>Everything that a server holds about traffic. Times are Unix milliseconds. Not thread-safe.</summary>
 internal sealed class TrafficState
 {
-    private readonly ArrayBufferWriter<byte> _scratch = new();
+    private readonly EdgeSeries.Scratch _scratch = new(new(), [], new(), new());
+    private readonly TrafficStats _stats = new();
     private readonly TrafficSettings _settings;
 
     // Separate pools, so that statistics never displace the calls that rehearsal depends on.
@@ -43,13 +43,14 @@ internal sealed class TrafficState
         var complete = entry.Interval.Dropped == 0;
         foreach (var edge in entry.Interval.Edges)
         {
-            var (key, stats) = (EdgeKey.Of(edge), TrafficStats.Of(edge));
-            if (stats.IsEmpty)
+            var key = EdgeKey.Of(edge);
+            _stats.Set(edge);
+            if (_stats.IsEmpty)
                 continue;
             complete &= AddCalls(key.Subset.Length == 0 ? key : key with { Subset = "" }, edge, entry.Service, start, end);
             if (!Series.TryGetValue(key, out var series) && _seriesPool.Of(entry.Service) is var account && account.TryTake(key.Bytes))
                 series = Series[key] = new EdgeSeries(account, end, []);
-            complete &= series?.TryAppend(start, end, stats, now, _scratch) == true;
+            complete &= series?.TryAppend(start, end, _stats, now, _scratch) == true;
         }
 
         if (!complete)
@@ -165,7 +166,8 @@ internal sealed class TrafficState
         if (allowed > 0 || denied > 0 || open > 0 || neverSent > 0)
         {
             var rest = Call("", "", edge.Protocol != Protocol.Tcp, Math.Max(allowed, 0), Math.Max(denied, 0));
-            rest.UndeliveredMs = !edge.Inbound && TrafficSnapshot.NeverArrived.Any(edge.Flags.ContainsKey) ? end : 0;
+            rest.UndeliveredMs =
+                edge is { Inbound: false, Flags.Count: > 0 } && TrafficSnapshot.NeverArrived.Any(edge.Flags.ContainsKey) ? end : 0;
             calls.Add(rest, open > 0);
         }
 

@@ -44,17 +44,25 @@ internal sealed class TrafficStats
 
     public bool IsEmpty => RequestsPerSecond == 0 && Values.AsSpan().IndexOfAnyExcept(0d) < 0;
 
-    public static TrafficStats Of(EdgeReport edge)
+    public void Clear()
     {
-        var stats = new TrafficStats();
+        Array.Clear(Values);
+        _flags?.Clear();
+        RequestsPerSecond = 0;
+    }
+
+    public void Set(EdgeReport edge)
+    {
+        Clear();
         ReadOnlySpan<double> counts =
             [edge.Requests, edge.Errors, edge.Denied, edge.Connections, edge.Open, edge.RequestBytes, edge.ResponseBytes];
-        counts.CopyTo(stats.Values);
+        counts.CopyTo(Values);
         for (var i = 0; i < edge.Latency.Count; i++)
-            stats.Values[LatencyIndex + i] = edge.Latency[i];
+            Values[LatencyIndex + i] = edge.Latency[i];
+        if (edge.Flags.Count == 0)
+            return;
         foreach (var (flag, count) in edge.Flags)
-            stats.AddFlag(flag, count);
-        return stats;
+            AddFlag(flag, count);
     }
 
     public static TrafficStats Sum(IEnumerable<TrafficEdge> edges)

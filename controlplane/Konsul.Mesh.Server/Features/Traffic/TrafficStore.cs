@@ -119,7 +119,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         lock (_lock)
         {
             var now = Now;
-            _state.Ledger.Audit(view().Catalog, now, static (_, _, _, _) => { });
+            _state.Ledger.Maintain(view().Catalog, now);
             _outbox.RemoveExpired(now);
             if (Math.Abs(now - _sweptAt) < 60_000)
                 return;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Sidecar.Reporting;
@@ -104,7 +105,7 @@ public sealed class TrafficReporterTests : IDisposable
         Assert.EndsWith("service_name=\"web\",service_namespace=\"default\"} 1", versions[0], StringComparison.Ordinal);
         Assert.Equal(versions[0], versions[1]);
         Assert.NotEqual(versions[0], versions[2]);
-        Assert.Empty(traffic.Tokens);
+        Assert.All(traffic.Reports, r => Assert.Equal(new ProxyReport { Node = r.Node, Keepalive = r.Keepalive }, r));
     }
 
     [Fact]
@@ -117,10 +118,12 @@ public sealed class TrafficReporterTests : IDisposable
         var old = new Unimplemented(_time);
         var target = new ReportTarget(channel.Intercept(old), new AclCredential(null), _time.GetUtcNow());
         await using var reporter = new TrafficReporter(
-            engine, new ProxyNode(), () => Volatile.Read(ref target), _time, NullLogger.Instance);
+            new EngineReports(engine), new ProxyNode(), new StreamKeepalive(_time, SystemRandom.Instance), () => Volatile.Read(ref target),
+            _time, NullLogger.Instance);
 
         await _time.AdvanceUntilAsync("a second attempt", TimeSpan.FromSeconds(30), () => old.Calls.Count == 2);
         Volatile.Write(ref target, target with { Since = _time.GetUtcNow() });
+        reporter.OnTargetChanged();
         await _time.AdvanceUntilAsync("a third attempt", TimeSpan.FromMilliseconds(50), () => old.Calls.Count == 3);
 
         var calls = old.Calls.ToArray();

@@ -51,7 +51,7 @@ internal sealed class ScriptedServer(ManualTimeProvider time) : CallInvoker
         private readonly Channel<DeltaRequest> _up = Channel.CreateUnbounded<DeltaRequest>();
         private readonly Channel<DeltaResponse> _down = Channel.CreateUnbounded<DeltaResponse>();
         private volatile int _timersBefore;
-        private Status? _rejection;
+        private RpcException? _rejection;
 
         public WriteOptions? WriteOptions { get; set; }
 
@@ -78,7 +78,7 @@ internal sealed class ScriptedServer(ManualTimeProvider time) : CallInvoker
         {
             if (!await _down.Reader.WaitToReadAsync(cancelled))
             {
-                return _rejection is { } status ? throw new RpcException(status) : false;
+                return _rejection is { } error ? throw error : false;
             }
 
             Current = await _down.Reader.ReadAsync(cancelled);
@@ -88,9 +88,9 @@ internal sealed class ScriptedServer(ManualTimeProvider time) : CallInvoker
         public void Send(DeltaResponse response) => _down.Writer.TryWrite(response);
 
         /// <summary>As in Grpc.Net.Client, writes then fail in the transport and only a read has the status.</summary>
-        public void Reject(Status status)
+        public void Reject(Status status, Metadata? trailers = null)
         {
-            _rejection = status;
+            _rejection = new RpcException(status, trailers ?? []);
             End();
         }
 

@@ -23,8 +23,9 @@ public sealed class LivenessMonitorTests
         state.Attach(new ManualRoleLog(), null);
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var care = new LivenessMonitor(
-            state, new ServerNodes(_ => false), new WorkloadChecks(), () => new HashSet<string>(), Ask, LivenessMonitor.DeadAfter, new CheckReporter(state, NullLogger<CheckReporter>.Instance), time,
-            NullLogger<LivenessMonitor>.Instance);
+            state, new ServerNodes(_ => false), new WorkloadChecks(), new FleetPace(() => state.View.Catalog, time),
+            () => new HashSet<string>(), Ask, LivenessMonitor.DeadAfter, new CheckReporter(state, NullLogger<CheckReporter>.Instance),
+            time, NullLogger<LivenessMonitor>.Instance);
 
         care.Start();
 

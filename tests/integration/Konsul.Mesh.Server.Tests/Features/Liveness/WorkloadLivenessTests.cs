@@ -24,6 +24,8 @@ public sealed class WorkloadLivenessTests
     [InlineData("new leader", 17, "Passing")]
     [InlineData("new leader", 18, "Critical")]
     [InlineData("new leader", 302, "gone")]
+    [InlineData("new leader of many", 77, "Passing")]
+    [InlineData("new leader of many", 78, "Critical")]
     [InlineData("partition", 3599, "Critical")]
     [InlineData("partition", 3600 + 298, "Critical")]
     [InlineData("partition", 3600 + 302, "gone")]
@@ -65,11 +67,14 @@ public sealed class WorkloadLivenessTests
 
         var liveness = new WorkloadLiveness(new WorkloadChecks(), _time);
 
+        var (isNewLeader, previous) = (situation.StartsWith("new leader", StringComparison.Ordinal), new HashSet<ProxyKey>());
+        var grace = TimeSpan.FromSeconds(situation == "new leader of many" ? 60 : 0);
         for (var second = 0; second <= seconds; second++, _time.Advance(TimeSpan.FromSeconds(1)))
         {
-            HashSet<ProxyKey> heard = second == 0 && situation != "new leader" ? [Heartbeats.KeyOf(check)] : [];
+            HashSet<ProxyKey> heard = second == 0 && !isNewLeader ? [Heartbeats.KeyOf(check)] : [];
             heard.UnionWith(others.Skip(situation == "partition" && second < 3600 ? 1 : 0).Select(Heartbeats.KeyOf));
-            var (critical, reaped) = liveness.Evaluate(_store.View.Catalog, heard);
+            previous = previous.SetEquals(heard) ? previous : heard;
+            var (critical, reaped) = liveness.Evaluate(_store.View.Catalog, previous, grace);
             Apply(new Batch { Commands = [new UpdateChecks { Updates = [.. critical] }, .. reaped, .. liveness.EmptyNodes(_store.View.Catalog)] });
         }
 

@@ -1,0 +1,40 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Catalog;
+
+namespace Konsul.Mesh.Api.Features.Workloads;
+
+/// <summary>The timing that follows from the number of registered proxies, which every server knows after a restart. Thread-safe.</summary>
+internal sealed class FleetPace(Func<CatalogView> catalog, TimeProvider time)
+{
+    /// <summary>Up to this many proxies, nothing is slowed, refused or shed.</summary>
+    public const int SmallFleet = 500;
+
+    private const int SpreadMsPerProxy = 2;
+    private const int MaxSpreadMs = 30_000;
+
+    private static readonly TimeSpan RecountInterval = TimeSpan.FromSeconds(5);
+
+    private volatile Census? _census;
+
+    public bool IsLarge => Excess() > 0;
+
+    public TimeSpan KeepaliveInterval => TimeSpan.FromSeconds(IsLarge ? 5 : 2);
+
+    /// <summary>How much longer than in a small fleet a proxy may wait before it reconnects.</summary>
+    public TimeSpan ReconnectSpread => TimeSpan.FromMilliseconds(Math.Min(Excess() * SpreadMsPerProxy, MaxSpreadMs));
+
+    /// <summary>How much longer the proxies of a lost server may take: the spread, a failed round and a refusal.</summary>
+    public TimeSpan FailoverGrace => 3 * ReconnectSpread;
+
+    private int Excess()
+    {
+        var (view, census) = (catalog(), _census);
+        if (view.InstanceCount <= SmallFleet)
+            return 0;
+        if (census is null || (census.Index != view.ServicesIndex && time.GetElapsedTime(census.At) >= RecountInterval))
+            _census = census = new(view.AllInstances.Count(i => i.Kind != ServiceKind.Typical), view.ServicesIndex, time.GetTimestamp());
+        return Math.Max(0, census.Proxies - SmallFleet);
+    }
+
+    private sealed record Census(int Proxies, ulong Index, long At);
+}

@@ -1,0 +1,78 @@
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Konsul.Mesh.Api.Features.Workloads;
+using Konsul.Mesh.Discovery.Streams;
+using Konsul.Mesh.Server.Features.Fleet;
+using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.Wire.Streaming;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Features.Liveness;
+
+/// <summary>Tracks this server's discovery streams, and reports them and its heartbeats to the leader. Thread-safe.</summary>
+internal sealed class LocalPresence(
+    Func<CatalogView> catalog, PresenceSet presence, FleetPace pace, StreamAdmission admission, StreamBalancer balancer, TimeProvider time)
+    : IStreamGate
+{
+    private readonly ulong _run = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
+
+    /// <summary>
+    /// A closed stream counts until its sidecar has a liveness check. A sidecar that died between two polls would otherwise never get one.
+    /// </summary>
+    private readonly ConcurrentDictionary<ProxyKey, long> _unchecked = new();
+
+    public void Enter(string node, string proxyId, bool honorsPushback)
+    {
+        // The stream of an unknown proxy only waits for its registration.
+        var key = new ProxyKey(node, proxyId);
+        if (catalog().Instance(node, proxyId) is not null && admission.Admit(key, honorsPushback) is { } delay)
+        {
+            presence.Renew(key, delay);
+            throw RetryPushback.Refusal("Too many proxies are connecting to this server.", delay);
+        }
+
+        presence.Hold(key);
+        balancer.Add(1);
+    }
+
+    public void Leave(string node, string proxyId)
+    {
+        var key = new ProxyKey(node, proxyId);
+        balancer.Add(-1);
+        presence.Renew(key, catalog().Instance(node, proxyId) is null ? TimeSpan.Zero : pace.ReconnectSpread);
+        if (SidecarLiveness.Unchecked(catalog(), key) is null || !_unchecked.TryAdd(key, time.GetTimestamp()))
+            presence.Release(key);
+    }
+
+    /// <summary>Serves <see cref="PresenceRequest"/>, or the empty request of a 0.1.0 leader.</summary>
+    public byte[] OnCall(ReadOnlyMemory<byte> body)
+    {
+        var update = Read(PresenceRequest.Parser.ParseFrom(body.Span));
+        return body.IsEmpty ? PresenceText.Encode(update) : update.ToByteArray();
+    }
+
+    public PresenceUpdate Read(PresenceRequest request)
+    {
+        foreach (var closed in _unchecked)
+        {
+            if ((time.GetElapsedTime(closed.Value) > SidecarLiveness.UnseenFor || SidecarLiveness.Unchecked(catalog(), closed.Key) is null)
+                && _unchecked.TryRemove(closed))
+                presence.Release(closed.Key);
+        }
+
+        balancer.FairShare = request.FairShare;
+        var (version, isFull, keys) = presence.Read(request.Versions.TryGetValue(_run, out var held) ? held : null);
+        return new PresenceUpdate
+        {
+            Run = _run,
+            Version = version,
+            Full = isFull,
+            Added = { keys[true].Select(ToWire) },
+            Removed = { keys[false].Select(ToWire) },
+            Streams = (uint)balancer.Streams,
+        };
+    }
+
+    private static PresenceKey ToWire(ProxyKey key) => new() { Node = key.Node, Id = key.Id };
+}
