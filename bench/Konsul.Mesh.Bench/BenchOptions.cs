@@ -63,11 +63,8 @@ public sealed record BenchOptions
 
     public int Watchers { get; init; } = 10_000;
 
-    /// <summary>The smaller and the larger size of the simulated mesh.</summary>
-    public (int Small, int Large) Sidecars { get; init; } = (200, 2000);
-
-    /// <summary>How many services of that mesh may call each other.</summary>
-    public int Reachable { get; init; } = 20;
+    /// <summary>The simulated sidecars of the parts <c>services</c> and <c>sidecars</c>.</summary>
+    public (int Small, int Large) Sidecars { get; init; } = (500, 10_000);
 
     /// <summary>Idle connections to a sidecar.</summary>
     public int Connections { get; init; } = 10_000;
@@ -171,7 +168,6 @@ public sealed record BenchOptions
             Instances = Whole("INSTANCES", defaults.Instances, 1_000_000),
             Watchers = Whole("WATCHERS", defaults.Watchers, 50_000),
             Sidecars = (Whole("FEW_SIDECARS", defaults.Sidecars.Small, 10_000), Whole("SIDECARS", defaults.Sidecars.Large, 10_000)),
-            Reachable = Whole("REACHABLE", defaults.Reachable),
             Connections = Whole("CONNECTIONS", defaults.Connections, 15_000),
             MemoryMebibytes = Whole("MEMORY_MIB", defaults.MemoryMebibytes, 65_536),
             RunCluster = what == "cluster",

@@ -44,6 +44,14 @@ try
     if (args is [TrafficFigures.FeedCommand, .. var feed])
         return await TrafficFigures.FeedAsync(feed, TimeProvider.System, Console.Out, stop.Token);
     var options = BenchOptions.Read(args, Environment.GetEnvironmentVariable);
+
+    if (options.RunControl)
+    {
+        // Simulated sidecars get the runtime settings of konsul-proxy.
+        AppContext.SetSwitch("System.Net.SocketsHttpHandler.Http2FlowControl.DisableDynamicWindowSizing", true);
+        AppContext.SetData("System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "0");
+    }
+
     return await (options switch
     {
         { RunRestore: true } => new RestoreRunner(options, TimeProvider.System, Console.Out).RunAsync(stop.Token),

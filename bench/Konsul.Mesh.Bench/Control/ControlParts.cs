@@ -15,6 +15,8 @@ internal static class ControlParts
         new("agents", [], AgentFigures.RunAsync),
         new("secrets", ["h2load"], SecretFigures.RunAsync),
         new("audit", ["h2load"], SecretFigures.RunAuditAsync),
+        new("directory", ["nginx"], DirectoryFigures.RunAsync),
+        new("services", [], FleetFigures.RunNewServiceAsync),
         new("sidecars", [], FleetFigures.RunAsync),
     ];
 }

@@ -1,7 +1,11 @@
+using System.Net.Security;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Identity;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Control;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Bench.Control;
 
@@ -9,10 +13,9 @@ namespace Konsul.Mesh.Bench.Control;
 internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
 {
     private const int StartingAtOnce = 32;
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(90);
 
-    private readonly CancellationTokenSource _stop = new();
     private readonly List<SimulatedSidecar> _sidecars = [];
 
     public IReadOnlyList<SimulatedSidecar> Sidecars => _sidecars;
@@ -20,46 +23,58 @@ internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
     /// <summary>How many streams have ended or failed to open.</summary>
     public long Disconnects => _sidecars.Sum(s => s.State.Disconnects);
 
-    /// <summary>Starts the sidecars that the mesh has gained, in steps that put off heartbeats and pushes until the end.</summary>
-    public async Task GrowAsync(SimulatedMesh mesh, IReadOnlyList<HostPort> servers, TrustBundle roots, CancellationToken cancel)
+    /// <summary>The instances of a service share a token and a certificate, which shortens the set-up.</summary>
+    public async Task StartAsync(
+        SimulatedMesh mesh, IReadOnlyList<HostPort> servers, TrustBundle roots, TextWriter output, CancellationToken cancel)
     {
-        const int PerService = SimulatedMesh.InstancesPerService;
-        var (first, identities) = (_sidecars.Count, new IdentityClient[mesh.Services]);
-        foreach (var (service, token) in await Task.WhenAll(Enumerable.Range(0, mesh.Services).Skip(first / PerService)
-            .Select(async s => (s, await mesh.CreateTokenAsync(s, cancel)))))
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = StartingAtOnce, CancellationToken = cancel };
+        var (trust, log) = (new ServerTrust(roots, null, time, NullLogger.Instance), NullLogger.Instance);
+        var credentials = new (string Token, SslStreamCertificateContext Certificate)[mesh.Services];
+        using (var signer = new ServerPool(servers, trust, mesh.ManagementToken, time, log))
         {
-            _sidecars.AddRange(mesh.InstancesOf(service).Select(instance => new SimulatedSidecar(instance, servers, roots, token, time)));
+            await Parallel.ForAsync(0, mesh.Services, parallel, async (s, token) =>
+                credentials[s] = (await mesh.CreateTokenAsync(s, token), await SignAsync(signer, s, token)));
         }
 
-        await EachAsync("get a certificate", async i =>
+        // All register before any subscribes, because each registration wakes every stream that holds the service.
+        var sidecars = new SimulatedSidecar[mesh.Services * SimulatedMesh.InstancesPerService];
+        await EachAsync("register", i =>
         {
-            if (i % PerService == 0)
-                identities[i / PerService] = await _sidecars[i].RequestIdentityAsync(_stop.Token);
-        });
-        await EachAsync("connect", i => _sidecars[i].ConnectAsync(identities[i / PerService], _stop.Token));
-        await EachAsync("register", i => _sidecars[i].RegisterAsync(_stop.Token));
-        await EachAsync("get its configuration", i => _sidecars[i].SubscribeAsync(_stop.Token));
-
-        Task EachAsync(string step, Func<int, Task> start) => Parallel.ForAsync(
-            first, _sidecars.Count, new ParallelOptions { MaxDegreeOfParallelism = StartingAtOnce, CancellationToken = cancel },
-            async (i, token) =>
+            var (service, instance) = Math.DivRem(i, SimulatedMesh.InstancesPerService);
+            var options = SimulatedMesh.InstanceOf(service, instance);
+            var pool = new ServerPool(servers, trust, credentials[service].Token, time, log)
             {
-                try
-                {
-                    await start(i).WaitAsync(StartTimeout, time, token);
-                }
-                catch (TimeoutException)
-                {
-                    throw new BenchException($"sidecar {i} did not {step}. {_sidecars[i].State.LastError}");
-                }
-            });
+                Node = options.Id,
+                ConfigureTls = tls => UseCheapHandshake(tls, credentials[service].Certificate),
+            };
+            var sidecar = sidecars[i] = new SimulatedSidecar(options, pool, new SimulatedReports(mesh.EdgesOf(service, instance)), time);
+            lock (_sidecars)
+                _sidecars.Add(sidecar);
+            return sidecar.RegisterAsync();
+        });
+        await EachAsync("subscribe", i =>
+            sidecars[i].SubscribeAsync([.. mesh.CalledBy(i / SimulatedMesh.InstancesPerService).Select(SimulatedMesh.QualifiedNameOf)]));
+
+        Task EachAsync(string step, Func<int, Task> start) => Parallel.ForAsync(0, sidecars.Length, parallel, async (i, token) =>
+        {
+            if (i % 1000 == 0)
+                await output.WriteLineAsync($"{time.GetUtcNow():T} {step} sidecar {i}");
+            try
+            {
+                await start(i).WaitAsync(StartTimeout, time, token);
+            }
+            catch (TimeoutException)
+            {
+                throw new BenchException(
+                    $"sidecar {i} did not {step}; each needs a file descriptor (ulimit -Hn). {sidecars[i].State.LastError}");
+            }
+        });
     }
 
     /// <summary>The time from the start of a change until the last sidecar has applied a snapshot that passes the test.</summary>
-    public async Task<TimeSpan> TimeAsync(
-        Func<Task> change, Func<ProxySnapshot, ProxySnapshot, bool> test, CancellationToken cancel, Range? concerned = null)
+    public async Task<TimeSpan> TimeAsync(Func<Task> change, Func<ProxySnapshot, ProxySnapshot, bool> test, CancellationToken cancel)
     {
-        var applied = _sidecars[concerned ?? ..].ConvertAll(s => s.Expect(test));
+        var applied = _sidecars.ConvertAll(s => s.Expect(test));
         var started = time.GetTimestamp();
         await change();
         try
@@ -75,11 +90,24 @@ internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_sidecars.Select(s => s.DisposeAsync().AsTask()));
+
+    /// <summary>The server does a full mutual handshake. The client builds no chain of its own and does not verify the server's.</summary>
+    private static void UseCheapHandshake(SslClientAuthenticationOptions tls, SslStreamCertificateContext certificate)
     {
-        await _stop.CancelAsync();
-        await Task.WhenAll(_sidecars.Select(s => s.Stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _sidecars.ForEach(s => s.Dispose());
-        _stop.Dispose();
+        (tls.ClientCertificateContext, tls.LocalCertificateSelectionCallback) = (certificate, null);
+        tls.RemoteCertificateValidationCallback = static (_, server, _, _) => server is not null;
+    }
+
+    private async Task<SslStreamCertificateContext> SignAsync(ServerPool servers, int service, CancellationToken cancel)
+    {
+        using var signed = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var signer = new GatedSigner(servers, Task.CompletedTask, SimulatedSidecar.NodeOf(SimulatedMesh.InstanceOf(service, 0)));
+        var identity = new IdentityClient(signer, new IdentityOptions(), time, SystemRandom.Instance, NullLogger<IdentityClient>.Instance);
+        var running = identity.RunAsync(signed.Token);
+        await identity.WaitAsync(cancel).WaitAsync(StartTimeout, time, cancel);
+        await signed.CancelAsync();
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return identity.Current!.Handshake;
     }
 }

@@ -3,7 +3,6 @@ using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.TestKit.Processes;
 using Konsul.Mesh.Wire.Mapping;
@@ -13,255 +12,192 @@ namespace Konsul.Mesh.Bench.Control;
 /// <summary>Three servers with ACLs and simulated sidecars: idle cost, propagation of changes, and the loss of a server.</summary>
 internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, SimulatedMesh mesh, Fleet fleet, CancellationToken cancel)
 {
-    private static readonly int[] Servers = [.. Enumerable.Range(0, IStoreCluster.Servers)];
+    private const int ManyServices = 5000;
 
-    /// <summary>A multiple of the heartbeat interval.</summary>
-    private static readonly TimeSpan IdleWindow = TimeSpan.FromSeconds(4);
+    private static readonly int[] Servers = [.. Enumerable.Range(0, IStoreCluster.Servers)];
+    private static readonly string Popular = ResourceNames.ClusterOf(SimulatedMesh.QualifiedNameOf(SimulatedMesh.Popular), "dc1");
+
+    /// <summary>A multiple of the report and keepalive intervals.</summary>
+    private static readonly TimeSpan IdleWindow = TimeSpan.FromSeconds(10);
 
     /// <summary>Lets the acknowledgments of a change arrive, so that they count toward its CPU time.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Slow changes are repeated fewer times than asked for.</summary>
-    private static readonly TimeSpan TimePerKind = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan TimePerKind = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(1);
 
     private readonly List<FigureRow> _rows = [];
-    private readonly Dictionary<string, (int Sidecars, long Bytes)> _memory = [];
     private Usage _idle;
     private bool _hasExtraInstance;
-    private bool _allowsAuditor;
-    private int _routerVersion;
+    private int _changes;
 
-    public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
+    public static Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel) =>
+        RunAsync(run, run.Options.Sidecars.Large, 0, figures => figures.MeasureFleetAsync(), cancel);
+
+    public static Task<IReadOnlyList<FigureRow>> RunNewServiceAsync(PartRun run, CancellationToken cancel) =>
+        RunAsync(run, run.Options.Sidecars.Small, ManyServices, figures => figures.MeasureNewServiceAsync(), cancel);
+
+    /// <param name="minServices">Reached by adding services of two instances, without simulated sidecars.</param>
+    private static async Task<IReadOnlyList<FigureRow>> RunAsync(
+        PartRun run, int sidecars, int minServices, Func<FleetFigures, Task> measure, CancellationToken cancel)
     {
-        var folder = Path.Combine(run.Folder, "cluster");
-        using var mesh = new SimulatedMesh(run.Options.Reachable);
+        var (folder, started) = (Path.Combine(run.Folder, "cluster"), run.Time.GetTimestamp());
+        using var mesh = new SimulatedMesh(Math.Max(1, sidecars / SimulatedMesh.InstancesPerService));
         await using var cluster = await KonsulCluster.StartAsync(
             run.Options.KonsulBin, folder, new RequestFiles(folder), run.Time, cancel,
             flags: ["--acl-enabled", "--initial-management-token", mesh.ManagementToken, "--csr-max-per-second", "0"]);
-        await using var fleet = new Fleet(run.Time);
-        return await new FleetFigures(run, cluster, mesh, fleet, cancel).MeasureAsync();
-    }
-
-    private static string ClusterOf(string service) => ResourceNames.ClusterOf(service, "dc1", "");
-
-    private static int EndpointsOf(ProxySnapshot snapshot, string cluster) =>
-        snapshot.Endpoints.TryGetValue(cluster, out var endpoints) ? endpoints.Length : 0;
-
-    private async Task<List<FigureRow>> MeasureAsync()
-    {
         mesh.Api = cluster.Api(await cluster.LeaderAsync(cancel));
-        await mesh.SetProtocolAsync(cancel);
-        var (small, large) = run.Options.Sidecars;
-        if (small < large)
-        {
-            await GrowAsync(small);
-            await WarmUpAsync();
-            await MeasureExplicitAsync();
-            await MeasureTransparentAsync();
-            await SetModeAsync(isTransparent: false);
-            await KillEachRoleAsync();
-        }
+        await mesh.CreateAsync(cancel);
+        await mesh.RegisterAsync(Enumerable.Range(0, minServices).Skip(mesh.Services), 2, cancel);
 
-        // The heaviest load comes last, so that a fleet that does not recover from it loses the fewest figures.
-        await GrowAsync(large);
-        await WarmUpAsync(explicitOnly: true);
-        await MeasureExplicitAsync();
-        await KillEachRoleAsync();
-        await MeasureTransparentAsync();
-        return fleet.Sidecars.Any(s => s.State.Rejected > 0) ? throw new BenchException("a sidecar rejected its configuration") : _rows;
+        await using var fleet = new Fleet(run.Time);
+        var roots = RootsFile.Parse(await Pairs.Http.Client.GetStringAsync(new Uri(mesh.Api, "connect/ca/roots?pem=true"), cancel));
+        await fleet.StartAsync(mesh, [.. Servers.Select(s => new HostPort("127.0.0.1", cluster.GrpcPort(s)))], roots, run.Output, cancel);
+        await run.Output.WriteLineAsync($"{fleet.Sidecars.Count} sidecars started in {run.Time.GetElapsedTime(started).TotalSeconds:0} s");
+
+        var figures = new FleetFigures(run, cluster, mesh, fleet, cancel);
+        await figures.UntilAllAsync("report", s => s.IsReporting);
+        await measure(figures);
+        return fleet.Sidecars.Any(s => s.State.Rejected > 0) ? throw new BenchException("a sidecar rejected an update") : figures._rows;
     }
 
-    private async Task GrowAsync(int sidecars)
+    private async Task MeasureFleetAsync()
     {
-        await mesh.GrowAsync(Math.Max(1, sidecars / SimulatedMesh.InstancesPerService), cancel);
-        var roots = RootsFile.Parse(await Pairs.Http.Client.GetStringAsync(new Uri(mesh.Api!, "connect/ca/roots?pem=true"), cancel));
-        await fleet.GrowAsync(mesh, [.. Servers.Select(s => new HostPort("127.0.0.1", cluster.GrpcPort(s)))], roots, cancel);
-        await run.Output.WriteLineAsync($"{fleet.Sidecars.Count} sidecars are running");
-
-        // The leader adds a check to each new sidecar.
-        await Task.Delay(IdleWindow / 2, run.Time, cancel);
-    }
-
-    /// <summary>
-    /// A few services at a time. Decoding all new configurations at once would stall the simulator for longer than a heartbeat's timeout.
-    /// </summary>
-    private async Task SetModeAsync(bool isTransparent)
-    {
-        const int PerService = SimulatedMesh.InstancesPerService;
-        foreach (var services in Enumerable.Range(0, mesh.Services).Chunk(Math.Max(1, 400 / run.Options.Reachable)))
-        {
-            await fleet.TimeAsync(
-                () => Task.WhenAll(services.Select(s => mesh.SetModeAsync(s, isTransparent, cancel))),
-                (_, now) => now.Inbound?.Capture is not null == isTransparent,
-                cancel,
-                (services[0] * PerService)..((services[^1] + 1) * PerService));
-        }
-    }
-
-    private async Task MeasureExplicitAsync()
-    {
-        _idle = await UsageOfAsync(() => Task.Delay(IdleWindow, run.Time, cancel));
-        Add("idle, CPU of all servers", "cores", [_idle.Servers / _idle.Elapsed]);
+        await ToggleEndpointAsync();
+        await ToggleIntentionAsync();
+        await MeasureIdleAsync();
+        Add("idle, CPU of all servers", "cores", [_idle.Servers / _idle.Elapsed], "< 0.4");
         Add("idle, CPU of the simulator", "cores", [_idle.Simulator / _idle.Elapsed]);
-        await MeasureChangesAsync("explicit", SimulatedMesh.Declared);
-    }
-
-    private async Task MeasureTransparentAsync()
-    {
+        Add("private memory of a server", "MB", Servers.Select(s => ProcStat.PrivateBytes(cluster.Process(s).Id) / 1e6));
         var disconnects = fleet.Disconnects;
-        await SetModeAsync(isTransparent: true);
-        await MeasureChangesAsync("transparent", SimulatedMesh.Undeclared);
-        Add("transparent, streams that ended during the changes", "", [fleet.Disconnects - disconnects], "0");
+        await MeasureAsync("an endpoint that all call", ToggleEndpointAsync);
+        await MeasureAsync("an intention for all", ToggleIntentionAsync);
+        await MeasureAsync("a router that all use", ChangeRouterAsync);
+        Add("streams that ended during the changes", "", [fleet.Disconnects - disconnects], "0");
+        await KillLeaderAsync();
     }
 
-    /// <summary>Makes changes for as long as the runtimes are recompiling hot methods, for up to 2 minutes.</summary>
-    private async Task WarmUpAsync(bool explicitOnly = false)
+    /// <summary>One service per window, so that no two share a push.</summary>
+    private async Task MeasureNewServiceAsync()
+    {
+        await AddServiceAsync();
+        await MeasureIdleAsync();
+        List<Usage> rounds = [];
+        while (rounds.Count < Math.Min(run.Options.Changes, 5))
+            rounds.Add(Net(await UsageOfAsync(() => Task.WhenAll(AddServiceAsync(), Task.Delay(IdleWindow, run.Time, cancel)))));
+
+        var (name, sidecars) = ($"a new service among {ManyServices}", fleet.Sidecars.Count);
+        Add($"{name}: CPU of all servers per sidecar", "ms", rounds.Select(r => r.Servers.TotalMilliseconds / sidecars), "< 0.2 ms");
+        Add($"{name}: CPU of the simulator per sidecar", "ms", rounds.Select(r => r.Simulator.TotalMilliseconds / sidecars));
+    }
+
+    /// <summary>First waits, for up to a minute, while the runtimes are recompiling hot methods.</summary>
+    private async Task MeasureIdleAsync()
     {
         int[] processes = [Environment.ProcessId, .. Servers.Select(s => cluster.Process(s).Id)];
-        var (started, limit) = (run.Time.GetTimestamp(), TimeSpan.FromMinutes(2));
-        while (run.Time.GetElapsedTime(started) < limit && await JitActivity.IsBusyAsync(processes, run.Time, cancel))
-        {
-            foreach (var isTransparent in explicitOnly ? new[] { false } : [true, false])
-            {
-                if (!explicitOnly)
-                    await SetModeAsync(isTransparent);
-                await ToggleEndpointAsync();
-                await ToggleIntentionAsync();
-                await ChangeRouterAsync();
-                await AddAndRemoveServiceAsync(isTransparent ? SimulatedMesh.Undeclared : SimulatedMesh.Declared);
-            }
-        }
-
-        await run.Output.WriteLineAsync($"warmed up for {(int)run.Time.GetElapsedTime(started).TotalSeconds} s");
+        var started = run.Time.GetTimestamp();
+        do
+            await Task.Delay(IdleWindow, run.Time, cancel);
+        while (run.Time.GetElapsedTime(started) < Deadline && await JitActivity.IsBusyAsync(processes, run.Time, cancel));
+        await run.Output.WriteLineAsync($"warmed up for {run.Time.GetElapsedTime(started).TotalSeconds:0} s");
+        _idle = await UsageOfAsync(() => Task.Delay(2 * IdleWindow, run.Time, cancel));
     }
 
-    private async Task MeasureChangesAsync(string mode, string newService)
+    private async Task MeasureAsync(string name, Func<Task<TimeSpan>> change)
     {
-        await MeasureAsync($"{mode}, endpoint", ToggleEndpointAsync);
-        await MeasureAsync($"{mode}, intention", ToggleIntentionAsync);
-        await MeasureAsync($"{mode}, router", ChangeRouterAsync);
-        await MeasureAsync($"{mode}, new service", () => AddAndRemoveServiceAsync(newService), changesPerRound: 2);
-        await MeasureAsync($"{mode}, router that concerns nobody", async () =>
-        {
-            await mesh.SetRouterAsync(SimulatedMesh.Isolated, $"/v{++_routerVersion}", cancel);
-            await Task.Delay(2 * Pause, run.Time, cancel);
-            return null;
-        });
-        var bytes = Array.ConvertAll(Servers, s => ProcStat.PrivateBytes(cluster.Process(s).Id));
-        Add($"{mode}, private memory of a server", "MB", bytes.Select(b => b / 1e6));
-        if (_memory.TryGetValue(mode, out var smaller))
-        {
-            var perSidecar = (bytes.Sum() - smaller.Bytes) / 1e3 / Math.Max(1, fleet.Sidecars.Count - smaller.Sidecars);
-            Add($"{mode}, private memory of all servers per added sidecar", "KB", [perSidecar]);
-        }
-
-        _memory[mode] = (fleet.Sidecars.Count, bytes.Sum());
-    }
-
-    /// <summary>CPU is the mean per change, less what the same time costs when idle.</summary>
-    private async Task MeasureAsync(string name, Func<Task<TimeSpan?>> round, int changesPerRound = 1)
-    {
-        await Task.Delay(Pause, run.Time, cancel);
-        List<TimeSpan?> times = [];
-        var usage = await UsageOfAsync(async () =>
+        List<TimeSpan> times = [];
+        var usage = Net(await UsageOfAsync(async () =>
         {
             var started = run.Time.GetTimestamp();
-            while (times.Count < run.Options.Changes && run.Time.GetElapsedTime(started) < TimePerKind * changesPerRound)
+            while (times.Count < run.Options.Changes && run.Time.GetElapsedTime(started) < TimePerKind)
             {
-                times.Add(await round());
+                times.Add(await change());
                 await Task.Delay(Pause, run.Time, cancel);
             }
-        });
-        if (times[0] is not null)
-            Add($"{name}: write to last sidecar", "ms", times.Select(t => t!.Value.TotalMilliseconds), "< 500 ms");
-        var (idleWindows, changes) = (usage.Elapsed / _idle.Elapsed, times.Count * changesPerRound);
-        Add($"{name}: CPU of all servers", "ms", [(usage.Servers - (_idle.Servers * idleWindows)).TotalMilliseconds / changes]);
-        Add($"{name}: CPU of the simulator", "ms", [(usage.Simulator - (_idle.Simulator * idleWindows)).TotalMilliseconds / changes]);
+        }));
+        Add($"{name}: write to last sidecar", "ms", times.Select(t => t.TotalMilliseconds), "< 2,000 ms");
+        Add($"{name}: CPU of all servers", "ms", [usage.Servers.TotalMilliseconds / times.Count]);
+        Add($"{name}: CPU of the simulator", "ms", [usage.Simulator.TotalMilliseconds / times.Count]);
     }
 
-    private async Task<TimeSpan?> ToggleEndpointAsync() =>
-        await ToggleEndpointAsync(() => mesh.SetExtraInstanceAsync(SimulatedMesh.Popular, _hasExtraInstance, cancel));
+    private Task<TimeSpan> ToggleEndpointAsync() =>
+        ToggleEndpointAsync(() => mesh.SetExtraInstanceAsync(SimulatedMesh.Popular, _hasExtraInstance, cancel));
 
     private Task<TimeSpan> ToggleEndpointAsync(Func<Task> write)
     {
         _hasExtraInstance = !_hasExtraInstance;
-        var (popular, wanted) = (ClusterOf(SimulatedMesh.Popular), SimulatedMesh.InstancesPerService + (_hasExtraInstance ? 1 : 0));
-        return fleet.TimeAsync(write, (_, now) => EndpointsOf(now, popular) == wanted, cancel);
+        var wanted = SimulatedMesh.InstancesPerService + (_hasExtraInstance ? 1 : 0);
+        return fleet.TimeAsync(write, (_, now) => now.Endpoints.TryGetValue(Popular, out var found) && found.Length == wanted, cancel);
     }
 
-    private async Task<TimeSpan?> ToggleIntentionAsync()
-    {
-        _allowsAuditor = !_allowsAuditor;
-        return await fleet.TimeAsync(
-            () => mesh.SetIntentionsAsync("*", [SimulatedMesh.Auditor], _allowsAuditor ? "allow" : "deny", cancel),
-            (before, now) => !ReferenceEquals(before.Intentions, now.Intentions),
-            cancel);
-    }
+    private Task<TimeSpan> ToggleIntentionAsync() => fleet.TimeAsync(
+        () => mesh.SetIntentionsAsync("*", [$"auditor-{++_changes}"], "allow", cancel),
+        (before, now) => !ReferenceEquals(before.Intentions, now.Intentions),
+        cancel);
 
-    private async Task<TimeSpan?> ChangeRouterAsync()
-    {
-        var popular = ClusterOf(SimulatedMesh.Popular);
-        return await fleet.TimeAsync(
-            () => mesh.SetRouterAsync(SimulatedMesh.Popular, $"/v{++_routerVersion}", cancel),
-            (before, now) => !ReferenceEquals(before.RouteTables.GetValueOrDefault(popular), now.RouteTables.GetValueOrDefault(popular)),
-            cancel);
-    }
+    private Task<TimeSpan> ChangeRouterAsync() => fleet.TimeAsync(
+        () => mesh.SetRouterAsync(SimulatedMesh.Popular, $"/v{++_changes}", cancel),
+        (before, now) => !ReferenceEquals(before.RouteTables.GetValueOrDefault(Popular), now.RouteTables.GetValueOrDefault(Popular)),
+        cancel);
 
-    private async Task<TimeSpan?> AddAndRemoveServiceAsync(string service)
+    private async Task AddServiceAsync()
     {
-        var added = await SetServiceAsync(service, exists: true);
-        await Task.Delay(Pause, run.Time, cancel);
-        await SetServiceAsync(service, exists: false);
-        return added;
-    }
-
-    private Task<TimeSpan> SetServiceAsync(string service, bool exists)
-    {
-        var name = ClusterOf(service);
-        return fleet.TimeAsync(
-            () => mesh.SetExtraInstanceAsync(service, exists, cancel),
-            (_, now) => (EndpointsOf(now, name) > 0 && now.Routes.ContainsKey(service)) == exists,
-            cancel);
-    }
-
-    private async Task KillEachRoleAsync()
-    {
-        await KillAsync("a follower", (await cluster.LeaderAsync(cancel) + 1) % Servers.Length);
-        await KillAsync("the leader", await cluster.LeaderAsync(cancel));
+        var service = ManyServices + _changes++;
+        var name = SimulatedMesh.QualifiedNameOf(service);
+        await mesh.RegisterAsync([service], 2, cancel);
+        await UntilAllAsync($"hold {name}", s => s.State.Configuration.Directory?.Find(name) is not null);
     }
 
     /// <summary>A sidecar is in sync once it has a change that was written after the kill.</summary>
-    private async Task KillAsync(string role, int server)
+    private async Task KillLeaderAsync()
     {
-        var (name, address) = ($"kill -9 of {role}", $"127.0.0.1:{cluster.GrpcPort(server)}");
-        var survivors = Servers.Where(s => s != server).ToArray();
+        const string Name = "kill -9 of the leader";
+        var server = await cluster.LeaderAsync(cancel);
+        var (address, survivors) = ($"127.0.0.1:{cluster.GrpcPort(server)}", Servers.Where(s => s != server).ToArray());
         mesh.Api = cluster.Api(survivors[0]);
         var checks = await mesh.ReadChecksAsync(cancel);
-        Add($"{name}: streams on that server", "", [fleet.Sidecars.Count(s => s.State.Server == address)]);
-        Add($"{name}: sidecars without a stream beforehand", "", [fleet.Sidecars.Count(s => !s.State.Connected)], "0");
-        var disconnects = fleet.Disconnects;
+        var others = fleet.Sidecars.Where(s => s.State.Server != address).ToDictionary(s => s, s => s.State.Disconnects);
+        var (lost, disconnects) = (fleet.Sidecars.Count - others.Count, fleet.Disconnects);
+        Add($"{Name}: streams on that server", "", [lost]);
         var usage = await UsageOfAsync(async () =>
         {
             var took = await ToggleEndpointAsync(async () =>
             {
                 await cluster.EndAsync(server, Signal.Kill);
-                await Poll.UntilAsync($"a write after {name}", async token =>
+                await Poll.UntilAsync($"a write after {Name}", async token =>
                 {
                     await mesh.SetExtraInstanceAsync(SimulatedMesh.Popular, _hasExtraInstance, token);
                     return null;
-                }, TimeSpan.FromSeconds(30), run.Time, cancel);
+                }, Deadline, run.Time, cancel);
             });
-            Add($"{name}: until all are in sync", "s", [took.TotalSeconds], "< 10 s");
+            Add($"{Name}: until all are in sync", "s", [took.TotalSeconds], "< 30 s");
         }, survivors);
-        Add($"{name}: CPU of all servers meanwhile", "s", [usage.Servers.TotalSeconds]);
-        Add($"{name}: CPU of the simulator meanwhile", "s", [usage.Simulator.TotalSeconds]);
+        Add($"{Name}: CPU of all servers meanwhile", "s", [usage.Servers.TotalSeconds]);
+        Add($"{Name}: CPU of the simulator meanwhile", "s", [usage.Simulator.TotalSeconds]);
 
-        await Task.Delay(IdleWindow / 2, run.Time, cancel);
-        var flapped = (await mesh.ReadChecksAsync(cancel)).Except(checks).DistinctBy(c => c.Key.Node).Count();
-        Add($"{name}: streams that ended or failed to open", "", [fleet.Disconnects - disconnects]);
-        Add($"{name}: instances whose health changed", "", [flapped], "0");
+        await Task.Delay(IdleWindow, run.Time, cancel);
+        await UntilAllAsync("report again", s => s.IsReporting);
+        Add($"{Name}: other streams lost", "", [others.Count(s => s.Key.State.Disconnects != s.Value)], "0");
+        Add($"{Name}: further attempts to open a stream", "", [fleet.Disconnects - disconnects - lost]);
+
         cluster.Start(server);
         await cluster.ReadyAsync(server, cancel);
+        await Task.Delay(IdleWindow, run.Time, cancel);
+        Add($"{Name}: streams on it 10 s after its restart", "", [fleet.Sidecars.Count(s => s.State.Server == address)]);
+        var flapped = (await mesh.ReadChecksAsync(cancel)).Except(checks).DistinctBy(c => c.Key.Node).Count();
+        Add($"{Name}: instances whose health changed", "", [flapped], "0");
+    }
+
+    private Task UntilAllAsync(string what, Func<SimulatedSidecar, bool> test) => Poll.UntilAsync(
+        $"all sidecars {what}", _ => Task.FromResult(fleet.Sidecars.Count(s => !test(s)) is > 0 and var left ? $"{left} do not" : null),
+        Deadline, run.Time, cancel, Pause);
+
+    /// <summary>Less what the same time costs when idle.</summary>
+    private Usage Net(Usage usage)
+    {
+        var windows = usage.Elapsed / _idle.Elapsed;
+        return new Usage(usage.Elapsed, usage.Servers - (_idle.Servers * windows), usage.Simulator - (_idle.Simulator * windows));
     }
 
     private async Task<Usage> UsageOfAsync(Func<Task> work, int[]? servers = null)

@@ -1,31 +1,32 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Bench.Traffic;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.Sidecar.Options;
+using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Bench.Control;
 
 /// <summary>
-/// The layout of the simulated mesh, and an operator's writes to it. Intentions deny by default. They let the services of a group call each
-/// other, and every service call <see cref="Popular"/>, <see cref="Declared"/> and <see cref="Undeclared"/>.
+/// The layout of a simulated mesh, and an operator's writes to it. Its services share a namespace and its proxies are transparent, so
+/// each holds them all. Intentions allow only the calls that are made.
 /// </summary>
-/// <param name="reachable">The size of a group.</param>
-internal sealed class SimulatedMesh(int reachable) : IDisposable
+/// <param name="services">How many services make calls.</param>
+internal sealed class SimulatedMesh(int services) : IDisposable
 {
     public const int InstancesPerService = 10;
-    public const string Popular = "svc-0";
+    public const int InboundPort = 21_000;
+    public const string Namespace = "shop";
 
-    /// <summary>An upstream of every sidecar, without instances at first.</summary>
-    public const string Declared = "declared";
+    /// <summary>The service that all call.</summary>
+    public const int Popular = 0;
 
-    /// <summary>Not an upstream of any sidecar; has no instances at first.</summary>
-    public const string Undeclared = "undeclared";
+    private const int AppPort = 8080;
+    private const int ReportSeconds = 5;
 
-    /// <summary>No service may call it.</summary>
-    public const string Isolated = "isolated";
-
-    public const string Auditor = "auditor";
-    private const int Peers = 3;
+    /// <summary>Two operations each, of the 128 that a transaction may have.</summary>
+    private const int InstancesPerTransaction = 60;
 
     private readonly HttpClient _client = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(30) };
 
@@ -34,74 +35,99 @@ internal sealed class SimulatedMesh(int reachable) : IDisposable
     /// <summary>The server that takes the writes.</summary>
     public Uri? Api { get; set; }
 
-    public int Services { get; private set; }
+    public int Services => services;
 
-    public IEnumerable<ServiceOptions> InstancesOf(int service)
+    public static string NameOf(int service) => SimulatedTraffic.NameOf(service);
+
+    public static string QualifiedNameOf(int service) => QualifiedName.Of(Namespace, NameOf(service));
+
+    public static ServiceOptions InstanceOf(int service, int instance) => new(
+        QualifiedNameOf(service), $"{NameOf(service)}-{instance}", AppPort, $"127.{1 + (service >> 8)}.{service & 255}.{1 + instance}",
+        "http", []);
+
+    public IEnumerable<int> CalledBy(int service) => new[] { Popular, (service + 1) % services, (service + 2) % services }.Distinct();
+
+    /// <summary>Both ends report each edge. The callers of <see cref="Popular"/> are divided among its instances.</summary>
+    public List<EdgeReport> EdgesOf(int service, int instance) =>
+    [
+        .. CalledBy(service).Select(called => SimulatedTraffic.Edge(service, called, ReportSeconds, inbound: false, $"{Namespace}/")),
+        .. CallersOf(service).Where(caller => service != Popular || caller % InstancesPerService == instance)
+            .Select(caller => SimulatedTraffic.Edge(caller, service, ReportSeconds, inbound: true, $"{Namespace}/")),
+    ];
+
+    /// <summary>Sidecars that start afterwards find their endpoints in the catalog, so that their start causes no pushes.</summary>
+    public async Task CreateAsync(CancellationToken cancel)
     {
-        var group = GroupOf(service);
-        var peers = group.Where(s => s > service).Concat(group.Where(s => s < service)).Where(s => s != 0).Take(Peers);
-        string[] upstreams = [Popular, Declared, .. peers.Select(NameOf)];
-        return Enumerable.Range(1, InstancesPerService).Select(i => new ServiceOptions(
-            NameOf(service), $"{NameOf(service)}-{i}", 8080, $"127.{1 + (service >> 8)}.{service & 255}.{i}", "http",
-            [.. upstreams.Select((name, n) => new UpstreamOption(name, 9000 + n, ""))]));
+        await SetDefaultsAsync(cancel);
+        await RegisterAsync(Enumerable.Range(0, services), InstancesPerService, cancel);
+        await Parallel.ForAsync(0, services, cancel, async (s, token) =>
+            await SetIntentionsAsync(NameOf(s), s == Popular ? ["*"] : CallersOf(s).Select(NameOf), "allow", token));
     }
 
-    public async Task GrowAsync(int services, CancellationToken cancel)
+    public Task SetDefaultsAsync(CancellationToken cancel, string mode = "transparent") => SendAsync(
+        HttpMethod.Put, "config", new { Kind = "proxy-defaults", Name = "global", Mode = mode, Config = new { protocol = "http" } },
+        cancel);
+
+    /// <summary>Adds instances to the catalog, each on a node of its own.</summary>
+    public async Task RegisterAsync(IEnumerable<int> added, int instances, CancellationToken cancel, int first = 0)
     {
-        Services = services;
-        foreach (var name in new[] { Popular, Declared, Undeclared })
-            await SetIntentionsAsync(name, ["*"], "allow", cancel);
-        await Parallel.ForAsync(
-            1, services, cancel, async (s, token) => await SetIntentionsAsync(NameOf(s), GroupOf(s).Select(NameOf), "allow", token));
+        foreach (var some in added.SelectMany(_ => Enumerable.Range(first, instances), InstanceOf).Chunk(InstancesPerTransaction))
+            await SendAsync(HttpMethod.Put, "txn", some.SelectMany(Registration), cancel);
     }
+
+    /// <summary>Adds or removes one more instance of a service, which has no simulated sidecar.</summary>
+    public Task SetExtraInstanceAsync(int service, bool exists, CancellationToken cancel) => exists
+        ? RegisterAsync([service], 1, cancel, InstancesPerService)
+        : SendAsync(HttpMethod.Put, "catalog/deregister", new { Node = InstanceOf(service, InstancesPerService).Id }, cancel);
 
     public async Task<string> CreateTokenAsync(int service, CancellationToken cancel)
     {
-        var body = new { ServiceIdentities = new[] { new { ServiceName = NameOf(service) } } };
+        var body = new { ServiceIdentities = new[] { new { ServiceName = QualifiedNameOf(service) } } };
         return (string)(await SendAsync(HttpMethod.Put, "acl/token", body, cancel))!["SecretID"]!;
     }
-
-    public Task SetProtocolAsync(CancellationToken cancel) =>
-        ConfigureAsync(new { Kind = "proxy-defaults", Name = "global", Config = new { protocol = "http" } }, cancel);
-
-    public Task SetModeAsync(int service, bool isTransparent, CancellationToken cancel) =>
-        ConfigureAsync(new { Kind = "service-defaults", Name = NameOf(service), Mode = isTransparent ? "transparent" : "direct" }, cancel);
 
     public Task SetIntentionsAsync(string destination, IEnumerable<string> sources, string action, CancellationToken cancel) =>
         ConfigureAsync(
             new { Kind = "service-intentions", Name = destination, Sources = sources.Select(s => new { Name = s, Action = action }) },
             cancel);
 
-    public Task SetRouterAsync(string service, string prefix, CancellationToken cancel)
+    public Task SetRouterAsync(int service, string prefix, CancellationToken cancel)
     {
         var route = new { Match = new { HTTP = new { PathPrefix = prefix } }, Destination = new { RequestTimeout = "5s" } };
-        return ConfigureAsync(new { Kind = "service-router", Name = service, Routes = new[] { route } }, cancel);
+        return ConfigureAsync(new { Kind = "service-router", Name = NameOf(service), Routes = new[] { route } }, cancel);
     }
 
-    /// <summary>Adds or removes one more instance of a service, which has no simulated sidecar.</summary>
-    public Task SetExtraInstanceAsync(string service, bool exists, CancellationToken cancel)
-    {
-        var node = $"{service}-extra";
-        var proxy = new { DestinationServiceName = service, LocalServicePort = 8080 };
-        var sidecar = new { Kind = "connect-proxy", Service = $"{service}-sidecar-proxy", Port = 21_000, Proxy = proxy };
-        return exists
-            ? SendAsync(HttpMethod.Put, "catalog/register", new { Node = node, Address = "127.0.1.1", Service = sidecar }, cancel)
-            : SendAsync(HttpMethod.Put, "catalog/deregister", new { Node = node }, cancel);
-    }
+    public Task ConfigureAsync(object entry, CancellationToken cancel) =>
+        SendAsync(HttpMethod.Put, $"config?ns={Namespace}", entry, cancel);
 
     /// <summary>The modify index of every check of a service instance.</summary>
     public async Task<Dictionary<(string Node, string Id), long>> ReadChecksAsync(CancellationToken cancel) =>
-        (await SendAsync(HttpMethod.Get, "health/state/any", null, cancel))!.AsArray()
+        (await SendAsync(HttpMethod.Get, $"health/state/any?ns={Namespace}", null, cancel))!.AsArray()
             .Where(c => (string?)c!["ServiceID"] is { Length: > 0 })
             .ToDictionary(c => ((string)c!["Node"]!, (string)c["CheckID"]!), c => (long)c!["ModifyIndex"]!);
 
     public void Dispose() => _client.Dispose();
 
-    private static string NameOf(int service) => $"svc-{service}";
+    private static IEnumerable<object> Registration(ServiceOptions instance)
+    {
+        var (id, name, address) = (instance.Id, instance.BareName, instance.Address);
+        var sidecar = new
+        {
+            Kind = "connect-proxy",
+            ID = $"{id}-sidecar-proxy",
+            Service = $"{name}-sidecar-proxy",
+            Namespace,
+            Address = address,
+            Port = InboundPort,
+            Proxy = new { DestinationServiceName = name, DestinationServiceID = id, LocalServicePort = AppPort },
+        };
+        yield return new { Node = new { Verb = "set", Node = new { Node = id, Address = address } } };
+        yield return new { Service = new { Verb = "set", Node = id, Service = sidecar } };
+    }
 
-    private int[] GroupOf(int service) => [.. Enumerable.Range(service - (service % reachable), reachable).Where(s => s < Services)];
-
-    private Task<JsonNode?> ConfigureAsync(object entry, CancellationToken cancel) => SendAsync(HttpMethod.Put, "config", entry, cancel);
+    private IEnumerable<int> CallersOf(int service) =>
+        (service == Popular ? Enumerable.Range(0, services) : [service - 1, (service + services - 2) % services])
+        .Distinct().Where(caller => CalledBy(caller).Contains(service));
 
     private async Task<JsonNode?> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancel)
     {

@@ -1,11 +1,11 @@
-using Konsul.Mesh.Hosting.Options;
-using Konsul.Mesh.Identity;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
+using Konsul.Mesh.Proxy.Sidecar.Reporting;
+using Konsul.Mesh.Wire.Directories;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging.Abstractions;
 using ProxyNode = Konsul.Mesh.Wire.V1.ProxyNode;
@@ -13,85 +13,87 @@ using ProxyNode = Konsul.Mesh.Wire.V1.ProxyNode;
 namespace Konsul.Mesh.Bench.Control;
 
 /// <summary>
-/// konsul-proxy's control plane client without a data plane or an app: its own TLS connections, self-registration with heartbeats,
-/// discovery stream and server monitor.
+/// konsul-proxy's control plane client without a data plane or an app: its own TLS connection, self-registration, discovery stream,
+/// traffic reports, failover and rebalancing.
 /// </summary>
-internal sealed class SimulatedSidecar : IDisposable
+internal sealed class SimulatedSidecar : IAsyncDisposable
 {
-    private const int InboundPort = 21_000;
+    private static readonly ShardPool Shards = new();
 
     private readonly TaskCompletionSource _configured = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _loops = [];
     private readonly TimeProvider _time;
     private readonly ServerPool _servers;
     private readonly ProxyNode _node;
     private readonly SelfRegistration _registration;
     private readonly DiscoveryClient _discovery;
+    private readonly TrafficReporter _reporter;
     private volatile ProxySnapshot _snapshot = ProxySnapshot.Empty;
+    private volatile ReportTarget? _firstTarget;
     private Expectation? _expectation;
 
-    public SimulatedSidecar(ServiceOptions service, IReadOnlyList<HostPort> servers, TrustBundle roots, string token, TimeProvider time)
+    /// <param name="servers">The sidecar takes ownership of it.</param>
+    public SimulatedSidecar(ServiceOptions service, ServerPool servers, IReportSource reports, TimeProvider time)
     {
-        var (id, log) = (service.Id!, NullLogger.Instance);
-        _time = time;
-        _node = new ProxyNode { Node = id, ProxyId = RegistrationBody.SidecarId(id) };
-        _servers = new ServerPool(servers, new ServerTrust(roots, null, time, log), token, time, log) { Node = id };
+        (_servers, _time, _node) = (servers, time, NodeOf(service));
         _discovery = new DiscoveryClient(new DiscoveryClientOptions
         {
             Node = _node,
-            Servers = _servers.Addresses,
-            Dial = _servers.Dial,
-            Headers = () => _servers.Headers,
+            Servers = servers.Addresses,
+            Dial = servers.Dial,
+            Headers = () => servers.Headers,
             Apply = Apply,
+            UsesDirectory = true,
+            Shards = Shards,
             Time = time,
         });
-        var api = new ServerApi(_servers, service.Namespace, time) { Discovery = _discovery };
-        _registration = new SelfRegistration(service, id, service.Address!, InboundPort, api, time, log)
+        var (api, log) = (new ServerApi(servers, service.Namespace, time) { Discovery = _discovery }, NullLogger.Instance);
+        _registration = new SelfRegistration(service, service.Id!, service.Address!, SimulatedMesh.InboundPort, api, time, log)
         {
             Unavailability = () => null,
             OnRegistered = _ => _discovery.RetryNow(),
             Probe = (_, _, _) => Task.FromResult<string?>(null),
+            PollsHealth = false,
         };
+        _reporter = new TrafficReporter(
+            reports, _node, servers.Keepalive, () => ReportTarget.Of(servers, State) ?? _firstTarget, time, log);
+        _discovery.ConnectionChanged += _reporter.OnTargetChanged;
     }
 
     public DiscoveryState State => _discovery.State;
 
-    public Task Stopped => Task.WhenAll(_loops);
+    /// <summary>Whether its server accepts its reports and the heartbeats in them.</summary>
+    public bool IsReporting => _servers.Keepalive.AcceptedFor > TimeSpan.Zero;
 
-    /// <summary>Registers and requests a certificate. The other instances of the service share it, which shortens the set-up.</summary>
-    public async Task<IdentityClient> RequestIdentityAsync(CancellationToken stop)
+    public static ProxyNode NodeOf(ServiceOptions service) => new()
     {
-        await RegisterAsync(stop);
-        var signer = new GatedSigner(_servers, _registration.Registered, _node);
-        var identity = new IdentityClient(signer, new IdentityOptions(), _time, SystemRandom.Instance, NullLogger<IdentityClient>.Instance);
-        _loops.Add(identity.RunAsync(stop));
-        await identity.WaitAsync(stop);
-        return identity;
-    }
+        Node = service.Id,
+        ProxyId = QualifiedName.Of(service.Namespace, RegistrationBody.SidecarId(service.Id!)),
+        Features = { ProxyFeatures.Current },
+    };
 
-    /// <summary>Opens the connection that the stream will use. Registering on it saves a handshake that konsul-proxy makes.</summary>
-    public async Task ConnectAsync(IdentityClient identity, CancellationToken stop)
+    /// <summary>Registers, and stays alive through a report stream until <see cref="SubscribeAsync"/>.</summary>
+    public async Task RegisterAsync()
     {
-        _servers.UseIdentity(identity);
+        // Registering on the stream's connection saves a handshake that konsul-proxy makes.
         Prefer(_discovery.Server);
-        using var request = new HttpRequestMessage();
-        using var response = await _servers.SendAsync(request, "/v1/status/leader", stop);
-    }
-
-    public Task RegisterAsync(CancellationToken stop)
-    {
-        if (!_registration.Registered.IsCompleted)
-            _loops.Add(_registration.RunAsync(stop));
-        return _registration.Registered.WaitAsync(stop);
-    }
-
-    /// <summary>Returns once the sidecar has its configuration.</summary>
-    public Task SubscribeAsync(CancellationToken stop)
-    {
+        _loops.Add(_registration.RunAsync(_stop.Token));
+        await _registration.Registered;
         Prefer(_servers.Addresses[0]);
-        _loops.Add(_discovery.RunAsync(stop));
-        _loops.Add(new ServerMonitor(_servers, _discovery, _discovery.RetryNow, _time).RunAsync(stop));
-        return _configured.Task.WaitAsync(stop);
+        _firstTarget = new ReportTarget(_servers.Link(_discovery.Server).Invoker, _servers.Credential, default);
+        _reporter.OnTargetChanged();
+    }
+
+    /// <summary>Returns once the sidecar has its configuration, with the services that it calls.</summary>
+    public async Task SubscribeAsync(IReadOnlyCollection<string> called)
+    {
+        _loops.Add(new StreamRebalancer(_servers, _discovery, _node, _time).RunAsync(_stop.Token));
+        _loops.Add(_discovery.RunAsync(_stop.Token));
+        await _configured.Task;
+        _firstTarget = null;
+        _loops.Add(new ServerMonitor(_servers, _discovery, _discovery.RetryNow, _time).RunAsync(_stop.Token));
+        await _discovery.Services.LoadServicesAsync(called);
     }
 
     /// <summary>The timestamp at which the next matching snapshot is applied. The test also gets the snapshot in force now.</summary>
@@ -102,7 +104,14 @@ internal sealed class SimulatedSidecar : IDisposable
         return expectation.Met.Task;
     }
 
-    public void Dispose() => _servers.Dispose();
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await Task.WhenAll(_loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _servers.Dispose();
+        await _reporter.DisposeAsync();
+        _stop.Dispose();
+    }
 
     private void Prefer(string server)
     {

@@ -52,9 +52,9 @@ internal sealed class SimulatedTraffic
         return interval;
     }
 
-    private static string NameOf(int service) => FormattableString.Invariant($"svc-{service:0000}");
+    public static string NameOf(int service) => FormattableString.Invariant($"svc-{service:0000}");
 
-    private static EdgeReport Edge(int source, int destination, int seconds, bool inbound)
+    public static EdgeReport Edge(int source, int destination, int seconds, bool inbound, string prefix = "")
     {
         var kind = (source * 31) + destination;
         var quarter = (ulong)(seconds * (1 + (kind % 25)));
@@ -62,8 +62,8 @@ internal sealed class SimulatedTraffic
         var edge = new EdgeReport
         {
             Inbound = inbound,
-            Source = NameOf(source),
-            Destination = NameOf(destination),
+            Source = prefix + NameOf(source),
+            Destination = prefix + NameOf(destination),
             Protocol = Protocol.Http,
             Requests = requests,
             Errors = !denied && destination % 17 == 5 ? requests / 10 : 0,
