@@ -1,6 +1,7 @@
 using System.Buffers;
 using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Http.Http2;
@@ -78,10 +79,12 @@ public abstract partial class Http2Connection
         Close(unprocessed);
     }
 
-    /// <summary>A busy connection waits with its buffer, which saves a system call per read; an idle one with a zero-byte read.</summary>
+    /// <summary>
+    /// A busy connection waits with its buffer, which saves a system call per read; an idle or a public one with a zero-byte read.
+    /// </summary>
     private async Task ReceiveToEndAsync()
     {
-        byte[]? buffer = null;
+        IMemoryOwner<byte>? buffer = null;
         var kept = 0;
         while (true)
         {
@@ -89,32 +92,32 @@ public abstract partial class Http2Connection
             {
                 await new LoopSwitch(_loop);
                 _ = await _stream.ReadAsync(Memory<byte>.Empty);
-                buffer = ArrayPool<byte>.Shared.Rent(ReadSize);
+                buffer = IsPublic ? BlockPool.Instance.Rent(2 * FrameHeader.MaxLength) : MemoryPool<byte>.Shared.Rent(ReadSize);
             }
 
-            var interruption = _readInterruption;
+            var (memory, interruption) = (buffer.Memory, _readInterruption);
             var isBusy = false;
             try
             {
-                var count = await _stream.ReadAsync(buffer.AsMemory(kept), interruption.Token);
+                var count = await _stream.ReadAsync(memory[kept..], IsPublic ? default : interruption.Token);
                 if (count == 0)
                 {
-                    ArrayPool<byte>.Shared.Return(buffer);
+                    buffer.Dispose();
                     return;
                 }
 
-                var taken = Process(buffer.AsSpan(0, kept + count), out isBusy);
+                var taken = Process(memory.Span[..(kept + count)], out isBusy);
                 kept += count - taken;
-                buffer.AsSpan(taken, kept).CopyTo(buffer);
+                memory.Slice(taken, kept).CopyTo(memory);
             }
             catch (OperationCanceledException) when (interruption.IsCancellationRequested)
             {
                 _readInterruption = new CancellationTokenSource();
             }
 
-            if (!isBusy && kept == 0)
+            if ((IsPublic || !isBusy) && kept == 0)
             {
-                ArrayPool<byte>.Shared.Return(buffer);
+                buffer.Dispose();
                 buffer = null;
             }
         }
@@ -203,6 +206,8 @@ public abstract partial class Http2Connection
 
             if (isFinished)
             {
+                // No write is pending, so the stream may still send close_notify.
+                await (IsPublic ? _stream.DisposeAsync() : default);
                 Close(unprocessed: false);
             }
         }

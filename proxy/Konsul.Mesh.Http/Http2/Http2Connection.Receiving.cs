@@ -17,6 +17,9 @@ public abstract partial class Http2Connection
     private FrameHeader _blockHead;
     private int _blockFrames;
 
+    /// <summary>Describes the rest of a DATA frame whose start has been delivered. Its length is 0 between frames.</summary>
+    private FrameHeader _restOfData;
+
     /// <summary>Timestamp of the HEADERS frame whose block is incomplete.</summary>
     private protected long? BlockStartedAt { get; private set; }
 
@@ -33,11 +36,11 @@ public abstract partial class Http2Connection
 
     private protected static Http2Exception Violation(string reason) => new(Http2ErrorCode.Protocol, reason);
 
-    /// <returns>The number of bytes consumed, which are complete frames.</returns>
+    /// <returns>The number of bytes consumed. The others must be passed again.</returns>
     /// <exception cref="Http2Exception">The connection cannot continue.</exception>
     private protected virtual int Receive(ReadOnlySpan<byte> bytes)
     {
-        var taken = 0;
+        var taken = ContinueData(bytes);
         while (bytes.Length - taken >= FrameHeader.Size)
         {
             var frame = FrameHeader.Read(bytes[taken..]);
@@ -53,6 +56,13 @@ public abstract partial class Http2Connection
 
             if (bytes.Length - taken < FrameHeader.Size + frame.Length)
             {
+                // A full frame spans two TLS records, so every upload would otherwise hold a receive buffer.
+                if (IsPublic && frame.Type == FrameType.Data && !frame.Has(FrameHeader.Padded))
+                {
+                    _restOfData = frame;
+                    taken += FrameHeader.Size + ContinueData(bytes[(taken + FrameHeader.Size)..]);
+                }
+
                 break;
             }
 
@@ -86,7 +96,7 @@ public abstract partial class Http2Connection
     }
 
     /// <summary>Handles a stream error (RFC 9113 section 5.4.2).</summary>
-    private protected void Reject(Http2Stream stream, Http2ErrorCode code, Exception failure)
+    private protected virtual void Reject(Http2Stream stream, Http2ErrorCode code, Exception failure)
     {
         ResetStream(stream, code, failure);
         CountReply();
@@ -103,6 +113,20 @@ public abstract partial class Http2Connection
         stream.HasPeerEnded = true;
         RemoveIfEnded(stream);
         Wake(stream);
+    }
+
+    /// <summary>Handles a part of a DATA frame's payload as a frame of its own.</summary>
+    /// <returns>The number of bytes consumed.</returns>
+    private int ContinueData(ReadOnlySpan<byte> bytes)
+    {
+        var (frame, count) = (_restOfData, Math.Min(_restOfData.Length, bytes.Length));
+        if (count > 0)
+        {
+            _restOfData = frame with { Length = frame.Length - count };
+            ReceiveFrame(count == frame.Length ? frame : frame with { Flags = 0, Length = count }, bytes[..count]);
+        }
+
+        return count;
     }
 
     private void ReceiveFrame(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -201,6 +225,7 @@ public abstract partial class Http2Connection
 
     private void ReceiveData(FrameHeader frame, ReadOnlySpan<byte> payload)
     {
+        CheckUnsentReplies();
         _window.Receive(payload.Length);
         var data = Unpadded(frame, payload);
         if (FindReceiving(frame.Stream) is not { } stream)
@@ -214,7 +239,8 @@ public abstract partial class Http2Connection
             throw Violation("DATA frame before the response headers.");
         }
 
-        stream.Window.Receive(payload.Length);
+        // Until the peer has acknowledged the settings, it may assume the default window (RFC 9113 section 6.9.3).
+        stream.Window.Receive(payload.Length, overdraft: _roundTrip is null ? Math.Max(0, InitialWindow - InitialStreamWindow) : 0);
         if (stream.Promised >= 0 && (stream.Promised -= data.Length) < 0)
         {
             GiveCredit(null, payload.Length);

@@ -7,10 +7,7 @@ namespace Konsul.Mesh.Http.Http2;
 /// <summary>Writes frames to the output buffer. Only DATA waits for the peer's windows and for space in the buffer.</summary>
 public abstract partial class Http2Connection
 {
-    /// <summary>Bytes in the output buffer from which DATA waits for the next flush.</summary>
-    private const int FullAt = 128 * 1024;
-
-    /// <summary>Acknowledgements and refusals that may queue up for a peer that does not read (CVE-2019-9512, 9514 and 9515).</summary>
+    /// <summary>Acknowledgements, credits and refusals that may queue up for a peer that does not read (CVE-2019-9512 to 9515).</summary>
     private const int MaxUnsentReplies = 10_000;
     private const int SettingSize = 6;
     private readonly FlushBuffer _output = new();
@@ -26,6 +23,11 @@ public abstract partial class Http2Connection
 
     /// <summary>Bytes that wait for the next flush.</summary>
     private protected int Unflushed => _output.Count;
+
+    /// <summary>
+    /// Bytes of DATA that the next flush can still take. Room is left for other frames, which would otherwise make the buffer grow.
+    /// </summary>
+    private int OutputRoom => ((IsPublic && _buffers.CopySize < BlockPool.BulkBlock ? 15 : 127) * 1024) - _output.Count;
 
     internal ValueTask Write(Http2Stream stream, ReadOnlyMemory<byte> data, bool endStream)
     {
@@ -157,7 +159,13 @@ public abstract partial class Http2Connection
     /// <exception cref="Http2Exception">Too many of them are waiting.</exception>
     private protected void CountReply()
     {
-        if (++_unsentReplies > MaxUnsentReplies)
+        _unsentReplies++;
+        CheckUnsentReplies();
+    }
+
+    private void CheckUnsentReplies()
+    {
+        if (_unsentReplies > MaxUnsentReplies)
         {
             throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "Too many unread acknowledgements and resets.");
         }
@@ -167,6 +175,7 @@ public abstract partial class Http2Connection
     {
         if (credit > 0 && !_isFinished)
         {
+            _unsentReplies++;
             BinaryPrimitives.WriteInt32BigEndian(Put(FrameType.WindowUpdate, 0, stream, sizeof(int)), credit);
         }
     }
@@ -184,7 +193,8 @@ public abstract partial class Http2Connection
     private bool TrySend(Http2Stream stream, ref ReadOnlyMemory<byte> data, bool endStream)
     {
         var count = (int)Math.Min(Math.Min(data.Length, FrameHeader.MaxLength), Math.Max(0, Math.Min(stream.Credit, _credit)));
-        if (count == 0 || _output.Count >= FullAt)
+        count = Math.Min(count, OutputRoom);
+        if (count <= 0)
         {
             return false;
         }
@@ -197,7 +207,7 @@ public abstract partial class Http2Connection
     /// <summary>Continues the pending writes, round robin by frame.</summary>
     private void SendQueued()
     {
-        while (_credit > 0 && _output.Count < FullAt && _sendQueue.TryDequeue(out var stream))
+        while (_credit > 0 && OutputRoom > 0 && _sendQueue.TryDequeue(out var stream))
         {
             var write = stream.Write!;
             var data = write.Unsent;

@@ -119,7 +119,7 @@ public abstract partial class Http2Connection
         {
             Close(unprocessed: false);
         }
-        else if (fellSilent)
+        else if (fellSilent && !IsPublic)
         {
             _readInterruption.Cancel();
         }

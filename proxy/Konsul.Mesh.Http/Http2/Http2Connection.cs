@@ -55,6 +55,9 @@ public abstract partial class Http2Connection : IDisposable, IThreadPoolWorkItem
 
     private protected int MaxHeadBytes { get; }
 
+    /// <inheritdoc cref="Http2ServerOptions.IsPublic"/>
+    private protected bool IsPublic { get; init; }
+
     /// <summary>Closes the connection at once, and fails its streams.</summary>
     public void Dispose()
     {

@@ -1,14 +1,14 @@
 using System.Globalization;
 using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Http.Hpack;
+using Konsul.Mesh.Net;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Http.Http2;
 
 /// <summary>The server's end of a connection that speaks HTTP/2 from its first byte (RFC 9113 section 3.3).</summary>
 public sealed class Http2ServerConnection : Http2Connection
 {
-    /// <summary>New streams are refused while more output than this waits. Response heads are not subject to flow control.</summary>
-    private const int MaxUnflushed = 4 * 1024 * 1024;
     private static readonly TimeSpan ChurnInterval = TimeSpan.FromSeconds(1);
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Stack<CancellationTokenSource> _spareSources = new();
@@ -24,6 +24,8 @@ public sealed class Http2ServerConnection : Http2Connection
 
     /// <summary>The two stream IDs between which the client last left a gap.</summary>
     private (int After, int Before) _skipped;
+    private TokenBucket? _provokedResets;
+    private TokenBucket? _discardedHeaders;
     private long? _pingedAt;
     private int _prefaceRead;
     private bool _hasClosed;
@@ -35,9 +37,15 @@ public sealed class Http2ServerConnection : Http2Connection
     public Http2ServerConnection(Stream stream, Http2ServerOptions options, TimeProvider time, Action<Http2ServerStream> accept)
         : base(
             stream, time, MaxTextLength(options), options.StreamWindow,
-            options.Buffers.InitialWindow(options.ConnectionWindow, divisor: 8), options.Buffers)
+            options.Buffers.InitialWindow(options.ConnectionWindow, divisor: options.IsPublic ? 64 : 8), options.Buffers)
     {
         (_options, _accept, _maxHandlers) = (options, accept, Math.Max(100, 2L * options.MaxStreams));
+        if (options.IsPublic)
+        {
+            IsPublic = true;
+            InitialStreamWindow = options.Buffers.InitialWindow(options.StreamWindow, divisor: 8192, minimum: BufferBudget.MinChunk);
+        }
+
         PutPreface(
             default,
             (Http2Setting.MaxConcurrentStreams, options.MaxStreams),
@@ -45,6 +53,12 @@ public sealed class Http2ServerConnection : Http2Connection
             (Http2Setting.MaxHeaderListSize, options.MaxHeadBytes),
             (Http2Setting.EnableConnectProtocol, 1));
     }
+
+    /// <summary>Whether the connection was ended with ENHANCE_YOUR_CALM.</summary>
+    public bool IsFlooded => Error?.Code == Http2ErrorCode.EnhanceYourCalm;
+
+    /// <summary>New streams are refused while more output than this waits. Response heads are not subject to flow control.</summary>
+    private int MaxUnflushed => (IsPublic ? 1 : 4) * 1024 * 1024;
 
     /// <summary>Completes when the connection is closed and its streams are disposed. Fails only if a callback throws.</summary>
     public Task RunAsync()
@@ -116,6 +130,16 @@ public sealed class Http2ServerConnection : Http2Connection
             stream.TrailerText = trailers;
             ReceiveEndStream(stream);
         }
+        else
+        {
+            Spend(ref _discardedHeaders, _options.MaxDiscardedHeaders);
+        }
+    }
+
+    private protected override void Reject(Http2Stream stream, Http2ErrorCode code, Exception failure)
+    {
+        base.Reject(stream, code, failure);
+        Spend(ref _provokedResets, _options.MaxProvokedResets);
     }
 
     private protected override void ReceiveReset(Http2Stream stream, Http2ErrorCode code)
@@ -240,12 +264,14 @@ public sealed class Http2ServerConnection : Http2Connection
 
     private void Refuse(int id, Http2ErrorCode code)
     {
+        Spend(ref _discardedHeaders, _options.MaxDiscardedHeaders);
         CountReply();
         PutReset(id, code);
     }
 
     private void Respond(int id, string status, bool hasRequestEnded)
     {
+        Spend(ref _discardedHeaders, _options.MaxDiscardedHeaders);
         CountReply();
         var block = HpackWriter.Begin();
         block.WriteKnown(HpackStaticTable.Status, status);
@@ -255,6 +281,14 @@ public sealed class Http2ServerConnection : Http2Connection
         if (!hasRequestEnded)
         {
             PutReset(id, Http2ErrorCode.None);
+        }
+    }
+
+    private void Spend(ref TokenBucket? limit, int burst)
+    {
+        if (!(limit ??= TokenBucket.ForFlood(burst, Time)).TryTake())
+        {
+            throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "Too many stream errors.");
         }
     }
 

@@ -35,6 +35,18 @@ public sealed record Http2ServerOptions
     /// <summary>Unread bytes per connection; at least 65,535. By default it takes 128 stalled uploads to block the others.</summary>
     public int ConnectionWindow { get; init; } = 32 * 1024 * 1024;
 
+    /// <summary>
+    /// Whether this is one of many untrusted clients. Its connection holds no receive buffer while it waits for DATA, queues less
+    /// output, and starts with smaller windows under a memory limit.
+    /// </summary>
+    public bool IsPublic { get; init; }
+
+    /// <summary>The burst of open streams that the client's errors may reset (CVE-2025-8671). More ends the connection.</summary>
+    public int MaxProvokedResets { get; init; } = int.MaxValue;
+
+    /// <summary>The burst of header blocks that are decoded only to be refused or ignored. More ends the connection.</summary>
+    public int MaxDiscardedHeaders { get; init; } = int.MaxValue;
+
     /// <summary>Limits the stream windows further when the process has a memory limit.</summary>
     public BufferBudget Buffers { get; init; } = BufferBudget.Shared;
 }

@@ -16,10 +16,13 @@ internal struct ReceiveWindow(int size)
     /// <summary>The credit that a WINDOW_UPDATE would grant now.</summary>
     public readonly int Owed => Size - Left - Unread;
 
+    /// <param name="overdraft">How far <see cref="Left"/> may fall below zero.</param>
     /// <exception cref="Http2Exception">The peer had no credit for it.</exception>
-    public void Receive(int count)
+    public void Receive(int count, int overdraft = 0)
     {
-        Left -= count <= Left ? count : throw new Http2Exception(Http2ErrorCode.FlowControl, "DATA frame exceeds the flow-control window.");
+        Left -= count <= Math.Max(0, Left + overdraft)
+            ? count
+            : throw new Http2Exception(Http2ErrorCode.FlowControl, "DATA frame exceeds the flow-control window.");
         Unread += count;
     }
 

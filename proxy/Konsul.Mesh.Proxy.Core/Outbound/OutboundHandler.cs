@@ -155,17 +155,17 @@ internal sealed class OutboundHandler(
     private Task ServeHttpAsync(ListenerState listener, SocketStream client, Stream stream, bool isHttp2, IPEndPoint? destination,
         PendingConnections.Entry pending, Stream? input = null)
     {
-        if (isHttp2 && BypassesKestrel(listener.Model))
-        {
-            var socket = new Http2Socket(LoopAffinity.Stay(client), input);
-            return http.ServeAsync(socket, CreateState(socket.Abort), outbound);
-        }
-
-        var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");
         var isFromOutside = listener.Model.Ingress is not null;
         var guarded = isHttp2 && isFromOutside
             ? new FloodGuardStream(input ?? stream, new Http2FloodGuard(options, time), bounds.Floods)
             : input;
+        if (isHttp2 && BypassesKestrel(listener.Model))
+        {
+            var socket = new Http2Socket(LoopAffinity.Stay(client), stream, guarded);
+            return http.ServeAsync(socket, CreateState(socket.Abort), isFromOutside ? ingress : outbound);
+        }
+
+        var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");
         var connection = new StreamConnection(client, stream, id, isHttp2, time, guarded);
         var state = CreateState(connection.Abort);
         return http.ServeAsync(connection, state, isHttp2, !listener.Model.Exposed.IsEmpty ? null : isFromOutside ? ingress : outbound);
@@ -178,7 +178,6 @@ internal sealed class OutboundHandler(
         };
     }
 
-    /// <summary>Whether a listener's HTTP/2 is served on the event loop. Clients that are not the local app always get Kestrel's.</summary>
-    private bool BypassesKestrel(ListenerModel model) =>
-        options.FastestLane == Lane.Fast && model is { Ingress: null, Exposed.IsEmpty: true };
+    /// <summary>Whether a listener's HTTP/2 goes to the proxy's own server.</summary>
+    private bool BypassesKestrel(ListenerModel model) => options.FastestLane == Lane.Fast && model.Exposed.IsEmpty;
 }

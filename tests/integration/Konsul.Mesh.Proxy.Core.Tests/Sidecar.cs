@@ -183,6 +183,15 @@ internal sealed class Sidecar : IAsyncDisposable
         return new HttpClient(handler) { BaseAddress = new Uri($"http://127.0.0.1:{port}"), DefaultRequestVersion = HttpVersion.Version11, Timeout = Long };
     }
 
+    /// <summary>Makes it an ingress gateway that sends every host to the upstream api.</summary>
+    /// <returns>The port.</returns>
+    public async Task<int> AddIngressAsync(bool usesTls)
+    {
+        var port = new IngressPort(0, ServiceProtocol.Http, usesTls ? new() { Enabled = true } : null, [new("*", "api.default.dc1")]);
+        await MustApplyAsync(s => s with { Gateway = new() { Address = "127.0.0.1", Ingress = [port] } });
+        return Port("ingress:0");
+    }
+
     public async ValueTask DisposeAsync()
     {
         await Engine.DisposeAsync();

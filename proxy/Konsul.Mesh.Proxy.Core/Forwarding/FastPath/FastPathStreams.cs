@@ -5,7 +5,7 @@ using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
-/// <summary>The fast path of one HTTP/2 connection from the local app: its reusable streams and their idle timeouts.</summary>
+/// <summary>The fast path of one HTTP/2 connection: its reusable streams and their idle timeouts.</summary>
 internal sealed class FastPathStreams : IDisposable
 {
     private readonly Lock _lock = new();
@@ -29,7 +29,7 @@ internal sealed class FastPathStreams : IDisposable
     public bool TryServe(Http2ServerStream stream)
     {
         FallbackReason? reason = !FastPathRequest.IsEnabled(_options) ? FallbackReason.Connection
-            : stream.Scheme != "http" ? FallbackReason.RequestLine
+            : stream.Scheme is not ("http" or "https") ? FallbackReason.RequestLine
             : null;
         if (reason is null && Rent() is var fast && (reason = fast.TryServe(stream)) is not null)
         {

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
-/// <summary>Serves the local app's HTTP/2 connections, and waits for them or aborts them when the proxy stops.</summary>
+/// <summary>Serves the HTTP/2 connections of the local app and of ingress clients, and drains them when the proxy stops.</summary>
 internal sealed class Http2Host(ILogger log)
 {
     /// <summary>More than a sidecar adds to a request, pseudo-headers included.</summary>
@@ -21,7 +21,7 @@ internal sealed class Http2Host(ILogger log)
     private readonly TaskCompletionSource<IHttpApplication<RequestContext>> _application =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private readonly Dictionary<Http2AppConnection, Task> _open = [];
+    private readonly Dictionary<Http2DownstreamConnection, Task> _open = [];
 
     /// <summary>The limits on HTTP clients, which Kestrel applies too.</summary>
     public static Http2ServerOptions LimitsOf(ProxyEngineOptions options)
@@ -42,6 +42,16 @@ internal sealed class Http2Host(ILogger log)
         };
     }
 
+    /// <summary>The same for clients that are untrusted, and far enough away to need larger stream windows.</summary>
+    public static Http2ServerOptions PublicLimitsOf(ProxyEngineOptions options) => LimitsOf(options) with
+    {
+        IsPublic = true,
+        StreamWindow = 1024 * 1024,
+        ConnectionWindow = 4 * 1024 * 1024,
+        MaxProvokedResets = options.MaxEarlyResets,
+        MaxDiscardedHeaders = options.MaxUselessFrames,
+    };
+
     /// <summary>Connections wait until this is called.</summary>
     public void Start(IHttpApplication<RequestContext> application) => _application.SetResult(application);
 
@@ -54,7 +64,7 @@ internal sealed class Http2Host(ILogger log)
 
         // The connection's timer belongs to the loop that creates it.
         await new LoopSwitch(socket.Loop);
-        using var connection = new Http2AppConnection(socket, state, pipeline, application, log)
+        using var connection = new Http2DownstreamConnection(socket, state, pipeline, application, log)
         {
             ConnectionClosedRequested = closing,
         };
@@ -82,7 +92,7 @@ internal sealed class Http2Host(ILogger log)
     /// <summary>Called once the connections are closing. Aborts those that are still open at <paramref name="limit"/>.</summary>
     public async Task StopAsync(CancellationToken limit)
     {
-        KeyValuePair<Http2AppConnection, Task>[] open;
+        KeyValuePair<Http2DownstreamConnection, Task>[] open;
         lock (_open)
         {
             open = [.. _open];

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Transport.Loops;
@@ -7,17 +8,21 @@ using Konsul.Mesh.Transport.Streams;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
 /// <summary>
-/// The socket of an app's HTTP/2 connection. Between two reads it migrates to the event loop that the load calls for; streams that are
+/// The socket of a client's HTTP/2 connection. Between two reads it migrates to the event loop that the load calls for; streams that are
 /// open then finish on the links of their old loop. Disposing only sends FIN; <see cref="Abort"/> closes the socket.
 /// </summary>
 /// <param name="client">Owned.</param>
-/// <param name="input">Read instead of <paramref name="client"/> when protocol detection has read ahead.</param>
-internal sealed class Http2Socket(SocketStream client, Stream? input) : DuplexStream
+/// <param name="stream">The plaintext or decrypted stream; not owned.</param>
+/// <param name="input">Read instead of <paramref name="stream"/> when the input is inspected first.</param>
+internal sealed class Http2Socket(SocketStream client, Stream stream, Stream? input) : DuplexStream
 {
-    private readonly Stream _input = input ?? client;
+    private readonly Stream _input = input ?? stream;
     private readonly TaskCompletionSource _inputEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public EventLoop? Loop => (client as LoopStream)?.Loop;
+
+    /// <summary>Null for the local app.</summary>
+    public FloodGuardStream? FloodGuard => _input as FloodGuardStream;
 
     /// <summary>Completes when a read has met the client's FIN or an error.</summary>
     public Task InputEnded => _inputEnded.Task;
@@ -48,9 +53,20 @@ internal sealed class Http2Socket(SocketStream client, Stream? input) : DuplexSt
     }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        client.WriteAsync(buffer, cancellationToken);
+        stream.WriteAsync(buffer, cancellationToken);
 
     public void Abort() => client.Dispose();
+
+    /// <summary>Sends close_notify before the FIN. No write may be pending.</summary>
+    public override async ValueTask DisposeAsync()
+    {
+        if (stream is SslStream tls)
+        {
+            await tls.ShutdownAsync();
+        }
+
+        await base.DisposeAsync();
+    }
 
     protected override void Dispose(bool disposing)
     {

@@ -44,7 +44,7 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
             RequestHeaderEncodingSelector = static _ => System.Text.Encoding.Latin1,
             ResponseHeaderEncodingSelector = static _ => System.Text.Encoding.Latin1,
         };
-        var (limits, shared) = (kestrel.Limits, Http2Host.LimitsOf(options));
+        var (limits, shared) = (kestrel.Limits, Http2Host.PublicLimitsOf(options));
         limits.KeepAliveTimeout = shared.IdleTimeout;
         limits.MaxRequestBodySize = null;
         limits.MaxRequestLineSize = shared.MaxRequestLineBytes;
@@ -55,10 +55,10 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         limits.MinRequestBodyDataRate = null;
         limits.MinResponseDataRate = null;
         limits.RequestHeadersTimeout = shared.HeadTimeout;
-        limits.Http2.InitialConnectionWindowSize = options.Buffers.InitialWindow(4 * 1024 * 1024, divisor: 64);
-        limits.Http2.InitialStreamWindowSize = options.Buffers.InitialWindow(1024 * 1024, divisor: 512);
-        limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(15);
-        limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(5);
+        limits.Http2.InitialConnectionWindowSize = options.Buffers.InitialWindow(shared.ConnectionWindow, divisor: 64);
+        limits.Http2.InitialStreamWindowSize = options.Buffers.InitialWindow(shared.StreamWindow, divisor: 512);
+        limits.Http2.KeepAlivePingDelay = shared.KeepAlivePingDelay;
+        limits.Http2.KeepAlivePingTimeout = shared.KeepAlivePingTimeout;
 
         // Exceeding this limit fails the whole connection, not just the request.
         limits.Http2.MaxRequestHeaderFieldSize = limits.MaxRequestHeadersTotalSize;

@@ -81,7 +81,7 @@ internal sealed class KestrelHost : IAsyncDisposable
         await connection.DisposeAsync();
     }
 
-    /// <summary>Serves an HTTP/2 connection of the local app, without Kestrel, until it is over.</summary>
+    /// <summary>Serves an HTTP/2 connection without Kestrel, until it is over.</summary>
     public Task ServeAsync(Http2Socket socket, ConnectionState state, RequestPipeline pipeline) =>
         _http2.ServeAsync(socket, state, pipeline, _closing.Token);
 

@@ -41,7 +41,7 @@ internal sealed class RequestContext : ProxyRequest
         Transformer = new RequestTransformer(this);
     }
 
-    /// <summary>Null for a stream of the local app's HTTP/2, which Kestrel does not serve.</summary>
+    /// <summary>Null for an HTTP/2 stream that Kestrel does not serve.</summary>
     public StreamConnection? Carrier { get; }
 
     public HttpTransformer Transformer { get; }

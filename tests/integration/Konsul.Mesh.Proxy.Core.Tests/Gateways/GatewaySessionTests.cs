@@ -13,7 +13,7 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
 
 /// <summary>Two gateways in front of an app that counts a caller's visits in his session.</summary>
-public sealed class GatewaySessionTests : IAsyncLifetime
+public class GatewaySessionTests : IAsyncLifetime
 {
     private readonly CertFactory _certs = new();
     private readonly List<IAsyncDisposable> _running = [];
@@ -21,6 +21,8 @@ public sealed class GatewaySessionTests : IAsyncLifetime
     private readonly List<int> _ports = [];
     private RedisProcess _redis = null!;
     private HttpClient _browser = null!;
+
+    protected virtual Version Version => HttpVersion.Version11;
 
     public async ValueTask InitializeAsync()
     {
@@ -49,10 +51,12 @@ public sealed class GatewaySessionTests : IAsyncLifetime
         }
 
         _browser = new HttpClient(new SocketsHttpHandler { CookieContainer = _cookies, UseProxy = false });
+        (_browser.DefaultRequestVersion, _browser.DefaultVersionPolicy) = (Version, HttpVersionPolicy.RequestVersionExact);
     }
 
     public async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         _browser?.Dispose();
         foreach (var running in Enumerable.Reverse(_running))
         {
@@ -109,4 +113,9 @@ public sealed class GatewaySessionTests : IAsyncLifetime
     }
 
     private Task<string> VisitAsync(int gateway, string path = "/") => _browser.GetStringAsync(new Uri($"http://127.0.0.1:{_ports[gateway]}{path}"));
+
+    public sealed class OverHttp2 : GatewaySessionTests
+    {
+        protected override Version Version => HttpVersion.Version20;
+    }
 }

@@ -7,7 +7,7 @@ using Konsul.Mesh.TestKit;
 namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
 
 /// <summary>A hit grants nothing that the destination's intentions would refuse.</summary>
-public sealed partial class ResponseCacheTests
+public partial class ResponseCacheTests
 {
     [Fact]
     public async Task StoredResponse_AfterADeny_IsNeverServedAgain()

@@ -15,7 +15,7 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
 
 /// <summary>The origins number their responses, and send the request's <c>re-NAME</c> headers back as <c>NAME</c>.</summary>
-public sealed partial class ResponseCacheTests : IAsyncLifetime
+public partial class ResponseCacheTests : IAsyncLifetime
 {
     private const string Api = "api.default.dc1";
     private const string Shop = "shop.default.dc1";
@@ -30,6 +30,8 @@ public sealed partial class ResponseCacheTests : IAsyncLifetime
     private Sidecar _gateway = null!;
     private HttpClient _client = null!;
     private int _calls;
+
+    protected virtual Version Version => HttpVersion.Version11;
 
     public async ValueTask InitializeAsync()
     {
@@ -51,6 +53,7 @@ public sealed partial class ResponseCacheTests : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         _gate.TrySetResult();
         _client.Dispose();
         foreach (var running in _running)
@@ -200,8 +203,10 @@ public sealed partial class ResponseCacheTests : IAsyncLifetime
     [Fact]
     public async Task Response_FramedForTrailers_ReachesNoOtherClient()
     {
-        Assert.Equal(("api 1", "api 2"), (await GetAsync("/", "te: trailers"), await GetAsync("/")));
-        Assert.Equal("api 2", await GetAsync("/", "te: trailers"));
+        // HTTP/2 has one framing for all clients.
+        var shared = Version.Major == 1 ? "api 2" : "api 1";
+        Assert.Equal(("api 1", shared), (await GetAsync("/", "te: trailers"), await GetAsync("/")));
+        Assert.Equal(shared, await GetAsync("/", "te: trailers"));
     }
 
     [Fact]
@@ -311,6 +316,7 @@ public sealed partial class ResponseCacheTests : IAsyncLifetime
     private async Task<HttpResponseMessage> SendAsync(string target, params string[] headers)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, target);
+        (request.Version, request.VersionPolicy) = (Version, HttpVersionPolicy.RequestVersionExact);
         foreach (var header in headers.Select(h => h.Split(": ", 2)))
         {
             Assert.True(request.Headers.TryAddWithoutValidation(header[0], header[1]));
@@ -323,5 +329,10 @@ public sealed partial class ResponseCacheTests : IAsyncLifetime
     {
         using var response = await SendAsync(target, headers);
         return await response.Content.ReadAsStringAsync();
+    }
+
+    public sealed class OverHttp2 : ResponseCacheTests
+    {
+        protected override Version Version => HttpVersion.Version20;
     }
 }

@@ -38,16 +38,18 @@ public sealed class FastPathHttp2FuzzTests
     private static readonly int[] Sizes = [1, 3, 3, 3, 100, 100, 100, 1000, 5000, 16_384, 70_000];
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task Streams_OnEveryPath_AreTheSameToAppAndClient(int app)
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    public async Task Streams_OnEveryPath_AreTheSameToAppAndClient(int app, bool isIngress)
     {
         var isLong = int.TryParse(Environment.GetEnvironmentVariable("KONSUL_FUZZ"), CultureInfo.InvariantCulture, out var asked);
         var (rounds, seed) = isLong ? (Math.Max(1, asked / 20 / Round), Environment.TickCount) : (1, 1);
         foreach (var roundSeed in Enumerable.Range(seed, rounds))
         {
             TestContext.Current.TestOutputHelper!.WriteLine($"seed {roundSeed}");
-            var setup = new LaneSetup(Client: 2, app) { AllowsFallbacks = true, UsesRealTime = true };
+            var setup = new LaneSetup(Client: 2, app) { IsIngress = isIngress, AllowsFallbacks = true, UsesRealTime = true };
             await LaneComparison.RunAsync(setup, run => PlayAsync(run, new Random(roundSeed), app));
         }
     }

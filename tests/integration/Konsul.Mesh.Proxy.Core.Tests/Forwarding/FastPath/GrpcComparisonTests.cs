@@ -9,22 +9,23 @@ using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness.LaneRun;
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
 /// <summary>gRPC calls stay on the fast path, and end with the same status as on the general path.</summary>
-public sealed class GrpcComparisonTests
+public class GrpcComparisonTests
 {
     internal const string Call =
         "POST /s.S/M | content-type: application/grpc | te: trailers | grpc-timeout: 1H | x-a-bin: AA | x-a-bin: Bw";
     internal const string Reply = "200 OK | content-type: application/grpc";
     internal const string Success = "grpc-status: 0";
 
-    private static readonly LaneSetup Grpc = new(Client: 2, App: 2) { Protocol = ServiceProtocol.Grpc };
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    private protected virtual LaneSetup Grpc => new(Client: 2, App: 2) { Protocol = ServiceProtocol.Grpc };
 
     [Theory]
     [InlineData(ServiceProtocol.Grpc, 2)]
     [InlineData(ServiceProtocol.Auto, 2)]
     [InlineData(ServiceProtocol.Grpc, 1)]
     public Task UnaryCalls(ServiceProtocol protocol, int version) =>
-        LaneComparison.RunAsync(new(version, App: 2) { Protocol = protocol, MixesPaths = protocol == ServiceProtocol.Auto }, async run =>
+        LaneComparison.RunAsync(SetupFor(protocol, version), async run =>
         {
             await run.ForwardAsync(Call, "ping", "", Reply, "pong", Success);
             await run.ForwardAsync(Call, Body(100_000), "", Reply, Body(100_000), Success);
@@ -252,5 +253,14 @@ public sealed class GrpcComparisonTests
         app.End("!", Success);
         await client.CompleteAsync("pong!");
         Assert.Equal("0", client.GrpcStatus);
+    }
+
+    /// <summary>An ingress gateway speaks HTTP/2 to an app only if the service declares it.</summary>
+    private LaneSetup SetupFor(ServiceProtocol protocol, int version) =>
+        Grpc with { Client = version, Protocol = Grpc.IsIngress ? Grpc.Protocol : protocol, MixesPaths = protocol == ServiceProtocol.Auto };
+
+    public sealed class AtAnIngress : GrpcComparisonTests
+    {
+        private protected override LaneSetup Grpc => base.Grpc with { IsIngress = true };
     }
 }

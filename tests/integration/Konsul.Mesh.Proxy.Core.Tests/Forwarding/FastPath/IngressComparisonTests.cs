@@ -7,8 +7,8 @@ using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.PolicyComparisonTe
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
-/// <summary>HTTP/1.1 through an ingress gateway stays on the fast path and is treated as on the general path.</summary>
-public sealed class IngressComparisonTests
+/// <summary>A request through an ingress gateway stays on the fast path and is treated as on the general path.</summary>
+public class IngressComparisonTests
 {
     private const string Forged =
         "x-forwarded-for: 192.0.2.1, 192.0.2.2 | X-Forwarded-For: 192.0.2.3 | x_forwarded_for: 192.0.2.4 | x-forwarded-proto: ftp | "
@@ -16,12 +16,27 @@ public sealed class IngressComparisonTests
 
     private static readonly IngressHost Api = new("api.example.com", LanePair.Cluster);
 
+    protected virtual int Client => 1;
+
+    [Fact]
+    public Task BrowserNavigation() => LaneComparison.RunAsync(new(Client) { IsIngress = true }, async run =>
+    {
+        var cookies = Client == 2 ? "cookie: a=1 | cookie: b=2" : "cookie: a=1; b=2";
+        var client = await run.SendAsync(
+            $"GET / | upgrade-insecure-requests: 1 | sec-fetch-mode: navigate | {cookies} | priority: u=0, i | te: trailers");
+        var app = await run.AcceptAsync(client);
+        app.Send(Ok, "ok");
+
+        await client.CompleteAsync("ok");
+        Assert.Equal(("a=1; b=2", "u=0, i"), (app.Head!["cookie"], app.Head["priority"]));
+    });
+
     [Theory]
     [InlineData(false, 0)]
     [InlineData(true, 0)]
     [InlineData(true, 2)]
     public Task HostRoutingAndHeaders(bool usesTls, int trustedHops) =>
-        LaneComparison.RunAsync(new() { Options = o => o with { TrustedHops = trustedHops } }, async run =>
+        LaneComparison.RunAsync(new(Client) { Options = o => o with { TrustedHops = trustedHops } }, async run =>
         {
             var edits = Edits(add: "x-edit", set: "x-forwarded-port", remove: "x-secret");
             await OpenAsync(run, usesTls, [Api with { RequestHeaders = edits, ResponseHeaders = edits }]);
@@ -36,7 +51,8 @@ public sealed class IngressComparisonTests
                 },
                 new RouteRule { Shares = [LanePair.All] });
 
-            var (_, app) = await run.ForwardAsync($"GET /a%40b | host: API.example.com:443 | x-secret: 1 | {Forged}");
+            var forged = Client == 2 ? Forged.ToLowerInvariant() : Forged;
+            var (_, app) = await run.ForwardAsync($"GET /a%40b | host: API.example.com:443 | x-secret: 1 | {forged}");
             await run.ForwardAsync("GET / | host: api.example.com | x-forwarded-for: 192.0.2.1", response: "500 Oops | x-secret: 1");
             await run.ForwardAsync("POST / | host: api.example.com | x-edit: 1", Body(100_000), responseBody: Body(100_000));
             await run.StatusAsync("GET / | host: api.example.com.");
@@ -48,7 +64,7 @@ public sealed class IngressComparisonTests
         });
 
     [Fact]
-    public Task Host_ThatTheServerNameDoesNotCover_Gets421() => LaneComparison.RunAsync(new(), async run =>
+    public Task Host_ThatTheServerNameDoesNotCover_Gets421() => LaneComparison.RunAsync(new(Client), async run =>
     {
         // Hosts of one cluster share a service, so the second needs a cluster of its own.
         await run.Pair.Web.AddUpstreamAsync("shop", ServiceProtocol.Http);
@@ -63,7 +79,7 @@ public sealed class IngressComparisonTests
     public Task Retry_AppliesThePolicyOnce()
     {
         var (token, keys) = (Token(Issuer), KeysOf(Issuer));
-        var setup = new LaneSetup { UsesRealTime = true, Options = o => o with { TrustedHops = 1 } };
+        var setup = new LaneSetup(Client) { UsesRealTime = true, Options = o => o with { TrustedHops = 1 } };
         return LaneComparison.RunAsync(setup, async run =>
         {
             var edits = Edits(add: "x-edit");
@@ -92,7 +108,7 @@ public sealed class IngressComparisonTests
 
     /// <summary>The path is chosen before the edit, and a fixed response needs the general one.</summary>
     [Fact]
-    public Task Route_ThatMatchesAHeaderAddedByTheGateway_Applies() => LaneComparison.RunAsync(new(), async run =>
+    public Task Route_ThatMatchesAHeaderAddedByTheGateway_Applies() => LaneComparison.RunAsync(new(Client), async run =>
     {
         await OpenAsync(run, usesTls: false, [Api with { RequestHeaders = Edits(add: "x-edit") }]);
         await run.Pair.RouteAsync(
@@ -108,7 +124,7 @@ public sealed class IngressComparisonTests
     public Task ResponseHeaders_ApplyToTheGatewaysOwnResponses()
     {
         var (token, keys) = ($" | authorization: Bearer {Token(Issuer)}", KeysOf(Issuer));
-        return LaneComparison.RunAsync(new(), async run =>
+        return LaneComparison.RunAsync(new(Client), async run =>
         {
             await OpenAsync(run, usesTls: false, [Api with { Permission = Permission(), ResponseHeaders = Edits(add: "x-edit") }], keys);
             await LimitAsync(run, 1);
@@ -125,7 +141,7 @@ public sealed class IngressComparisonTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public Task Hosts_ThatDifferInTheirPort_AreRoutedByIt(bool usesTls) => LaneComparison.RunAsync(new(), async run =>
+    public Task Hosts_ThatDifferInTheirPort_AreRoutedByIt(bool usesTls) => LaneComparison.RunAsync(new(Client), async run =>
     {
         await run.Pair.Web.AddUpstreamAsync("empty", ServiceProtocol.Http);
         await OpenAsync(run, usesTls, [Api, new("api.example.com:9443", "empty.default.dc1")]);
@@ -140,7 +156,7 @@ public sealed class IngressComparisonTests
     public Task TokensAndRateLimits()
     {
         var (good, poor, keys) = (Token(Issuer), Token(Issuer, role: "user"), KeysOf(Issuer));
-        return LaneComparison.RunAsync(new() { Options = o => o with { TrustedHops = 1 } }, async run =>
+        return LaneComparison.RunAsync(new(Client) { Options = o => o with { TrustedHops = 1 } }, async run =>
         {
             await OpenAsync(run, usesTls: false, [Api with { Permission = Permission(), ResponseHeaders = Edits(add: "x-edit") }], keys);
             await LimitAsync(run, 2);
@@ -170,5 +186,10 @@ public sealed class IngressComparisonTests
             Gateway = new() { Address = "127.0.0.1", Ingress = [port], TokenProviders = keys is null ? [] : [Provider(keys)] },
         });
         run.Reconnect(run.Pair.Web.Port("ingress:0"), usesTls ? Api.Host : null);
+    }
+
+    public sealed class OverHttp2 : IngressComparisonTests
+    {
+        protected override int Client => 2;
     }
 }

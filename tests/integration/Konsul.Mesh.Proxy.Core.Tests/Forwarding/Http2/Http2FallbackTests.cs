@@ -10,12 +10,14 @@ using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.Http2Wire;
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Http2;
 
 /// <summary>The general path behaves on the proxy's own HTTP/2 streams as it does on Kestrel's.</summary>
-public sealed class Http2FallbackTests
+public class Http2FallbackTests
 {
     private static readonly TimeSpan Limit = Eventually.DefaultTimeout;
     private static readonly byte[] Put = [0x02, 3, .. "PUT"u8, .. Get[1..]];
 
     public static TheoryData<Lane> Servers => Http2Pair.Servers;
+
+    protected virtual bool IsIngress => false;
 
     [Theory]
     [MemberData(nameof(Servers))]
@@ -33,7 +35,7 @@ public sealed class Http2FallbackTests
             ("GET", "304 Not Modified\r\nContent-Length: 5\r\n\r\n", "304 content-length=5 date |  | "),
             ("GET", "426 Upgrade Required\r\nUpgrade: foo\r\nContent-Length: 0\r\n\r\n", "426 content-length=0 date |  | "),
         ];
-        await using var pair = await Http2Pair.StartAsync(lane);
+        await using var pair = await StartAsync(lane);
         await pair.RouteAsync(Http2Pair.Forward);
 
         foreach (var (method, sent, received) in cases)
@@ -58,13 +60,13 @@ public sealed class Http2FallbackTests
             ("HEAD", Respond(200, "hi"), $"200 content-length=2 {Text} date |  | "),
             ("GET", Respond(204, ""), $"204 {Text} date |  | "),
             ("GET", new() { Redirect = new() { Path = "/new" } }, "302 content-length=0 date location=/new?q=1 |  | "),
-            ("HEAD", unreachable, $"503 content-length=45 {Text} date x-edit=1 x-konsul-response-flags=UH |  | "),
+            ("HEAD", unreachable, $"503 content-length={(IsIngress ? 41 : 45)} {Text} date x-edit=1 x-konsul-response-flags=UH |  | "),
 
             // Neither can be sent, so the application fails.
             ("GET", Respond(205, "hi"), "500 content-length=0 date |  | "),
             ("GET", Respond(200, "hi", Map("x-a", "1\r\nx-b: 2")), "500 content-length=0 date |  | "),
         ];
-        await using var pair = await Http2Pair.StartAsync(lane);
+        await using var pair = await StartAsync(lane);
         await pair.Web.SetEndpointsAsync("api");
 
         foreach (var (method, rule, received) in cases)
@@ -81,7 +83,7 @@ public sealed class Http2FallbackTests
     [MemberData(nameof(Servers))]
     public async Task Expect100Continue_IsAnsweredWhenTheBodyIsWanted(Lane lane)
     {
-        await using var pair = await Http2Pair.StartAsync(lane);
+        await using var pair = await StartAsync(lane);
         using var request = Http2Pair.Request("POST");
         (request.Content, request.Headers.ExpectContinue) = (new StringContent("hello"), true);
 
@@ -98,9 +100,9 @@ public sealed class Http2FallbackTests
     [MemberData(nameof(Servers))]
     public async Task Retry_WhileTheUploadWaitsForTheClient_ReplaysTheBodyAndReadsTheRest(Lane lane)
     {
-        await using var pair = await Http2Pair.StartAsync(lane);
+        await using var pair = await StartAsync(lane);
         await pair.RouteAsync(Http2Pair.Forward with { Retry = new RetryPolicy { NumRetries = 1, On = ["5xx"] } });
-        using var client = await PlainAsync(pair.Port);
+        using var client = await pair.ConnectAsync();
         await client.SendAsync(Frame(Headers, EndHeaders, 1, [.. Put, .. Literal("content-length", "6")]));
         await client.SendAsync(Frame(Data, 0, 1, "one"u8));
         var (first, _) = await pair.AcceptAsync();
@@ -119,9 +121,9 @@ public sealed class Http2FallbackTests
     [MemberData(nameof(Servers))]
     public async Task LocalReply_BeforeTheUploadHasEnded_IsFollowedByAResetWithoutError(Lane lane)
     {
-        await using var pair = await Http2Pair.StartAsync(lane);
+        await using var pair = await StartAsync(lane);
         await pair.RouteAsync(new RouteRule { Response = new() { StatusCode = 403, Body = "no" } });
-        using var client = await PlainAsync(pair.Port);
+        using var client = await pair.ConnectAsync();
 
         await client.SendAsync(Frame(Headers, EndHeaders, 1, Put));
 
@@ -134,9 +136,9 @@ public sealed class Http2FallbackTests
     public async Task RequestTimeout_WhileTheClientsWindowIsClosed_ResetsTheStream(Lane lane)
     {
         var (time, timeout) = (new ManualTimeProvider(DateTimeOffset.UtcNow), TimeSpan.FromSeconds(1));
-        await using var pair = await Http2Pair.StartAsync(lane, time: time);
+        await using var pair = await StartAsync(lane, time: time);
         await pair.RouteAsync(Http2Pair.Forward with { Shares = [Http2Pair.Forward.Shares[0] with { RequestTimeout = timeout }] });
-        using var client = await PlainAsync(pair.Port, 0, 4, 0, 0, 0, 0);
+        using var client = await pair.ConnectAsync(0, 4, 0, 0, 0, 0);
         await client.SendAsync(Frame(Headers, EndHeaders | EndStream, 1, Get));
         var (app, _) = await pair.AcceptAsync();
         await app.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhe");
@@ -151,7 +153,7 @@ public sealed class Http2FallbackTests
     [MemberData(nameof(Servers))]
     public async Task Mirror_GetsTheTargetAndTheBody(Lane lane)
     {
-        await using var pair = await Http2Pair.StartAsync(lane);
+        await using var pair = await StartAsync(lane);
         await pair.RouteAsync(Http2Pair.Forward with { Mirror = new RouteMirror(Http2Pair.Cluster, 100) });
         using var request = Http2Pair.Request("POST", "/a%20b?q=1");
         request.Content = new StringContent("hello");
@@ -180,5 +182,13 @@ public sealed class Http2FallbackTests
 
         static string Fields(params HttpHeaders[] all) => string.Join(' ', all.SelectMany(h => h.NonValidated)
             .Select(h => h.Key == "Date" ? "date" : $"{h.Key.ToLowerInvariant()}={h.Value}").Order(StringComparer.Ordinal));
+    }
+
+    private Task<Http2Pair> StartAsync(Lane lane, ProxyEngineOptions? options = null, TimeProvider? time = null) =>
+        Http2Pair.StartAsync(IsIngress, lane, options, time);
+
+    public sealed class AtAnIngress : Http2FallbackTests
+    {
+        protected override bool IsIngress => true;
     }
 }

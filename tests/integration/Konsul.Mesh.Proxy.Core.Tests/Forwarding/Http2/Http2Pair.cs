@@ -4,11 +4,12 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
+using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Http2;
 
-/// <summary>Two sidecars between an HTTP/2 client and an HTTP/1.1 app whose connections the test operates.</summary>
+/// <summary>Two proxies between an HTTP/2 client and an HTTP/1.1 app whose connections the test operates.</summary>
 internal sealed class Http2Pair : IAsyncDisposable
 {
     public const string Cluster = "api.default.dc1";
@@ -42,18 +43,27 @@ internal sealed class Http2Pair : IAsyncDisposable
 
     public HttpClient Client { get; private set; } = null!;
 
-    public static async Task<Http2Pair> StartAsync(Lane lane, ProxyEngineOptions? options = null, TimeProvider? time = null)
+    public static async Task<Http2Pair> StartAsync(bool isIngress, Lane lane, ProxyEngineOptions? options = null, TimeProvider? time = null)
     {
         var pair = new Http2Pair();
         pair._api = await Sidecar.ForAppAsync(pair._certs, "api", pair._app.Port, ServiceProtocol.Http);
         pair.Web = await Sidecar.StartAsync(pair._certs, "web", (options ?? Sidecar.LongTimeouts) with { FastestLane = lane }, time: time);
         pair.Port = await pair.Web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", pair._api.InboundPort));
-        pair.Client = Sidecar.Client(pair.Port, handler => handler.Expect100ContinueTimeout = Timeout.InfiniteTimeSpan);
+        pair.Port = isIngress ? await pair.Web.AddIngressAsync(usesTls: true) : pair.Port;
+        pair.Client = Sidecar.Client(pair.Port, handler =>
+        {
+            handler.Expect100ContinueTimeout = Timeout.InfiniteTimeSpan;
+            handler.SslOptions.RemoteCertificateValidationCallback = (_, _, _, _) => true;
+        });
+        pair.Client.BaseAddress = new Uri($"{(isIngress ? "https" : "http")}://127.0.0.1:{pair.Port}");
         return pair;
     }
 
     public static HttpRequestMessage Request(string method, string target = "/") =>
         new(new HttpMethod(method), target) { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+
+    public Task<Http2Wire> ConnectAsync(params byte[] settings) =>
+        Client.BaseAddress!.Scheme == "https" ? Http2Wire.PeerAsync(Port, _certs, settings) : Http2Wire.PlainAsync(Port, settings);
 
     public Task RouteAsync(RouteRule rule) =>
         Web.MustApplyAsync(s => s with { RouteTables = s.RouteTables.SetItem(Cluster, new RouteTable(Cluster, [rule])) });

@@ -23,7 +23,7 @@ public sealed class Http2SocketTests
         using var client = LoopAffinity.Stay(await transport.ConnectAsync(listener.LocalEndpoint, default));
         await Task.Yield();
         using var peer = new NetworkStream(await listener.AcceptSocketAsync(), ownsSocket: true);
-        using var socket = new Http2Socket(client, input: null);
+        using var socket = new Http2Socket(client, client, input: null);
         var large = new byte[16 * 1024 * 1024];
         Assert.Equal(1, socket.Loop!.Index);
 

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Kestrel;
 
-/// <summary>Clients that use HTTP/2 against the proxy, on the app's side and on the mesh's: they are cut off or held back, and others are served.</summary>
+/// <summary>Clients that use HTTP/2 against the proxy are cut off or held back, and others are served.</summary>
 [Collection(nameof(Floods))]
 public sealed class Http2AttackTests
 {
@@ -18,11 +18,19 @@ public sealed class Http2AttackTests
     private static readonly byte[] Piece = new byte[16 * 1024];
     private readonly CertFactory _certs = new();
 
+    public enum From
+    {
+        App,
+        Peer,
+        Ingress,
+    }
+
     /// <summary>CVE-2023-44487.</summary>
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public Task RapidReset_IsCutOff(bool asPeer) => AttackAsync(asPeer, isCutOff: true, (wire, _) => wire.FloodAsync(20_000, i =>
+    [InlineData(From.Ingress)]
+    [InlineData(From.Peer)]
+    [InlineData(From.App)]
+    public Task RapidReset_IsCutOff(From from) => AttackAsync(from, isCutOff: true, (wire, _) => wire.FloodAsync(20_000, i =>
     [
         .. Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndHeaders | Http2Wire.EndStream, (2 * i) + 1, Http2Wire.Get),
         .. Http2Wire.Frame(Http2Wire.Reset, 0, (2 * i) + 1, 0, 0, 0, 8),
@@ -30,9 +38,10 @@ public sealed class Http2AttackTests
 
     /// <summary>CVE-2025-8671: the client makes the proxy do the resetting, here by a window beyond all bounds.</summary>
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public Task MadeYouReset_SparesOthers(bool asPeer) => AttackAsync(asPeer, isCutOff: false, (wire, _) => wire.FloodAsync(20_000, i =>
+    [InlineData(From.Ingress)]
+    [InlineData(From.Peer)]
+    [InlineData(From.App)]
+    public Task MadeYouReset_SparesOthers(From from) => AttackAsync(from, isCutOff: false, (wire, _) => wire.FloodAsync(20_000, i =>
     [
         .. Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndHeaders | Http2Wire.EndStream, (2 * i) + 1, Http2Wire.Get),
         .. Http2Wire.Frame(Http2Wire.WindowUpdate, 0, (2 * i) + 1, 0x7F, 0xFF, 0xFF, 0xFF),
@@ -40,10 +49,12 @@ public sealed class Http2AttackTests
 
     /// <summary>CVE-2024-27919, CVE-2024-30255.</summary>
     [Theory]
-    [InlineData(true, "x")]
-    [InlineData(false, "x")]
-    [InlineData(true, "")]
-    public Task ContinuationFlood_IsCutOff(bool asPeer, string name) => AttackAsync(asPeer, isCutOff: true, async (wire, _) =>
+    [InlineData(From.Ingress, "x")]
+    [InlineData(From.Peer, "x")]
+    [InlineData(From.App, "x")]
+    [InlineData(From.Ingress, "")]
+    [InlineData(From.Peer, "")]
+    public Task ContinuationFlood_IsCutOff(From from, string name) => AttackAsync(from, isCutOff: true, async (wire, _) =>
     {
         await wire.SendAsync(Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndStream, 1, Http2Wire.Get));
         var more = Http2Wire.Frame(Http2Wire.Continuation, 0, 1, name.Length == 0 ? [] : Http2Wire.Literal(name, new string('y', 100)));
@@ -52,9 +63,10 @@ public sealed class Http2AttackTests
 
     /// <summary>One large field in the table, named again and again: few bytes that become many (CVE-2026-47774).</summary>
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public Task HpackBomb_IsCutOff(bool asPeer) => AttackAsync(asPeer, isCutOff: true, async (wire, _) =>
+    [InlineData(From.Ingress)]
+    [InlineData(From.Peer)]
+    [InlineData(From.App)]
+    public Task HpackBomb_IsCutOff(From from) => AttackAsync(from, isCutOff: true, async (wire, _) =>
     {
         byte[] large = [0x40, 1, (byte)'x', 0x7F, 0x81, 0x1D, .. Enumerable.Repeat((byte)'y', 3840)];
         var again = Enumerable.Repeat((byte)0xBE, 10_000).ToArray();
@@ -63,12 +75,15 @@ public sealed class Http2AttackTests
     });
 
     [Theory]
-    [InlineData(true, Http2Wire.Settings)]
-    [InlineData(false, Http2Wire.Settings)]
-    [InlineData(true, Http2Wire.Ping)]
-    [InlineData(false, Http2Wire.Ping)]
-    [InlineData(true, Http2Wire.Priority)]
-    public Task ControlFrames_Flood_DoesNotAffectOtherClients(bool asPeer, byte type) => AttackAsync(asPeer, isCutOff: false, (wire, _) =>
+    [InlineData(From.Ingress, Http2Wire.Settings)]
+    [InlineData(From.Peer, Http2Wire.Settings)]
+    [InlineData(From.App, Http2Wire.Settings)]
+    [InlineData(From.Ingress, Http2Wire.Ping)]
+    [InlineData(From.Peer, Http2Wire.Ping)]
+    [InlineData(From.App, Http2Wire.Ping)]
+    [InlineData(From.Ingress, Http2Wire.Priority)]
+    [InlineData(From.Peer, Http2Wire.Priority)]
+    public Task ControlFrames_Flood_DoesNotAffectOtherClients(From from, byte type) => AttackAsync(from, isCutOff: false, (wire, _) =>
     {
         var frame = type switch
         {
@@ -81,13 +96,14 @@ public sealed class Http2AttackTests
 
     /// <summary>CVE-2020-12604: the client never reads its responses.</summary>
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task ClosedWindows_HoldNoMoreThanTheirBuffers(bool asPeer)
+    [InlineData(From.Ingress)]
+    [InlineData(From.Peer)]
+    [InlineData(From.App)]
+    public async Task ClosedWindows_HoldNoMoreThanTheirBuffers(From from)
     {
         var before = GC.GetTotalMemory(forceFullCollection: true);
         await AttackAsync(
-            asPeer,
+            from,
             isCutOff: false,
             async (wire, _) =>
             {
@@ -105,15 +121,16 @@ public sealed class Http2AttackTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public Task HeadThatNeverEnds_IsCutOff(bool asPeer) => AttackAsync(asPeer, isCutOff: true, async (wire, _) =>
+    [InlineData(From.Ingress)]
+    [InlineData(From.Peer)]
+    [InlineData(From.App)]
+    public Task HeadThatNeverEnds_IsCutOff(From from) => AttackAsync(from, isCutOff: true, async (wire, _) =>
     {
         await wire.SendAsync(Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndStream, 1, Http2Wire.Get));
         return false;
     });
 
-    private async Task AttackAsync(bool asPeer, bool isCutOff, Func<Http2Wire, int, Task<bool>> attack, byte[]? settings = null)
+    private async Task AttackAsync(From from, bool isCutOff, Func<Http2Wire, int, Task<bool>> attack, byte[]? settings = null)
     {
         await using var app = await FakeApp.StartAsync(async c =>
         {
@@ -131,7 +148,9 @@ public sealed class Http2AttackTests
         await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, options);
         await using var web = await Sidecar.StartAsync(_certs, "web", options);
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
-        using var wire = asPeer ? await Http2Wire.PeerAsync(api.InboundPort, _certs, settings ?? []) : await Http2Wire.PlainAsync(port, settings ?? []);
+        using var wire = await (from == From.App
+            ? Http2Wire.PlainAsync(port, settings ?? [])
+            : Http2Wire.PeerAsync(from == From.Peer ? api.InboundPort : await web.AddIngressAsync(usesTls: true), _certs, settings ?? []));
         using var client = Sidecar.Client(port);
 
         var attacking = attack(wire, port);

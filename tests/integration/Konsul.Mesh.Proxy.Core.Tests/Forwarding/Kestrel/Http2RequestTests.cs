@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
 using Konsul.Mesh.TestKit;
@@ -46,7 +47,8 @@ public sealed class Http2RequestTests : IDisposable
     {
         await SendAsync("/", name, value, body, isRefused: false);
 
-        Assert.Equal($"{seen}\n{seen}\nGET /good\n", _app.Seen);
+        var withoutTheGatewaysFields = Regex.Replace(_app.Seen, @" \| x-(forwarded-(for|proto|host)|real-ip): \S+", "");
+        Assert.Equal($"{seen}\n{seen}\n{seen}\nGET /good\n", withoutTheGatewaysFields);
     }
 
     public void Dispose()
@@ -55,15 +57,15 @@ public sealed class Http2RequestTests : IDisposable
         _certs.Dispose();
     }
 
-    /// <summary>To a sidecar as its app does and as a peer does; then a good request.</summary>
+    /// <summary>As an app, a peer and an ingress client; then a good request.</summary>
     private async Task SendAsync(string path, string name, string value, string body, bool? isRefused)
     {
         await using var api = await Sidecar.ForAppAsync(_certs, "api", _app.Port, ServiceProtocol.Http);
         await using var web = await Sidecar.StartAsync(_certs, "web");
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
-        foreach (var asPeer in new[] { false, true })
+        foreach (var to in new[] { port, api.InboundPort, await web.AddIngressAsync(usesTls: true) })
         {
-            using var wire = asPeer ? await Http2Wire.PeerAsync(api.InboundPort, _certs) : await Http2Wire.PlainAsync(port);
+            using var wire = to != port ? await Http2Wire.PeerAsync(to, _certs) : await Http2Wire.PlainAsync(port);
             byte[] head = [0x82, 0x86, 0x04, (byte)path.Length, .. Encoding.Latin1.GetBytes(path), 0x01, 1, (byte)'a', .. name.Length > 0 ? Http2Wire.Literal(name, value) : []];
             var headers = Http2Wire.Frame(Http2Wire.Headers, (byte)(Http2Wire.EndHeaders | (body.Length > 0 ? 0 : Http2Wire.EndStream)), 1, head);
             await wire.SendAsync([.. headers, .. body.Length > 0 ? Http2Wire.Frame(Http2Wire.Data, Http2Wire.EndStream, 1, Encoding.Latin1.GetBytes(body)) : []]);

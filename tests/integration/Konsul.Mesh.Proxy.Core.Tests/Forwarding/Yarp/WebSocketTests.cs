@@ -12,9 +12,10 @@ public sealed class WebSocketTests
 
     /// <summary>RFC 8441: over HTTP/2 it is a CONNECT; the app gets the upgrade that it knows.</summary>
     [Theory]
-    [InlineData("1.1")]
-    [InlineData("2.0")]
-    public async Task WebSocket_OfEitherVersion_EchoesThroughBothSidecars(string version)
+    [InlineData("1.1", false)]
+    [InlineData("2.0", false)]
+    [InlineData("2.0", true)]
+    public async Task WebSocket_OfEitherVersion_EchoesThroughBothSidecars(string version, bool isIngress)
     {
         await using var app = await FakeApp.StartAsync(async c =>
         {
@@ -31,13 +32,15 @@ public sealed class WebSocketTests
         await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http);
         await using var web = await Sidecar.StartAsync(_certs, "web");
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
-        using var invoker = new HttpMessageInvoker(new SocketsHttpHandler { UseProxy = false });
+        var origin = isIngress ? $"wss://127.0.0.1:{await web.AddIngressAsync(usesTls: true)}" : $"ws://127.0.0.1:{port}";
+        using var invoker = new HttpMessageInvoker(
+            new SocketsHttpHandler { UseProxy = false, SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true } });
         using var socket = new ClientWebSocket();
         socket.Options.HttpVersion = Version.Parse(version);
         socket.Options.HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact;
         using var limit = new CancellationTokenSource(Eventually.DefaultTimeout);
 
-        await socket.ConnectAsync(new Uri($"ws://127.0.0.1:{port}/chat"), invoker, limit.Token);
+        await socket.ConnectAsync(new Uri($"{origin}/chat"), invoker, limit.Token);
         await socket.SendAsync("ping"u8.ToArray(), WebSocketMessageType.Text, true, limit.Token);
         var buffer = new byte[64];
         var echo = await socket.ReceiveAsync(buffer, limit.Token);

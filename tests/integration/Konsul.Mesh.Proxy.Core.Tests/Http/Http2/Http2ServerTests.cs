@@ -11,7 +11,7 @@ using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.ServerRig;
 namespace Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
 
 /// <summary>Streams, flow control, limits and the lifetime of a server connection.</summary>
-public sealed class Http2ServerTests
+public sealed partial class Http2ServerTests
 {
     private static readonly byte[] Ok = [.. "HTTP/1.1 200 OK\r\n\r\n"u8];
 

@@ -36,7 +36,7 @@ internal sealed class Http2Wire : IDisposable
         return await BeginAsync(client, client.GetStream(), settings);
     }
 
-    /// <summary>As a peer with a good certificate.</summary>
+    /// <summary>As a peer with a good certificate, or as an ingress client, which is not asked for it.</summary>
     public static async Task<Http2Wire> PeerAsync(int port, CertFactory certs, params byte[] settings)
     {
         var client = new TcpClient("127.0.0.1", port);

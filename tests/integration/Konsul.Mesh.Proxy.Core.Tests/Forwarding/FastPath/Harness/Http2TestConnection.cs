@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Net.Security;
 using System.Text;
 using Konsul.Mesh.Http.Hpack;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Hpack;
@@ -277,7 +278,7 @@ internal sealed class Http2TestConnection : TestConnection
             var hosts = lines[1..].ToLookup(l => l.StartsWith("host: ", StringComparison.Ordinal));
             return connection._accept is not null
                 ? [$":status: {start[0]}", .. lines[1..]]
-                : [$":method: {start[0]}", ":scheme: http", $":path: {start[1]}",
+                : [$":method: {start[0]}", connection.Stream is SslStream ? ":scheme: https" : ":scheme: http", $":path: {start[1]}",
                     .. hosts[true].Select(h => $":authority{h[4..]}"), .. hosts[false]];
         }
     }

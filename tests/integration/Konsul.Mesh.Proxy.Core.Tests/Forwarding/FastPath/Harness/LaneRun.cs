@@ -82,7 +82,8 @@ internal sealed class LaneRun : IAsyncDisposable
     }
 
     /// <summary>Later requests use a new connection, to another port if given, and over TLS if there is a server name.</summary>
-    public void Reconnect(int? port = null, string? serverName = null) => (_client, _target) = (null, (port ?? _target.Port, serverName));
+    public void Reconnect(int? port = null, string? serverName = null) =>
+        (_client, _target) = (null, port is null ? _target : (port.Value, serverName));
 
     /// <summary>Permits one more request to finish on the general path.</summary>
     public void AllowFallback(bool inSource = true, bool inDestination = true) =>
@@ -225,7 +226,7 @@ internal sealed class LaneRun : IAsyncDisposable
         // Limits that are never reached, so that slots and tokens are taken and counted.
         await Pair.ChangeClusterAsync(c => c with { Limits = new CircuitLimits { MaxConcurrentRequests = 1000 } });
         await Pair.LimitAsync(new RateLimitRule { Name = "all", Limit = int.MaxValue, Window = TimeSpan.FromDays(1), Mode = "local" });
-        Reconnect(Pair.Port);
+        Reconnect(_setup.IsIngress ? await web.AddIngressAsync(usesTls: true) : Pair.Port, _setup.IsIngress ? "x" : null);
         await ForwardAsync("GET /first");
         await Eventually.TrueAsync(
             () => Counted(web) == 1 && Counted(api) == (_setup.PlaysPeer ? 0 : 1), () => "the request is not counted");
@@ -257,7 +258,11 @@ internal sealed class LaneRun : IAsyncDisposable
         if (_target.ServerName is { } name)
         {
             var tls = new SslStream(stream, leaveInnerStreamOpen: false, (_, _, _, _) => true);
-            await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = name });
+            await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+            {
+                TargetHost = name,
+                ApplicationProtocols = _setup.Client == 2 ? [SslApplicationProtocol.Http2] : null,
+            });
             stream = tls;
         }
 

@@ -16,6 +16,9 @@ internal sealed record LaneSetup(int Client = 1, int App = 1)
     /// <summary>Adds both mixed pairs, which stand for old and new sidecars. With KONSUL_FUZZ set, every comparison has them.</summary>
     public bool MixesPaths { get; init; }
 
+    /// <summary>Whether the source is an ingress gateway, which the client reaches over TLS.</summary>
+    public bool IsIngress { get; init; }
+
     public ServiceProtocol Protocol { get; init; } = App == 2 ? ServiceProtocol.Http2 : ServiceProtocol.Http;
 
     public Func<ProxyEngineOptions, ProxyEngineOptions> Options { get; init; } = options => options;

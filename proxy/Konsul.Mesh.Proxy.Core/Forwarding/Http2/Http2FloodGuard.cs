@@ -2,7 +2,7 @@ using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 
-namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
 /// <summary>
 /// Limits the resets, pings, settings, priority and empty DATA frames of an HTTP/2 client (CVE-2019-9512 to 9518). Streams reset within one

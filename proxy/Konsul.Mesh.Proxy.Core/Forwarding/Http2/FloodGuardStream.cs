@@ -1,14 +1,21 @@
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Streams;
 using Prometheus;
 
-namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
 /// <summary>Passes the input of an untrusted HTTP/2 client through an <see cref="Http2FloodGuard"/>.</summary>
 /// <param name="stream">Not owned.</param>
 /// <param name="floods">Counts connections closed for flooding.</param>
 internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Counter.Child floods) : ReadOnlyStream
 {
+    private bool _isCounted;
+
+    /// <summary>Counts the connection as closed for flooding, once.</summary>
+    public void CountFlood() => floods.Inc(Interlocked.Exchange(ref _isCounted, true) ? 0 : 1);
+
     /// <exception cref="IOException">The client exceeded a flood limit, or the stream failed.</exception>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var count = await stream.ReadAsync(buffer, cancellationToken);
@@ -17,7 +24,7 @@ internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Cou
             return count;
         }
 
-        floods.Inc();
+        CountFlood();
         throw new IOException("HTTP/2 flood: too many resets, control frames or empty frames.");
     }
 }

@@ -1,9 +1,9 @@
 using Konsul.Mesh.Proxy.Core.Configuration;
-using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
+using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
 using Konsul.Mesh.TestKit;
 
-namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Kestrel;
+namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Http2;
 
 public sealed class Http2FloodGuardTests
 {

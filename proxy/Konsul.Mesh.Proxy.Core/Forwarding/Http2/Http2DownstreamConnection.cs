@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
-/// <summary>One HTTP/2 connection from the local app, served on an event loop without Kestrel.</summary>
-internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeature, IDisposable
+/// <summary>One HTTP/2 connection from the local app or an ingress client, served on an event loop without Kestrel.</summary>
+internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificationFeature, IDisposable
 {
     private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(1);
 
@@ -21,7 +21,7 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
     private readonly Http2Fallback _fallback;
     private readonly FastPathStreams _fastPath;
 
-    public Http2AppConnection(
+    public Http2DownstreamConnection(
         Http2Socket socket, ConnectionState state, RequestPipeline pipeline, IHttpApplication<RequestContext> application,
         ILogger log)
     {
@@ -29,7 +29,8 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
         (_socket, _state, _time) = (socket, state, time);
         _fallback = new Http2Fallback(application, state, this, time, log);
         _fastPath = new FastPathStreams(state, pipeline, RequestClose);
-        _connection = new Http2ServerConnection(socket, Http2Host.LimitsOf(options), time, Accept);
+        var limits = state.Listener.Model.Ingress is null ? Http2Host.LimitsOf(options) : Http2Host.PublicLimitsOf(options);
+        _connection = new Http2ServerConnection(socket, limits, time, Accept);
     }
 
     /// <summary>Canceled when the proxy drains.</summary>
@@ -39,8 +40,12 @@ internal sealed class Http2AppConnection : IConnectionLifetimeNotificationFeatur
     public async Task RunAsync()
     {
         // A connection that arrives after the drain has begun gets a GOAWAY before any of its requests is read.
-        using var closing = ConnectionClosedRequested.UnsafeRegister(static c => ((Http2AppConnection)c!).RequestClose(), this);
+        using var closing = ConnectionClosedRequested.UnsafeRegister(static c => ((Http2DownstreamConnection)c!).RequestClose(), this);
         await _connection.RunAsync();
+        if (_connection.IsFlooded)
+        {
+            _socket.FloodGuard?.CountFlood();
+        }
 
         // The connection still discards input. Closing with requests on their way would reset it, and the client might never see the
         // GOAWAY that lets it retry them.

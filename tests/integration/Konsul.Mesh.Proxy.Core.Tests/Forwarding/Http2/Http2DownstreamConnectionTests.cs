@@ -8,19 +8,21 @@ using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.Http2Wire;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Http2;
 
-/// <summary>The app's HTTP/2 connections drain, time out and apply limits as Kestrel's do.</summary>
-public sealed class Http2AppConnectionTests
+/// <summary>A client's HTTP/2 connections drain, time out and apply limits as Kestrel's do.</summary>
+public class Http2DownstreamConnectionTests
 {
     private static readonly TimeSpan Limit = Eventually.DefaultTimeout;
     private static readonly byte[] Request = Frame(Headers, EndHeaders | EndStream, 1, Get);
 
     public static TheoryData<Lane> Servers => Http2Pair.Servers;
 
+    protected virtual bool IsIngress => false;
+
     [Fact]
     public async Task Drain_WithARequestInFlight_SendsGoAwayAndClosesAfterTheResponse()
     {
-        await using var pair = await Http2Pair.StartAsync(Lane.Fast);
-        using var client = await PlainAsync(pair.Port);
+        await using var pair = await StartAsync(Lane.Fast);
+        using var client = await pair.ConnectAsync();
         await client.SendAsync(Request);
         var (app, _) = await pair.AcceptAsync();
 
@@ -42,9 +44,9 @@ public sealed class Http2AppConnectionTests
     {
         // The clock stands still, so the proxy waits for the client's FIN however long it takes.
         var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
-        await using var pair = await Http2Pair.StartAsync(Lane.Fast, Sidecar.LongTimeouts with { EventLoops = eventLoops }, time);
+        await using var pair = await StartAsync(Lane.Fast, Sidecar.LongTimeouts with { EventLoops = eventLoops }, time);
         await pair.RouteAsync(new RouteRule { Response = new() { StatusCode = 204 } });
-        using var client = await PlainAsync(pair.Port);
+        using var client = await pair.ConnectAsync();
         await client.SendAsync(Request);
         await client.ReadAsync(Headers);
 
@@ -63,9 +65,8 @@ public sealed class Http2AppConnectionTests
     public async Task Drain_BeforeTheClientsPreface_RefusesItsRequestWithGoAway()
     {
         var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
-        await using var pair =
-            await Http2Pair.StartAsync(Lane.Fast, Sidecar.LongTimeouts with { ClientKeepAlive = TimeSpan.FromDays(1) }, time);
-        using var client = new TcpClient("127.0.0.1", pair.Port);
+        await using var pair = await StartAsync(Lane.Fast, Sidecar.LongTimeouts with { ClientKeepAlive = TimeSpan.FromDays(1) }, time);
+        using var client = new TcpClient("127.0.0.1", IsIngress ? await pair.Web.AddIngressAsync(usesTls: false) : pair.Port);
         await Eventually.TrueAsync(() => pair.Web.Engine.DescribeListeners().Any(l => l.OpenConnections == 1), () => "not accepted");
         var drained = pair.Web.Engine.DrainAsync(TimeSpan.FromDays(1));
         await time.AdvanceUntilAsync("the drain stops waiting for a request", TimeSpan.FromSeconds(1), () => drained.IsCompleted);
@@ -81,8 +82,8 @@ public sealed class Http2AppConnectionTests
     [MemberData(nameof(Servers))]
     public async Task Drain_AtItsLimit_AbortsTheConnectionAndItsRequests(Lane lane)
     {
-        await using var pair = await Http2Pair.StartAsync(lane);
-        using var client = await PlainAsync(pair.Port);
+        await using var pair = await StartAsync(lane);
+        using var client = await pair.ConnectAsync();
         await client.SendAsync(Request);
         var (app, _) = await pair.AcceptAsync();
 
@@ -99,9 +100,9 @@ public sealed class Http2AppConnectionTests
     [InlineData(Lane.Pipeline, false)]
     public async Task Client_ThatResetsOrDisconnects_CancelsTheUpstreamRequestAndIsRecordedAs499(Lane lane, bool resets)
     {
-        await using var pair = await Http2Pair.StartAsync(lane);
+        await using var pair = await StartAsync(lane);
         await pair.RouteAsync(Http2Pair.Forward);
-        using var client = await PlainAsync(pair.Port);
+        using var client = await pair.ConnectAsync();
         await client.SendAsync(Request);
         var (app, _) = await pair.AcceptAsync();
 
@@ -135,8 +136,8 @@ public sealed class Http2AppConnectionTests
 
         async Task<List<(int Id, int Value)>> SettingsAsync(Lane lane)
         {
-            await using var pair = await Http2Pair.StartAsync(lane, options);
-            using var client = await PlainAsync(pair.Port);
+            await using var pair = await StartAsync(lane, options);
+            using var client = await pair.ConnectAsync();
             var settings = (await client.ReadAsync(Settings)).Payload.Chunk(6).Where(s => s[1] != InitialWindowSize);
             return [.. settings.Select(s => ((int)s[1], BinaryPrimitives.ReadInt32BigEndian(s.AsSpan(2)))).Order()];
         }
@@ -146,7 +147,7 @@ public sealed class Http2AppConnectionTests
     [MemberData(nameof(Servers))]
     public async Task Request_WithTooManyHeaders_Gets431(Lane lane)
     {
-        await using var pair = await Http2Pair.StartAsync(lane, Sidecar.LongTimeouts with { MaxRequestHeaderCount = 64 });
+        await using var pair = await StartAsync(lane, Sidecar.LongTimeouts with { MaxRequestHeaderCount = 64 });
         using var request = Http2Pair.Request("GET");
         for (var i = 0; i < 100; i++)
         {
@@ -163,8 +164,8 @@ public sealed class Http2AppConnectionTests
     {
         var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
         var options = Sidecar.LongTimeouts with { ClientKeepAlive = TimeSpan.FromSeconds(3) };
-        await using var pair = await Http2Pair.StartAsync(Lane.Fast, options, time);
-        using var client = await PlainAsync(pair.Port);
+        await using var pair = await StartAsync(Lane.Fast, options, time);
+        using var client = await pair.ConnectAsync();
         await client.ReadAsync(Settings);
 
         var goAway = client.ReadAsync(GoAway);
@@ -178,5 +179,13 @@ public sealed class Http2AppConnectionTests
     {
         var error = await Record.ExceptionAsync(() => app.ReadExactlyAsync(new byte[1]).AsTask().WaitAsync(Limit));
         Assert.IsAssignableFrom<IOException>(error);
+    }
+
+    private Task<Http2Pair> StartAsync(Lane lane, ProxyEngineOptions? options = null, TimeProvider? time = null) =>
+        Http2Pair.StartAsync(IsIngress, lane, options, time);
+
+    public sealed class AtAnIngress : Http2DownstreamConnectionTests
+    {
+        protected override bool IsIngress => true;
     }
 }
