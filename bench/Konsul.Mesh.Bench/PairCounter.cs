@@ -9,6 +9,10 @@ namespace Konsul.Mesh.Bench;
 /// <summary>Counts the work per request of Konsul Mesh's pairs, which shows changes that are too small to time.</summary>
 internal sealed class PairCounter(BenchOptions options, PairSetup setup, BenchReport report, TextWriter output)
 {
+    /// <summary>Under Callgrind. With fewer, new connections and background work dominate the count.</summary>
+    private const int Requests = 20_000;
+    private const int MaxSeconds = 40;
+
     /// <summary>For perf to attach before the load, and to outlast it.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
@@ -66,12 +70,13 @@ internal sealed class PairCounter(BenchOptions options, PairSetup setup, BenchRe
         var wrapped = options with { KonsulBin = own.Folder, Before = own.Folder };
         await using var pair = (KonsulPair)await PairStarter.StartAsync(name, wrapped, own, cancel);
         await new PairVerifier(setup.Time).VerifyAsync(pair, setup.Certificates.LoadServer, cancel);
-        var (sides, duration) = (SidesOf(pair), options.Rounds * options.Duration);
+        var (sides, warmup) = (SidesOf(pair), options.Rounds * options.Duration);
         await Task.WhenAll(sides.Select(side => Callgrind.StartAsync(side.Pid, cancel)));
         foreach (var load in loads)
         {
             await load.VerifyAsync(pair, cancel);
-            await SendAsync(pair, load, duration, cancel);
+            var rate = await SendAsync(pair, load, warmup, cancel) / warmup.TotalSeconds;
+            var duration = TimeSpan.FromSeconds(Math.Min(MaxSeconds, Math.Ceiling(Requests / rate)));
             await Task.WhenAll(sides.Select(side => Callgrind.ZeroAsync(side.Pid, cancel)));
             var requests = await SendAsync(pair, load, duration, cancel);
             foreach (var side in sides)
