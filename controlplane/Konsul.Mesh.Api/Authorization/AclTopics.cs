@@ -9,5 +9,6 @@ internal static class AclTopics
     public static IReadOnlyList<Topic> All { get; } = [Topic.Acl];
 
     /// <summary>Adds the ACL topics, so that a blocked query notices when it loses access.</summary>
-    public static IEnumerable<Topic> With(IReadOnlyList<Topic> topics, RequestAccess access) => access.IsChecked ? topics.Concat(All) : topics;
+    public static IEnumerable<Topic> With(IReadOnlyList<Topic> topics, RequestAccess access) =>
+        access.IsChecked ? topics.Concat(access.Topics) : topics;
 }

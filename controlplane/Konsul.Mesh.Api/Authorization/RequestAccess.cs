@@ -4,6 +4,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Api.Authorization;
 
@@ -37,6 +38,9 @@ internal sealed class RequestAccess
 
     /// <summary>False while ACLs are off.</summary>
     public bool IsChecked => _acl is not null;
+
+    /// <summary>What may change the result of <see cref="Renew"/>. Other tokens do not, and every pod creates one.</summary>
+    public IReadOnlyList<Topic> Topics => string.IsNullOrEmpty(_secret) ? AclTopics.All : [Topic.AclGrants, Topic.AclSecret(_secret)];
 
     /// <exception cref="ApiException">403: no token has that secret.</exception>
     /// <param name="secret">As presented; null for the anonymous token.</param>

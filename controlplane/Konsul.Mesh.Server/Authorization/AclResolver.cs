@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Authorization;
 
 /// <summary>
-/// Resolves tokens against the replicated state. A token's policies are compiled on first use and again when the token, a policy or a role
-/// changes. The caches are weak, so entries are collected with their records.
+/// Resolves tokens against the replicated state. A token's policies are compiled on first use and again when the token or its rules
+/// change. The caches are weak, so entries are collected with their records.
 /// </summary>
 internal sealed class AclResolver(ReplicatedState state, AclSettings settings, string datacenter, TimeProvider time, ILogger<AclResolver> log) : IAclResolver
 {
@@ -36,12 +36,17 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
             return null;
         if (_callers.TryGetValue(token, out var known) && known.GrantsIndex == acl.GrantsIndex)
             return known.Caller;
-        var caller = new AclCaller(token.Id, Compile([.. acl.PoliciesOf(token, datacenter)])) { AuthMethod = token.AuthMethod };
-        _callers.AddOrUpdate(token, new Compiled(acl.GrantsIndex, caller));
+        // A new caller makes each of the token's streams translate again, so it needs a change of the token's own rules.
+        AclPolicy[] policies = [.. acl.PoliciesOf(token, datacenter)];
+        (string, string)[] rules = [.. policies.Select(p => (p.Id, p.Rules))];
+        var caller = known is not null && known.Rules.SequenceEqual(rules)
+            ? known.Caller
+            : new AclCaller(token.Id, Compile(policies)) { AuthMethod = token.AuthMethod };
+        _callers.AddOrUpdate(token, new Compiled(acl.GrantsIndex, rules, caller));
         return caller;
     }
 
-    private IAclAuthorizer Compile(IReadOnlyList<AclPolicy> policies)
+    private IAclAuthorizer Compile(AclPolicy[] policies)
     {
         // A management token needs no rule lookups.
         if (policies is [{ Id: AclPolicy.GlobalManagementId }])
@@ -59,7 +64,7 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
         }
     }
 
-    private sealed record Compiled(ulong GrantsIndex, AclCaller Caller);
+    private sealed record Compiled(ulong GrantsIndex, (string Policy, string Text)[] Rules, AclCaller Caller);
 
     private sealed record Parsed(ImmutableArray<AclRule> Rules);
 }

@@ -44,6 +44,11 @@ internal static class AclCommands
             Tokens = tokens,
             Secrets = (old is null ? acl.Secrets : acl.Secrets.Remove(AclTables.SecretKey(old.SecretId))).Set(AclTables.SecretKey(token.SecretId), token.Id),
         });
+        if (!ReferenceEquals(acl, draft.Acl))
+        {
+            draft.Topics.UnionWith([Topic.AclSecret(token.SecretId), Topic.AclSecret((old ?? token).SecretId)]);
+        }
+
         if (result.Success && old is null && token.ExpirationTime is { } end)
         {
             DeadlineTable.Set(draft, DeadlineKind.AclToken, token.Id, end > token.CreateTime ? end - token.CreateTime : TimeSpan.Zero);
@@ -129,6 +134,7 @@ internal static class AclCommands
         {
             draft.Acl = draft.Acl with { Tokens = draft.Acl.Tokens.Remove(id), Secrets = draft.Acl.Secrets.Remove(AclTables.SecretKey(token.SecretId)) };
             DeadlineTable.Remove(draft, DeadlineKind.AclToken, id);
+            draft.Topics.Add(Topic.AclSecret(token.SecretId));
             Touch(draft);
         }
     }
@@ -167,5 +173,9 @@ internal static class AclCommands
         var touched = indexes.Append(AclTables.AnyKey).Aggregate(draft.Acl.Indexes, (map, key) => map.Set(key, draft.Index));
         draft.Acl = draft.Acl with { Indexes = touched };
         draft.Topics.Add(Topic.Acl);
+        if (indexes.Contains(AclTables.GrantsKey))
+        {
+            draft.Topics.Add(Topic.AclGrants);
+        }
     }
 }

@@ -8,5 +8,11 @@ public static class AclTableTopics
     {
         /// <summary>Any token, policy, role, auth method or binding rule.</summary>
         public static Topic Acl => new("Acl", "");
+
+        /// <summary>Any policy or role.</summary>
+        public static Topic AclGrants => new("AclGrants", "");
+
+        /// <summary>Whichever token has this secret.</summary>
+        public static Topic AclSecret(string secret) => new("AclSecret", AclTables.SecretKey(secret));
     }
 }

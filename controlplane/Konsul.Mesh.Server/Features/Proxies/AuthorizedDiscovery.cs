@@ -26,9 +26,9 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
         var caller = callers.Authorize(context, proxy, node);
         (AclCaller Token, ReadAccess? Reads)? known = null;
         await inner.ServeAsync(
-            new Replayed(first, requestStream), responseStream, context, new EndpointVisibility(AclTopics.All, CurrentAccess));
+            new Replayed(first, requestStream), responseStream, context, new EndpointVisibility(caller.Access.Topics, CurrentAccess));
 
-        // Reuse the object while the token's rules are unchanged, so that another pod's login does not trigger a translation.
+        // Reuse the object while the token's rules are unchanged, because another one triggers a translation.
         ReadAccess? CurrentAccess()
         {
             var sees = callers.Renew(caller, proxy, node);

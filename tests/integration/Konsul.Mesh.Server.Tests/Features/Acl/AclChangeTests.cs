@@ -28,6 +28,45 @@ public sealed class AclChangeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task BlockedQuery_AnotherTokenComesAndGoes_IsNotWoken()
+    {
+        var (secret, _, _) = await _acl.NewTokenAsync("""key_prefix "" { policy = "read" }""");
+        var (_, other, _) = await _acl.NewTokenAsync("");
+        var waiting = await BlockAsync(secret, "/v1/kv/marked");
+        var wakeups = _acl.Server.Server.Wakeups;
+
+        await _acl.MustAsync("PUT", "/v1/acl/token", "{}");
+        await _acl.MustAsync("DELETE", $"/v1/acl/token/{other}");
+
+        Assert.Equal(wakeups, _acl.Server.Server.Wakeups);
+        await _acl.MustAsync("PUT", "/v1/kv/marked", "new");
+        await waiting;
+    }
+
+    [Fact]
+    public async Task BlockedQuery_AnotherPolicyChanges_KeepsWaiting()
+    {
+        var (secret, _, _) = await _acl.NewTokenAsync("""key_prefix "" { policy = "read" }""");
+        var waiting = await BlockAsync(secret, "/v1/kv/marked?raw");
+
+        await _acl.NewTokenAsync("");
+        await _acl.MustAsync("PUT", "/v1/kv/marked", "new");
+
+        Assert.Equal("new", (await waiting).Text);
+    }
+
+    [Fact]
+    public async Task BlockedQuery_TokenLosesItsPolicy_EndsWithRefusal()
+    {
+        var (secret, accessor, _) = await _acl.NewTokenAsync("""key_prefix "" { policy = "read" }""");
+        var waiting = await BlockAsync(secret, "/v1/kv/marked");
+
+        await _acl.MustAsync("PUT", $"/v1/acl/token/{accessor}", "{}");
+
+        Assert.Equal(HttpStatusCode.Forbidden, (await waiting).Status);
+    }
+
+    [Fact]
     public async Task BlockedQuery_PolicyTakenBack_EndsWithRefusal()
     {
         var (secret, _, policy) = await _acl.NewTokenAsync("""key_prefix "" { policy = "read" }""");
