@@ -10,7 +10,7 @@ using Konsul.Mesh.Wire.Directories;
 namespace Konsul.Mesh.Discovery.Directories;
 
 /// <summary>
-/// The directory entries that a server's streams share. Each is translated once and watches its own inputs. When they change it is
+/// The directory entries that a server's streams share. Each is translated once and watches its own inputs. When they change it, it is
 /// dropped and its service is appended to the <see cref="Log"/>. Thread-safe.
 /// </summary>
 internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteServices remote)
@@ -144,7 +144,7 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
             if (!wasArmed)
                 watched?.Watch.Dispose();
 
-            watched = new Watched(shared, [.. topics], wasArmed ? watched!.Watch : Arm(topics));
+            watched = new Watched(service, shared, [.. topics], wasArmed ? watched!.Watch : Arm(topics));
             if (wasArmed || (ReferenceEquals(caller.View, store.View) && remoteView.IsSameAs(remote.View)))
             {
                 var key = (service, caller.ProfileHash);
@@ -158,12 +158,12 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
     {
         if (!variant.Watch.HasFired)
             return false;
-        if (variant.Shared.Entry is not null)
-            return true;
 
         variant.Watch.Dispose();
         variant.Watch = Arm(variant.Topics);
-        return !variant.Shared.StaysOutOfScope(store.View, cache);
+        var view = store.View;
+        return view.Ca is null || !IsMember(view, variant.Service)
+            || !variant.Shared.IsUnchangedIn(view, cache, remote.View, variant.Topics);
     }
 
     private StateWatch Arm(IEnumerable<Topic> topics)
@@ -188,8 +188,10 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
         Log.Reset();
     }
 
-    private sealed class Watched(SharedEntry shared, Topic[] topics, StateWatch watch)
+    private sealed class Watched(string service, SharedEntry shared, Topic[] topics, StateWatch watch)
     {
+        public string Service => service;
+
         public SharedEntry Shared => shared;
 
         public Topic[] Topics => topics;

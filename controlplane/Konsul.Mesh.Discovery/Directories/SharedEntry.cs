@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
@@ -19,6 +20,7 @@ internal sealed class SharedEntry
     private readonly (VisibilityCheck Check, bool Result)[] _checks;
     private readonly TrackedEntries _chainEntries;
     private readonly ulong _intentionsIndex;
+    private readonly OutboundSpec _spec;
 
     /// <param name="topics">Receives what the result depends on, apart from the caller.</param>
     public SharedEntry(string service, DirectoryCaller caller, ResourceCache cache, RemoteView remote, HashSet<Topic> topics)
@@ -38,7 +40,7 @@ internal sealed class SharedEntry
             (Remote, Unreadable) = (translation.Remote, [.. translation.Unreadable]);
         }
 
-        (_profile, _chainEntries, _intentionsIndex) = (caller.Profile, chain.Entries, view.Intentions.Index);
+        (_spec, _profile, _chainEntries, _intentionsIndex) = (spec, caller.Profile, chain.Entries, view.Intentions.Index);
         _targets = [.. chain.Clusters.Select(c => c.Service).Distinct().Select(s => (s, caller.OverrideOf(s), cache.Facts(view, s)))];
         _checks = [.. visibility.Checks.Distinct()];
 
@@ -78,8 +80,30 @@ internal sealed class SharedEntry
         return _profile == caller.Profile;
     }
 
-    /// <summary>Whether the service is out of scope and has had no change but to its instances, which cannot bring it in.</summary>
-    public bool StaysOutOfScope(StateView view, ResourceCache cache) =>
-        Entry is null && view.Intentions.Index == _intentionsIndex && _chainEntries.AreUnchangedIn(view.Config)
-        && Array.TrueForAll(_targets, t => t.Facts == cache.Facts(view, t.Service));
+    /// <summary>Whether no caller sees a difference, as after a write of a check's output. Instances bring nothing into scope.</summary>
+    /// <param name="watched">The topics that the constructor returned.</param>
+    public bool IsUnchangedIn(StateView view, ResourceCache cache, RemoteView remote, Topic[] watched)
+    {
+        if (view.Intentions.Index != _intentionsIndex || !_chainEntries.AreUnchangedIn(view.Config)
+            || !Array.TrueForAll(_targets, t => t.Facts == cache.Facts(view, t.Service)))
+            return false;
+        if (Entry is null)
+            return true;
+
+        var topics = new HashSet<Topic>();
+        var again = new SharedEntry(Entry.Service, new DirectoryCaller(view, _spec, RecordedAccess(), cache), cache, remote, topics);
+        return again.Entry?.Version == Entry.Version && again._profile == _profile && again._targets.SequenceEqual(_targets)
+            && again._checks.SequenceEqual(_checks) && again.Remote.SetEquals(Remote) && again.Unreadable.SequenceEqual(Unreadable)
+            && topics.SetEquals(watched);
+    }
+
+    /// <summary>Repeats the results of the first caller's token, which belongs to that caller's stream.</summary>
+    private ReadAccess RecordedAccess()
+    {
+        var allowed = _checks.Where(c => c.Result).Select(c => c.Check).ToHashSet();
+        return new ReadAccess(
+            ns => allowed.Contains(new(VisibilityCheck.Kinds.ReadsNamespace, ns)),
+            service => allowed.Contains(new(VisibilityCheck.Kinds.ReadsService, service)),
+            instance => allowed.Contains(new(VisibilityCheck.Kinds.ReadsInstance, "", instance)));
+    }
 }

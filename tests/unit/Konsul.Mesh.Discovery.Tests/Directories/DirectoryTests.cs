@@ -1,5 +1,8 @@
 using System.Net;
+using Konsul.Mesh.Discovery.Directories;
 using Konsul.Mesh.Discovery.Tests.Remote;
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
@@ -80,6 +83,25 @@ public sealed class DirectoryTests : IAsyncDisposable
 
         Assert.Equal(["prod/new", "prod/new"], _mesh.Pages.SelectMany(page => page.Entries).Select(e => e.Service));
         Assert.Single(web.Snapshots);
+    }
+
+    [Fact]
+    public async Task Change_OfACheckOutput_IsNotLogged()
+    {
+        var (mesh, cache, cursor) = (_mesh.Mesh, new ResourceCache(), 0L);
+        var entries = new EntryCache(mesh.Store, cache, _mesh.Remote);
+        string[] services = ["a", "b"];
+        Array.ForEach(services, service => mesh.Register(service, 80));
+        mesh.Intend("*", "*", IntentionAction.Allow);
+        var spec = ProxyTranslator.Translate(mesh.Store.View, "n1", TestMesh.SidecarOf("a"), _mesh.Options, cache)!.Spec!;
+        Assert.All(services, s => Assert.NotNull(entries.Get(s, () => new DirectoryCaller(mesh.Store.View, spec, null, cache))!.Entry));
+
+        mesh.SetStatus("a", CheckStatus.Passing, output: "HTTP 200");
+        mesh.SetStatus("b", CheckStatus.Critical);
+
+        List<string> logged = [];
+        await Eventually.TrueAsync(() => (logged = [.. logged, .. entries.Log.Read(ref cursor, null)!]).Contains("b"), () => logged);
+        Assert.Equal(["b"], logged);
     }
 
     [Fact]
