@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Catalog;
@@ -16,22 +17,15 @@ namespace Konsul.Mesh.State;
 /// <summary>The whole state at one log index. Immutable: use a single view to build a consistent response.</summary>
 public sealed class StateView
 {
+    private const string AgentOnlySwitch = "Konsul.Mesh.State.AgentOnly";
+
     internal StateView(TableSet tables) => Tables = tables;
 
-    /// <summary>Append only: the digest and the triggers follow this order.</summary>
-    internal static StateSchema Schema { get; } = new(
-        new SharedIndexes(),
-        new SessionDescriptor(),
-        new KvDescriptor(),
-        new ClusterDescriptor(),
-        new CaDescriptor(),
-        new CatalogDescriptor(),
-        new IntentionDescriptor(),
-        new DeadlineDescriptor(),
-        new ConfigDescriptor(),
-        new NetworkDescriptor(),
-        new AclDescriptor(),
-        new TransactionDescriptor());
+    internal static StateSchema Schema { get; } = IsAgentOnly ? AgentSchema() : ServerSchema();
+
+    /// <summary>Set for konsul-proxy. Native AOT builds the data of every reachable type in each sidecar's private memory.</summary>
+    [FeatureSwitchDefinition(AgentOnlySwitch)]
+    private static bool IsAgentOnly => AppContext.TryGetSwitch(AgentOnlySwitch, out var isSet) && isSet;
 
     internal TableSet Tables { get; }
 
@@ -64,4 +58,32 @@ public sealed class StateView
     public NetworkView Network => field ??= new(Tables.Get<NetworkTables>());
 
     public AclView Acl => field ??= new(Tables.Get<AclTables>());
+
+    /// <summary>Append only: the digest and the triggers follow this order.</summary>
+    private static StateSchema ServerSchema() => new(
+        new SharedIndexes(),
+        new SessionDescriptor(),
+        new KvDescriptor(),
+        new ClusterDescriptor(),
+        new CaDescriptor(),
+        new CatalogDescriptor(),
+        new IntentionDescriptor(),
+        new DeadlineDescriptor(),
+        new ConfigDescriptor(),
+        new NetworkDescriptor(),
+        new AclDescriptor(),
+        new TransactionDescriptor());
+
+    /// <summary>A node agent writes only its own registrations and queued keys.</summary>
+    private static StateSchema AgentSchema() => new(
+        new KvDescriptor(),
+        new CatalogDescriptor(),
+        new DeadlineDescriptor(),
+        new EmptyTable<SessionTables>(SessionTables.Empty),
+        new EmptyTable<ClusterTables>(ClusterTables.Empty),
+        new EmptyTable<CaTable?>(null),
+        new EmptyTable<IntentionTables>(IntentionTables.Empty),
+        new EmptyTable<ConfigTables>(ConfigTables.Empty),
+        new EmptyTable<NetworkTables>(NetworkTables.Empty),
+        new EmptyTable<AclTables>(AclTables.Empty));
 }

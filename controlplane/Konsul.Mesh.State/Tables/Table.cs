@@ -6,7 +6,7 @@ using Konsul.Mesh.State.Snapshots;
 namespace Konsul.Mesh.State.Tables;
 
 /// <summary>Describes a table whose immutable value is a <typeparamref name="T"/>: its commands, snapshot sections and digest.</summary>
-internal abstract class Table<T>(T empty, JsonSerializerContext json) : Descriptor(json)
+internal abstract class Table<T>(T empty, JsonSerializerContext? json) : Descriptor(json)
 {
     private readonly List<Action<T, T, RowSum>> _digests = [];
 
