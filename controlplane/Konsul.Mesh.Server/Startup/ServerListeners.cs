@@ -31,7 +31,8 @@ namespace Konsul.Mesh.Server.Startup;
 /// </summary>
 internal sealed class ServerListeners : IAsyncDisposable
 {
-    private const int HandshakesPerCore = 4;
+    /// <summary>A handshake holds its permit for a round trip, which a proxy under a CPU limit stretches to 100 ms or more.</summary>
+    private const int HandshakesPerCore = 16;
 
     private static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(30);
     private readonly WebApplication _app;
