@@ -151,6 +151,19 @@ public sealed class CatalogView
             .TakeWhile(e => e.Key.First == node && e.Key.Second == serviceId)
             .Select(e => e.Value);
 
+    /// <summary>The nodes whose own record, instances or checks differ in another view. It costs what has changed.</summary>
+    /// <param name="other">Null for an empty catalog.</param>
+    public HashSet<string> NodesChangedSince(CatalogView? other)
+    {
+        var (before, nodes) = (other?._tables ?? CatalogTables.Empty, new HashSet<string>());
+        MapDifference.Visit(before.Nodes, _tables.Nodes, nodes, static (n, key, _) => n.Add(key), static (n, key, _) => n.Add(key));
+        MapDifference.Visit(before.Instances, _tables.Instances, nodes, Add, Add);
+        MapDifference.Visit(before.Checks, _tables.Checks, nodes, Add, Add);
+        return nodes;
+
+        static void Add<T>(HashSet<string> nodes, CompositeKey key, T row) => nodes.Add(key.First);
+    }
+
     private static IEnumerable<T> Under<T>(PersistentMap<CompositeKey, T> map, string first) =>
         map.From(new(first, "")).TakeWhile(e => e.Key.First == first).Select(e => e.Value);
 

@@ -12,7 +12,9 @@ internal sealed class WorkloadChecks
     /// </summary>
     public static readonly TimeSpan MonitoredTtl = TimeSpan.FromHours(24);
 
-    private volatile Cached? _cached;
+    private readonly NodeProjection<HealthCheck> _appChecks = new((catalog, node) => catalog.Checks(node.Name).Where(IsAppCheck));
+    private readonly NodeProjection<string> _nodesToProbe = new((catalog, node) =>
+        (WorkloadNodes.Is(node) || AgentNodes.Is(node)) && catalog.Checks(node.Name).Any(c => NeedsRunner(catalog, c)) ? [node.Name] : []);
 
     public static bool IsAppCheck(HealthCheck check) =>
         check.Type == CheckKind.Ttl
@@ -28,24 +30,12 @@ internal sealed class WorkloadChecks
             is { } check && IsAppCheck(check) ? check : null;
 
     /// <summary>Workload nodes with user-added checks that a server must run.</summary>
-    public IEnumerable<string> NodesToProbe(CatalogView catalog) => Read(catalog).NodesToProbe;
+    public IEnumerable<string> NodesToProbe(CatalogView catalog) => _nodesToProbe.Of(catalog);
 
-    public IReadOnlyList<HealthCheck> All(CatalogView catalog) => Read(catalog).AppChecks;
-
-    private Cached Read(CatalogView catalog)
-    {
-        if (_cached is { } cached && cached.Index == catalog.ChecksIndex)
-            return cached;
-        List<HealthCheck> checks = [.. catalog.AllChecks.Where(IsAppCheck)];
-        var nodes = catalog.AllChecks.Where(c => NeedsRunner(catalog, c)).Select(c => c.Node).Distinct()
-            .Where(n => catalog.Node(n) is var node && (WorkloadNodes.Is(node) || AgentNodes.Is(node)));
-        return _cached = new Cached(catalog.ChecksIndex, checks, [.. nodes]);
-    }
+    public IReadOnlyList<HealthCheck> All(CatalogView catalog) => _appChecks.Of(catalog);
 
     /// <summary>Heartbeats update the alias of a self-registered service, and an agent's own checks have no type.</summary>
     private static bool NeedsRunner(CatalogView catalog, HealthCheck check) => check.Type == CheckKind.Alias
         ? Of(catalog, check.Node, check.Definition.AliasService) is null
         : check.Type is not ("" or CheckKind.Sidecar or CheckKind.Maintenance) && !IsAppCheck(check);
-
-    private sealed record Cached(ulong Index, List<HealthCheck> AppChecks, List<string> NodesToProbe);
 }

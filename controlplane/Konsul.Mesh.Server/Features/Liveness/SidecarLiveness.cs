@@ -18,9 +18,14 @@ internal sealed class SidecarLiveness(TimeProvider time)
     private const string Connected = "Discovery stream open";
     private const string Lost = "Discovery stream lost: the sidecar has gone or cannot reach the servers";
     private readonly Dictionary<ProxyKey, long> _lastSeen = [];
+    private readonly NodeProjection<HealthCheck> _checks =
+        new((catalog, node) => catalog.Checks(node.Name).Where(c => c.Type == CheckKind.Sidecar));
+
+    private readonly NodeProjection<ServiceInstance> _unchecked =
+        new((catalog, node) => catalog.InstancesOn(node.Name).Where(i => Unchecked(catalog, new ProxyKey(i.Node, i.Id)) is not null));
+
     private IReadOnlySet<ProxyKey> _connected = new HashSet<ProxyKey>();
-    private ILookup<ProxyKey, HealthCheck>? _checks;
-    private (ulong Checks, ulong Services, ulong Nodes) _indexes;
+    private (IReadOnlyList<HealthCheck>? Checks, IReadOnlyList<ServiceInstance>? Unchecked) _compared;
     private List<HealthCheck> _missing = [];
 
     /// <summary>The checks whose status disagrees with the streams.</summary>
@@ -69,27 +74,16 @@ internal sealed class SidecarLiveness(TimeProvider time)
     /// <summary>Does nothing while neither has changed.</summary>
     private void Compare(CatalogView catalog, IReadOnlySet<ProxyKey> connected)
     {
-        var indexes = (catalog.ChecksIndex, catalog.ServicesIndex, catalog.NodesIndex);
-        if (indexes == _indexes && connected == _connected)
-            return;
-        if (_checks is null || catalog.ChecksIndex != _indexes.Checks)
-            _checks = catalog.AllChecks.Where(c => c.Type == CheckKind.Sidecar).ToLookup(c => new ProxyKey(c.Node, c.ServiceId));
-        foreach (var key in _connected.Where(k => !connected.Contains(k)))
+        var (checks, proxies, isSameSet) = (_checks.Of(catalog), _unchecked.Of(catalog), connected == _connected);
+        foreach (var key in isSameSet ? [] : _connected.Where(k => !connected.Contains(k)))
             _lastSeen[key] = _evaluatedAt;
+        if (!isSameSet || proxies != _compared.Unchecked)
+            _missing = [.. proxies.Where(proxy => connected.Contains(new(proxy.Node, proxy.Id))).Select(New)];
+        if (!isSameSet || checks != _compared.Checks)
+            _differing = [.. checks.Where(check => check.Status != Expected(check))];
+        (_compared, _connected) = ((checks, proxies), connected);
 
-        (_indexes, _connected) = (indexes, connected);
-        _missing =
-        [
-            .. connected.Where(k => !k.Id.StartsWith(LivenessChecks.AppCheckPrefix, StringComparison.Ordinal) && !_checks.Contains(k))
-                .Select(k => Unchecked(catalog, k)).OfType<ServiceInstance>().Select(New),
-        ];
-        _differing =
-        [
-            .. from proxy in _checks
-               from check in proxy
-               where check.Status != (connected.Contains(proxy.Key) ? CheckStatus.Passing : CheckStatus.Critical)
-               select check,
-        ];
+        CheckStatus Expected(HealthCheck c) => connected.Contains(new(c.Node, c.ServiceId)) ? CheckStatus.Passing : CheckStatus.Critical;
     }
 
     private static CheckUpdate ToUpdate(HealthCheck check, CheckStatus status, string output) =>

@@ -1,7 +1,6 @@
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Server.Features.Liveness;
@@ -25,17 +24,18 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
     /// <summary>With more silent workloads than this, a partition is likelier than their death, and reaping is suspended.</summary>
     private const int MaxSilentPercent = 15;
 
-    private readonly ServerNodes _nodes = new(WorkloadNodes.Is);
+    private readonly NodeProjection<string> _empty = new((catalog, node) =>
+        WorkloadNodes.Is(node) && !catalog.InstancesOn(node.Name).Any() && !catalog.Checks(node.Name).Any() ? [node.Name] : []);
+
     private Dictionary<ProxyKey, (HealthCheck Check, long Since, bool WasHeard)> _absent = [];
     private IReadOnlySet<ProxyKey>? _heard;
-    private ulong _checksIndex;
+    private IReadOnlyList<HealthCheck>? _checks;
     private int _monitored;
     private long _evaluatedAt;
-    private (ulong Checks, ulong Services, ulong Nodes) _emptyAt;
     private HashSet<string> _emptyNodes = [];
     private long _suspendedAt = time.GetTimestamp();
 
-    public void Reset() => (_absent, _heard, _emptyNodes, _emptyAt) = ([], null, [], default);
+    public void Reset() => (_absent, _heard, _emptyNodes) = ([], null, []);
 
     /// <param name="catalog">Read before the heartbeats were collected, so that nothing in it is newer than they are.</param>
     /// <param name="heard">The recent heartbeats of all servers. Immutable.</param>
@@ -44,7 +44,7 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
         CatalogView catalog, IReadOnlySet<ProxyKey> heard, TimeSpan grace = default)
     {
         var now = time.GetTimestamp();
-        if (heard != _heard || catalog.ChecksIndex != _checksIndex)
+        if (heard != _heard || checks.All(catalog) != _checks)
             FindAbsent(catalog, heard, now);
         _evaluatedAt = now;
 
@@ -83,20 +83,14 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
     /// <summary>Workload nodes that were empty at the previous call too.</summary>
     public List<Deregister> EmptyNodes(CatalogView catalog)
     {
-        var (before, indexes) = (_emptyNodes, (catalog.ChecksIndex, catalog.ServicesIndex, catalog.NodesIndex));
-        if (indexes != _emptyAt)
-        {
-            var occupied = catalog.AllInstances.Select(i => i.Node);
-            (_emptyNodes, _emptyAt) = ([.. _nodes.In(catalog).Except(occupied).Where(n => !catalog.Checks(n).Any())], indexes);
-        }
-
+        (var before, _emptyNodes) = (_emptyNodes, [.. _empty.Of(catalog)]);
         return [.. _emptyNodes.Where(before.Contains).Select(n => new Deregister { Node = n })];
     }
 
     private void FindAbsent(CatalogView catalog, IReadOnlySet<ProxyKey> heard, long now)
     {
-        (var before, _absent, _monitored) = (_absent, [], 0);
-        foreach (var check in checks.All(catalog).Where(c => c.Definition.Ttl == WorkloadChecks.MonitoredTtl))
+        (var before, _absent, _monitored, _checks) = (_absent, [], 0, checks.All(catalog));
+        foreach (var check in _checks.Where(c => c.Definition.Ttl == WorkloadChecks.MonitoredTtl))
         {
             _monitored++;
             if (Heartbeats.KeyOf(check) is var key && !heard.Contains(key))
@@ -107,7 +101,7 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
             }
         }
 
-        (_heard, _checksIndex) = (heard, catalog.ChecksIndex);
+        _heard = heard;
     }
 
     private static CheckUpdate NoHeartbeat(HealthCheck check) =>

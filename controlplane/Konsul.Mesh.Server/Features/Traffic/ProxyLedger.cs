@@ -22,11 +22,18 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
 
     private readonly Dictionary<(string Node, string Id), TrackedProxy> _proxies = [];
     private readonly long _silence = (long)settings.Silence.TotalMilliseconds;
-    private ulong? _catalogIndex;
+
+    /// <summary>Proxies that have not been compared with the catalog, or not since their node changed.</summary>
+    private readonly HashSet<(string Node, string Id)> _unverified = [];
+    private CatalogView? _catalog;
 
     public IEnumerable<TrackedProxy> Proxies => _proxies.Values;
 
-    public void Import(TrackedProxy proxy) => _proxies[(proxy.Node, proxy.Id)] = proxy;
+    public void Import(TrackedProxy proxy)
+    {
+        _proxies[(proxy.Node, proxy.Id)] = proxy;
+        _unverified.Add((proxy.Node, proxy.Id));
+    }
 
     public bool IsReporting(TrackedProxy proxy, long now) =>
         proxy.Runs.Any(r => IsLive(r, now)) || (proxy.AwaitedSinceMs > 0 && now - proxy.AwaitedSinceMs <= _silence);
@@ -40,8 +47,14 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         {
             proxy.LastReportMs = entry.ReceivedMs;
             proxy.AwaitedSinceMs = entry.Interval is not null ? 0 : awaited > 0 ? awaited : entry.ReceivedMs;
-            if (entry.Status is not null)
-                (proxy.Status, proxy.SkewMs) = (entry.Status, entry.SkewMs);
+            if (entry.Status is { } status)
+            {
+                // A new object in every report would keep all entries in the garbage collector's card table.
+                proxy.Status?.SentAtMs = status.SentAtMs;
+                proxy.SkewMs = entry.SkewMs;
+                if (!status.Equals(proxy.Status))
+                    proxy.Status = status;
+            }
         }
 
         if (entry.Interval is not { Sequence: > 0 } interval)
@@ -166,7 +179,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
             FindMissing(proxy, now, gaps.Add);
         }
 
-        _catalogIndex = null;
+        _unverified.Add((node, id));
         return _proxies[(node, id)] = new TrackedProxy { Node = node, Id = id, Service = service, FirstSeenMs = now };
     }
 
@@ -188,22 +201,18 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
 
     private void Follow(CatalogView catalog, long now)
     {
-        if (_catalogIndex == catalog.ServicesIndex)
-            return;
-        foreach (var instance in catalog.AllInstances)
+        var changed = catalog.NodesChangedSince(_catalog).SelectMany(n => catalog.InstancesOn(n).Concat(_catalog?.InstancesOn(n) ?? []));
+        _unverified.UnionWith(changed.Select(instance => (instance.Node, instance.Id)));
+        foreach (var (node, id) in _unverified.ToList())
         {
-            if (ServiceOf(catalog, instance) is { } service)
-                Track(instance.Node, instance.Id, service, now).DeregisteredMs = 0;
-        }
-
-        foreach (var proxy in _proxies.Values)
-        {
-            if (proxy.DeregisteredMs == 0
-                && (catalog.Instance(proxy.Node, proxy.Id) is not { } instance || ServiceOf(catalog, instance) is null))
+            if (catalog.Instance(node, id) is { } instance && ServiceOf(catalog, instance) is { } service)
+                Track(node, id, service, now).DeregisteredMs = 0;
+            else if (_proxies.GetValueOrDefault((node, id)) is { DeregisteredMs: 0 } proxy)
                 (proxy.DeregisteredMs, proxy.UnreportedSinceMs) = (now, 0);
         }
 
-        _catalogIndex = catalog.ServicesIndex;
+        _unverified.Clear();
+        _catalog = catalog;
     }
 
     private void FindMissing(TrackedProxy proxy, long now, Action<string, string, long, long> add)
