@@ -56,5 +56,10 @@ if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* 
   eng/dist.sh
 fi
 eng/dotnet.sh build bench/Konsul.Mesh.Bench -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
+# The simulator holds the heaps of 10,000 sidecars. OpenSSL's own defaults choose the key exchange, as in the images.
+if [ "${1:-}" = control ]; then
+  printf -v DOTNET_GCgen0size %x $(((2 << 30) / $(getconf _NPROCESSORS_ONLN)))
+  export DOTNET_gcServer=1 DOTNET_GCDynamicAdaptationMode=0 DOTNET_GCgen0size OPENSSL_CONF=${OPENSSL_CONF:-/dev/null}
+fi
 # exec, so that Ctrl-C reaches the benchmark, which stops its child processes.
 exec dotnet artifacts/bin/Konsul.Mesh.Bench/release/Konsul.Mesh.Bench.dll "$@"

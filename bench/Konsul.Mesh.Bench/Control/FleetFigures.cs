@@ -51,7 +51,8 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         await mesh.CreateAsync(cancel);
         await mesh.RegisterAsync(Enumerable.Range(0, minServices).Skip(mesh.Services), 2, cancel);
 
-        await using var fleet = new Fleet(run.Time);
+        using var timers = new CoarseTimeProvider();
+        await using var fleet = new Fleet(timers);
         var roots = RootsFile.Parse(await Pairs.Http.Client.GetStringAsync(new Uri(mesh.Api, "connect/ca/roots?pem=true"), cancel));
         await fleet.StartAsync(mesh, [.. Servers.Select(s => new HostPort("127.0.0.1", cluster.GrpcPort(s)))], roots, run.Output, cancel);
         await run.Output.WriteLineAsync($"{fleet.Sidecars.Count} sidecars started in {run.Time.GetElapsedTime(started).TotalSeconds:0} s");
