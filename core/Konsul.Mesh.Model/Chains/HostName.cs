@@ -16,7 +16,8 @@ public static class HostName
             host = host[..colon];
         }
 
-        return host.TrimEnd('.').ToString().ToLowerInvariant();
+        host = host.TrimEnd('.');
+        return (host.Length == authority?.Length ? authority : host.ToString()).ToLowerInvariant();
     }
 
     /// <summary>The authority's port, or else the scheme's.</summary>

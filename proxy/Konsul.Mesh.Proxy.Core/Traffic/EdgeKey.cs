@@ -9,4 +9,5 @@ namespace Konsul.Mesh.Proxy.Core.Traffic;
 /// <param name="Datacenter">The other end's datacenter.</param>
 /// <param name="Subset">The destination's subset, on outbound edges.</param>
 /// <param name="Protocol">Never <see cref="ServiceProtocol.Auto"/>.</param>
-public sealed record EdgeKey(bool IsInbound, string Source, string Destination, string Datacenter, string Subset, ServiceProtocol Protocol);
+public readonly record struct EdgeKey(
+    bool IsInbound, string Source, string Destination, string Datacenter, string Subset, ServiceProtocol Protocol);

@@ -15,12 +15,10 @@ internal sealed class CountingContent(RequestContext context, HttpContent conten
 
     private sealed class Body(RequestContext context, Stream inner) : ReadOnlyStream
     {
-        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            var count = await inner.ReadAsync(buffer, cancellationToken);
-            context.BytesRelayed += count;
-            return count;
+            var read = inner.ReadAsync(buffer, cancellationToken);
+            return buffer.IsEmpty ? read : read.IsCompletedSuccessfully ? new(Count(read.Result)) : CountAsync(read);
         }
 
         protected override void Dispose(bool disposing)
@@ -31,6 +29,15 @@ internal sealed class CountingContent(RequestContext context, HttpContent conten
             }
 
             base.Dispose(disposing);
+        }
+
+        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+        private async ValueTask<int> CountAsync(ValueTask<int> read) => Count(await read);
+
+        private int Count(int bytes)
+        {
+            context.BytesRelayed += bytes;
+            return bytes;
         }
     }
 }

@@ -56,12 +56,20 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
         HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken) =>
         new(proxyResponse is not null && TransformResponse(proxyResponse));
 
-    public override async ValueTask TransformResponseTrailersAsync(
+    public override ValueTask TransformResponseTrailersAsync(
         HttpContext httpContext, HttpResponseMessage proxyResponse, CancellationToken cancellationToken)
     {
         // The forwarder comes here only after it has copied the body.
         context.EndResponse();
         context.TrailingGrpcStatus = context.IsGrpc ? GrpcStatus.OfTrailers(proxyResponse) : null;
+        return context.Body.Exists || HttpProtocol.IsHttp2(context.Protocol)
+            ? FinishAsync(httpContext, proxyResponse, cancellationToken)
+            : default;
+    }
+
+    /// <summary>Copies the trailers, and waits for an upload that outlasts its response.</summary>
+    private async ValueTask FinishAsync(HttpContext httpContext, HttpResponseMessage proxyResponse, CancellationToken cancellationToken)
+    {
         if (HttpProtocol.IsHttp2(context.Protocol))
         {
             await base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken);
