@@ -7,7 +7,8 @@ namespace Konsul.Mesh.Wire.Caching;
 
 /// <summary>
 /// The last good resources of one proxy in one file: "KMR1", CRC-32C of the rest, then a <see cref="CachedResources"/> message.
-/// A <see cref="DirectoryLog"/> lies beside it. Damage is reported, never thrown.
+/// With "KMR2" they are incomplete without the <see cref="DirectoryLog"/> beside it, so a 0.1.0 proxy must reject them.
+/// Damage is reported, never thrown.
 /// </summary>
 public sealed class SnapshotCache(string directory, ProxyNode node)
 {
@@ -32,7 +33,7 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
             }
 
             var bytes = File.ReadAllBytes(_path);
-            if (!bytes.AsSpan().StartsWith("KMR1"u8))
+            if (!bytes.AsSpan().StartsWith("KMR1"u8) && !bytes.AsSpan().StartsWith("KMR2"u8))
             {
                 return Bad("has an unknown format");
             }
@@ -54,18 +55,18 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
     }
 
     /// <summary>Returns null or an error. A full or read-only disk must not stop the proxy.</summary>
-    public string? Write(IEnumerable<DeltaResponse> resources)
+    public string? Write(IEnumerable<DeltaResponse> resources, bool needsDirectory = false)
     {
         var cached = new CachedResources { Node = node };
         cached.Types_.AddRange(resources);
         var bytes = new byte[HeaderLength + cached.CalculateSize()];
-        "KMR1"u8.CopyTo(bytes);
+        (needsDirectory ? "KMR2"u8 : "KMR1"u8).CopyTo(bytes);
         cached.WriteTo(bytes.AsSpan(HeaderLength));
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(4), CacheFile.Checksum(bytes.AsSpan(HeaderLength)));
         return TryWrite(() => CacheFile.Replace(_path, file => file.Write(bytes)));
     }
 
-    /// <inheritdoc cref="Write(IEnumerable{DeltaResponse})"/>
+    /// <inheritdoc cref="Write(IEnumerable{DeltaResponse}, bool)"/>
     public string? Write(ServiceDirectory services) => TryWrite(() => _services.Write(services));
 
     private string? TryWrite(Action write)

@@ -42,7 +42,7 @@ internal sealed class CacheWriter : IAsyncDisposable
         {
             // The directory comes first, because the resources are of no use without it.
             var error = held.Directory is { } directory ? _cache.Write(directory) : null;
-            error ??= ReferenceEquals(written, held.Resources) ? null : _cache.Write(held.Resources.Export());
+            error ??= ReferenceEquals(written, held.Resources) ? null : _cache.Write(held.Resources.Export(), held.NeedsDirectory);
             written = error is null ? held.Resources : null;
             if (error is not null)
             {

@@ -59,6 +59,9 @@ public sealed class DirectoryTests : IAsyncDisposable
         await LoadAsync(web, "10.1.0.4");
 
         Assert.Equal("10.1.0.4", Addresses(web, "late"));
+
+        // A 0.1.0 proxy must reject this cache. Without the directory it would pass mesh addresses through as plaintext.
+        Assert.Equal("KMR2"u8.ToArray(), File.ReadAllBytes(Path.Combine(folder.Path, "resources.bin"))[..4]);
     }
 
     [Fact]
