@@ -105,7 +105,7 @@ internal sealed class DiagnosticsEndpoints(
         context.Access.Require(AclResource.Service, AclAccess.Read, destination);
         await HasLeaderAsync(context);
         var query = CallQuery.Read(context.Query, state.View);
-        var facts = await FactsAsync(context);
+        var facts = await FactsAsync(context, destination);
         var call = new CallExplainer(facts, source, destination, query);
         await ResolveAsync(facts, [call.Path], context.Aborted);
         var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();
@@ -146,9 +146,9 @@ internal sealed class DiagnosticsEndpoints(
         }
     }
 
-    private async Task<MeshFacts> FactsAsync(ApiContext context)
+    private async Task<MeshFacts> FactsAsync(ApiContext context, string destination = "")
     {
-        var servers = await statuses.CollectAsync(context.Aborted);
+        var servers = await statuses.CollectAsync(destination, context.Aborted);
         var view = state.View;
         return new MeshFacts(view, new UpstreamResolver(view, options), servers, traffic.Proxies, context.Sees)
         {

@@ -1,3 +1,4 @@
+using System.Text;
 using Google.Protobuf;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
@@ -6,6 +7,7 @@ using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
@@ -20,11 +22,12 @@ internal sealed class StatusCollector(
     /// <summary>How long a proxy may take to respond to an update.</summary>
     private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(1);
 
-    public byte[] OnCall() => Own().ToByteArray();
+    /// <param name="body">The service of <see cref="CollectAsync"/>.</param>
+    public byte[] OnCall(ReadOnlyMemory<byte> body) => Own(Encoding.UTF8.GetString(body.Span)).ToByteArray();
 
-    private ServerStatus Own()
+    private ServerStatus Own(string service)
     {
-        var now = time.GetUtcNow();
+        var (now, name) = (time.GetUtcNow(), "." + ResourceNames.ClusterOf(service, datacenter: ""));
         var streams = discovery.ConnectedProxies.Select(proxy => new StreamStatus
         {
             Node = proxy.Node,
@@ -35,7 +38,10 @@ internal sealed class StatusCollector(
             Responded = proxy.Types.Sum(t => t.Acked + t.Nacked),
             NackError = DisplayText.Of(proxy.Types.Select(t => t.LastNackError).FirstOrDefault(e => e is not null) ?? "", 300),
             SettingErrors = { proxy.SettingErrors },
-            UnreadableClusters = { proxy.UnreadableClusters.Take(MaxUnreadable) },
+            UnreadableClusters =
+            {
+                proxy.UnreadableClusters.OrderByDescending(c => $".{c}".Contains(name, StringComparison.Ordinal)).Take(MaxUnreadable),
+            },
         });
         return new ServerStatus
         {
@@ -47,30 +53,31 @@ internal sealed class StatusCollector(
     }
 
     /// <summary>If an update is in flight, asks twice. Afterwards <c>Sent</c> counts only what should have been acknowledged.</summary>
-    public async Task<IReadOnlyList<ServerReport>> CollectAsync(CancellationToken cancellation)
+    /// <param name="service">Its clusters come first among each stream's unreadable ones. May be empty.</param>
+    public async Task<IReadOnlyList<ServerReport>> CollectAsync(string service, CancellationToken cancellation)
     {
-        var first = await QueryAllAsync(cancellation);
+        var first = await QueryAllAsync(service, cancellation);
         var waiting = first.SelectMany(s => s.Status?.Streams ?? []).Where(s => s.Sent > s.Responded)
             .ToLookup(s => (s.Node, s.ProxyId), s => s.Sent);
         if (waiting.Count == 0)
             return first;
         await Task.Delay(AckTimeout, time, cancellation);
-        var second = await QueryAllAsync(cancellation);
+        var second = await QueryAllAsync(service, cancellation);
         foreach (var stream in second.SelectMany(s => s.Status?.Streams ?? []))
             stream.Sent = Math.Min(stream.Sent, waiting[(stream.Node, stream.ProxyId)].FirstOrDefault());
         return second;
     }
 
-    private async Task<ServerReport[]> QueryAllAsync(CancellationToken cancellation)
+    private async Task<ServerReport[]> QueryAllAsync(string service, CancellationToken cancellation)
     {
-        var others = state.View.Cluster.Servers.Where(s => s.Name != state.NodeName).Select(s => QueryAsync(s, cancellation));
-        return [new ServerReport(state.NodeName, Own(), TimeSpan.Zero), .. await Task.WhenAll(others)];
+        var others = state.View.Cluster.Servers.Where(s => s.Name != state.NodeName).Select(s => QueryAsync(s, service, cancellation));
+        return [new ServerReport(state.NodeName, Own(service), TimeSpan.Zero), .. await Task.WhenAll(others)];
     }
 
-    private async Task<ServerReport> QueryAsync(ServerMember server, CancellationToken cancellation)
+    private async Task<ServerReport> QueryAsync(ServerMember server, string service, CancellationToken cancellation)
     {
         var sent = time.GetUtcNow().ToUnixTimeMilliseconds();
-        var call = peers()?.CallAsync(server, PeerCallKind.GetStatus, default, cancellation);
+        var call = peers()?.CallAsync(server, PeerCallKind.GetStatus, Encoding.UTF8.GetBytes(service), cancellation);
         if (call is null || await call is not { IsEmpty: false } body)
             return new ServerReport(server.Name, null, TimeSpan.Zero);
         var received = Math.Max(sent, time.GetUtcNow().ToUnixTimeMilliseconds());

@@ -98,6 +98,27 @@ public sealed class UnusableSettingTests : IAsyncLifetime
         await ShowsAsync(Explain, $"ListenerPort {port}", "limit.,.Status.:.warning[^}]*Without Redis");
     }
 
+    [Fact]
+    public async Task Explain_TokenReadsNoneOfManyServices_NamesTheTokenForEach()
+    {
+        var (names, port) = (Enumerable.Range(0, 80).Select(i => $"s{i}").ToList(), FreePorts.Next());
+        await WriteAsync(
+            $$"""{'Kind':'service-defaults','Name':'web','Mode':'transparent','TransparentProxy':{'OutboundListenerPort':{{port}} } }""",
+            "{'Kind':'service-intentions','Name':'*','Sources':[{'Name':'web','Action':'allow'}]}");
+        foreach (var name in names)
+            await Acl.MustAsync("PUT", "/v1/agent/service/register", $$"""{"Name":"{{name}}","Port":1,"Connect":{"Native":true} }""");
+        var (secret, _, _) = await Acl.NewTokenAsync("""service_prefix "web" { policy = "write" } node_prefix "" { policy = "write" }""");
+
+        _proxies.Add(await RunningProxy.StartVerbAsync("sidecar",
+        [
+            "--server", $"127.0.0.1:{_servers[0].Server.GrpcPort}", "--token", secret, "--service", "web", "--service-port", "1",
+            "--inbound-addr", "127.0.0.1:0", "--drain-timeout", "200ms",
+        ]));
+
+        foreach (var name in names.Where((_, i) => i % 5 == 0))
+            await ShowsAsync($"/v1/mesh/explain?source=web&destination={name}", $"may not read any instance of {name}");
+    }
+
     private async Task WriteAsync(params string[] entries)
     {
         foreach (var entry in entries)
