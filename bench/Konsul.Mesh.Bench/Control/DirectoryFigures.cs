@@ -11,13 +11,14 @@ internal sealed class DirectoryFigures(PartRun run, SimulatedMesh mesh, int appP
 {
     private const int Few = 100;
     private const int Many = 5000;
+    private const int ChangesPerWindow = 40;
 
     private static readonly string[] Called = ["api-a", "api-b", "api-c"];
 
     /// <summary>Longer than a change may be delayed, and a multiple of the proxy's periodic work.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
 
-    private int _changes;
+    private int _instance = SimulatedMesh.InstancesPerService;
 
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
     {
@@ -53,7 +54,7 @@ internal sealed class DirectoryFigures(PartRun run, SimulatedMesh mesh, int appP
         ];
     }
 
-    /// <summary>Idle windows alternate with windows of one change.</summary>
+    /// <summary>Idle windows alternate with windows of changes, each pushed by itself.</summary>
     private async Task<(double Megabytes, Spread Cpu)> MeasureAsync(int registered, int services)
     {
         await mesh.RegisterAsync(Enumerable.Range(registered, services - registered), 2, cancel);
@@ -65,13 +66,13 @@ internal sealed class DirectoryFigures(PartRun run, SimulatedMesh mesh, int appP
 
         await CpuAsync(process.Id, hasChange: true);
         List<double> costs = [];
-        while (costs.Count < Math.Min(run.Options.Changes, 5))
-            costs.Add(await CpuAsync(process.Id, hasChange: true) - await CpuAsync(process.Id, hasChange: false));
+        while (costs.Count < Math.Min(run.Options.Changes, 3))
+            costs.Add((await CpuAsync(process.Id, hasChange: true) - await CpuAsync(process.Id, hasChange: false)) / ChangesPerWindow);
         var megabytes = ProcStat.PrivateBytes(process.Id) / 1e6;
 
         // Last, because this page decodes every service.
         var clusters = await Http.Client.GetStringAsync(new Uri($"http://127.0.0.1:{web.AdminPort}/clusters"), cancel);
-        return clusters.Contains(SimulatedMesh.InstanceOf(_changes, SimulatedMesh.InstancesPerService).Address!, StringComparison.Ordinal)
+        return clusters.Contains(SimulatedMesh.InstanceOf(ChangesPerWindow - 1, _instance).Address!, StringComparison.Ordinal)
             && clusters.Contains(SimulatedMesh.NameOf(services - 1), StringComparison.Ordinal)
                 ? (megabytes, Spread.Of(costs))
                 : throw new BenchException("the sidecar does not hold every service and change");
@@ -81,8 +82,13 @@ internal sealed class DirectoryFigures(PartRun run, SimulatedMesh mesh, int appP
     private async Task<double> CpuAsync(int process, bool hasChange)
     {
         var (before, window) = (ProcStat.CpuMicroseconds(process), Task.Delay(Window, run.Time, cancel));
-        if (hasChange)
-            await mesh.SetExtraInstanceAsync(++_changes, exists: true, cancel);
+        _instance += hasChange ? 1 : 0;
+        for (var i = 0; hasChange && i < ChangesPerWindow; i++)
+        {
+            await mesh.RegisterAsync([i], 1, cancel, first: _instance);
+            await Task.Delay(Window / 2 / ChangesPerWindow, run.Time, cancel);
+        }
+
         await window;
         return (ProcStat.CpuMicroseconds(process) - before) / 1e3;
     }

@@ -17,7 +17,7 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
     private static readonly int[] Servers = [.. Enumerable.Range(0, IStoreCluster.Servers)];
     private static readonly string Popular = ResourceNames.ClusterOf(SimulatedMesh.QualifiedNameOf(SimulatedMesh.Popular), "dc1");
 
-    /// <summary>A multiple of the report and keepalive intervals.</summary>
+    /// <summary>Twice the report interval.</summary>
     private static readonly TimeSpan IdleWindow = TimeSpan.FromSeconds(10);
 
     /// <summary>Lets the acknowledgments of a change arrive, so that they count toward its CPU time.</summary>
@@ -67,7 +67,8 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
     {
         await ToggleEndpointAsync();
         await ToggleIntentionAsync();
-        await MeasureIdleAsync();
+        await WarmUpAsync();
+        _idle = await UsageOfAsync(() => Task.Delay(3 * IdleWindow, run.Time, cancel));
         Add("idle, CPU of all servers", "cores", [_idle.Servers / _idle.Elapsed], "< 0.4");
         Add("idle, CPU of the simulator", "cores", [_idle.Simulator / _idle.Elapsed]);
         Add("private memory of a server", "MB", Servers.Select(s => ProcStat.PrivateBytes(cluster.Process(s).Id) / 1e6));
@@ -79,22 +80,26 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         await KillLeaderAsync();
     }
 
-    /// <summary>One service per window, so that no two share a push.</summary>
+    /// <summary>Windows with one new service alternate with idle ones, because the idle cost is larger and drifts.</summary>
     private async Task MeasureNewServiceAsync()
     {
-        await AddServiceAsync();
-        await MeasureIdleAsync();
+        for (var i = 0; i < run.Options.Changes; i++)
+            await AddServiceAsync();
+        await WarmUpAsync();
         List<Usage> rounds = [];
-        while (rounds.Count < Math.Min(run.Options.Changes, 5))
-            rounds.Add(Net(await UsageOfAsync(() => Task.WhenAll(AddServiceAsync(), Task.Delay(IdleWindow, run.Time, cancel)))));
+        while (rounds.Count < run.Options.Changes)
+        {
+            _idle = await UsageOfAsync(() => Task.Delay(IdleWindow / 2, run.Time, cancel));
+            rounds.Add(Net(await UsageOfAsync(() => Task.WhenAll(AddServiceAsync(), Task.Delay(IdleWindow / 2, run.Time, cancel)))));
+        }
 
         var (name, sidecars) = ($"a new service among {ManyServices}", fleet.Sidecars.Count);
         Add($"{name}: CPU of all servers per sidecar", "ms", rounds.Select(r => r.Servers.TotalMilliseconds / sidecars), "< 0.2 ms");
         Add($"{name}: CPU of the simulator per sidecar", "ms", rounds.Select(r => r.Simulator.TotalMilliseconds / sidecars));
     }
 
-    /// <summary>First waits, for up to a minute, while the runtimes are recompiling hot methods.</summary>
-    private async Task MeasureIdleAsync()
+    /// <summary>Waits, for up to a minute, while the runtimes are recompiling hot methods.</summary>
+    private async Task WarmUpAsync()
     {
         int[] processes = [Environment.ProcessId, .. Servers.Select(s => cluster.Process(s).Id)];
         var started = run.Time.GetTimestamp();
@@ -102,7 +107,6 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
             await Task.Delay(IdleWindow, run.Time, cancel);
         while (run.Time.GetElapsedTime(started) < Deadline && await JitActivity.IsBusyAsync(processes, run.Time, cancel));
         await run.Output.WriteLineAsync($"warmed up for {run.Time.GetElapsedTime(started).TotalSeconds:0} s");
-        _idle = await UsageOfAsync(() => Task.Delay(2 * IdleWindow, run.Time, cancel));
     }
 
     private async Task MeasureAsync(string name, Func<Task<TimeSpan>> change)
