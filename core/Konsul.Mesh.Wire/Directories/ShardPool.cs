@@ -7,9 +7,6 @@ public sealed class ShardPool
 {
     private const int MinPruneSize = 1024;
 
-    private static readonly EqualityComparer<DirectoryEntry> SameVersion =
-        EqualityComparer<DirectoryEntry>.Create((a, b) => a!.Version == b!.Version && a.Service == b.Service);
-
     private readonly Lock _lock = new();
     private Dictionary<ulong, WeakReference<DirectoryShard>> _shards = [];
     private int _pruneSize = MinPruneSize;
@@ -19,7 +16,7 @@ public sealed class ShardPool
         lock (_lock)
         {
             if (_shards.TryGetValue(shard.Digest, out var weak) && weak.TryGetTarget(out var known))
-                return known.Entries.AsSpan().SequenceEqual(shard.Entries, SameVersion) ? known : shard;
+                return HaveSameVersions(known.Entries, shard.Entries) ? known : shard;
 
             if (_shards.Count >= _pruneSize)
             {
@@ -30,5 +27,14 @@ public sealed class ShardPool
             _shards[shard.Digest] = new(shard);
             return shard;
         }
+    }
+
+    /// <summary>Under Native AOT, one use of EqualityComparer.Create adds its types for every T: almost 1 MB per sidecar.</summary>
+    private static bool HaveSameVersions(DirectoryEntry[] a, DirectoryEntry[] b)
+    {
+        var isSame = a.Length == b.Length;
+        for (var i = 0; isSame && i < a.Length; i++)
+            isSame = a[i] == b[i] || (a[i].Version == b[i].Version && a[i].Service == b[i].Service);
+        return isSame;
     }
 }
