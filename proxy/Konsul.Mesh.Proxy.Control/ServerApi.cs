@@ -167,7 +167,8 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return new ApiResult(null, $"{link.Address} is unreachable: {e.Message}");
+            var cause = e.GetBaseException() is ObjectDisposedException ? "it stopped responding" : e.Message;
+            return new ApiResult(null, $"{link.Address} is unreachable: {cause}");
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
