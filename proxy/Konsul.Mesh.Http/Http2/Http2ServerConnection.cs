@@ -26,7 +26,6 @@ public sealed class Http2ServerConnection : Http2Connection
     private (int After, int Before) _skipped;
     private TokenBucket? _provokedResets;
     private TokenBucket? _discardedHeaders;
-    private long? _pingedAt;
     private int _prefaceRead;
     private bool _hasClosed;
 
@@ -53,6 +52,9 @@ public sealed class Http2ServerConnection : Http2Connection
             (Http2Setting.MaxHeaderListSize, options.MaxHeadBytes),
             (Http2Setting.EnableConnectProtocol, 1));
     }
+
+    /// <summary>Whether this end has reported a connection error.</summary>
+    public bool HasFailed => Error is not null;
 
     /// <summary>Whether the connection was ended with ENHANCE_YOUR_CALM.</summary>
     public bool IsFlooded => Error?.Code == Http2ErrorCode.EnhanceYourCalm;
@@ -196,7 +198,6 @@ public sealed class Http2ServerConnection : Http2Connection
             _spareSources.Clear();
         }
 
-        CheckKeepAlive(now);
         LeaveIfIdle(_options.IdleTimeout, now);
         return false;
     }
@@ -300,26 +301,6 @@ public sealed class Http2ServerConnection : Http2Connection
         if (_churn.Count > _maxHandlers)
         {
             throw new Http2Exception(Http2ErrorCode.EnhanceYourCalm, "Too many streams were reset.");
-        }
-    }
-
-    /// <summary>Any received byte counts as the reply to a PING.</summary>
-    private void CheckKeepAlive(long now)
-    {
-        if (_pingedAt <= HeardAt)
-        {
-            _pingedAt = null;
-        }
-
-        if (_pingedAt is null && HasExpired(HeardAt, _options.KeepAlivePingDelay, now) && HasSettings)
-        {
-            _pingedAt = now;
-            Put(FrameType.Ping, 0, 0, sizeof(long)).Clear();
-        }
-
-        if (_pingedAt is { } pingedAt && HasExpired(pingedAt, _options.KeepAlivePingTimeout, now))
-        {
-            throw new Http2Exception(Http2ErrorCode.Internal, "The client did not answer a keep-alive PING.");
         }
     }
 }

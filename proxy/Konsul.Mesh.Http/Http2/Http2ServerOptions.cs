@@ -23,12 +23,6 @@ public sealed record Http2ServerOptions
     /// <summary>How long the client has for its preface, and for the CONTINUATION frames of a header block.</summary>
     public required TimeSpan HeadTimeout { get; init; }
 
-    /// <summary>How long the client may be silent before it is sent a PING.</summary>
-    public TimeSpan KeepAlivePingDelay { get; init; } = TimeSpan.FromSeconds(15);
-
-    /// <summary>How long it may stay silent after that.</summary>
-    public TimeSpan KeepAlivePingTimeout { get; init; } = TimeSpan.FromSeconds(5);
-
     /// <summary>Unread bytes per stream; at least 65,535. The default is enough for a client on the same host.</summary>
     public int StreamWindow { get; init; } = 256 * 1024;
 

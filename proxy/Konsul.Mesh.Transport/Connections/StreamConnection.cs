@@ -19,9 +19,6 @@ namespace Konsul.Mesh.Transport.Connections;
 /// </summary>
 public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPoolFeature, IThreadPoolWorkItem
 {
-    /// <summary>For a peer to read the last frames and close its side.</summary>
-    private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(1);
-
     /// <summary>How long a client has to read the end of its last response.</summary>
     private static readonly TimeSpan LastResponseTimeout = TimeSpan.FromMinutes(5);
 
@@ -253,23 +250,8 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         _socket!.ShutdownSend();
         if (_gathering is not null)
         {
-            await ReadRestAsync();
-        }
-    }
-
-    /// <summary>
-    /// Drains requests that the peer sent before it read the GOAWAY. Closing with unread data would reset the connection, and the peer
-    /// would fail all its requests without learning which ones were unprocessed.
-    /// </summary>
-    private async ValueTask ReadRestAsync()
-    {
-        try
-        {
-            await _input.DrainAsync().WaitAsync(LingerTimeout, _time);
-        }
-        catch (TimeoutException)
-        {
-            // The linger timeout expired.
+            // After a reset, the peer would fail all its requests without learning from the GOAWAY which ones were unprocessed.
+            await LingeringClose.WaitAsync(_input.DrainAsync(), _socket, _time);
         }
     }
 

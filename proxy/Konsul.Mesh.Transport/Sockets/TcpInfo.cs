@@ -1,12 +1,11 @@
 using System.Net.Sockets;
-using Konsul.Mesh.Transport.Sockets;
 
-namespace Konsul.Mesh.Proxy.Core.Networking;
+namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>The state of a connection's send side, from Linux's TCP_INFO.</summary>
 /// <param name="IsClosed">Whether the connection is in state CLOSE: reset, timed out, or finished in both directions.</param>
 /// <param name="Backlog">Unsent bytes plus unacknowledged segments; zero when the peer has received everything.</param>
-internal readonly record struct TcpInfo(bool IsClosed, long Backlog)
+public readonly record struct TcpInfo(bool IsClosed, long Backlog)
 {
     private const int Option = 11;
     private const byte StateClose = 7;

@@ -3,6 +3,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Transport.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.Logging;
@@ -12,8 +13,6 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 /// <summary>One HTTP/2 connection from the local app or an ingress client, served on an event loop without Kestrel.</summary>
 internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificationFeature, IDisposable
 {
-    private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(1);
-
     private readonly Http2Socket _socket;
     private readonly ConnectionState _state;
     private readonly TimeProvider _time;
@@ -49,7 +48,7 @@ internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificatio
 
         // The connection still discards input. Closing with requests on their way would reset it, and the client might never see the
         // GOAWAY that lets it retry them.
-        await _socket.InputEnded.WaitAsync(LingerTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await LingeringClose.WaitAsync(_socket.InputEnded, _connection.HasFailed ? null : _socket.Client, _time);
     }
 
     /// <summary>Sends GOAWAY. The connection ends after its last stream.</summary>

@@ -19,6 +19,8 @@ internal sealed class Http2Socket(SocketStream client, Stream stream, Stream? in
     private readonly Stream _input = input ?? stream;
     private readonly TaskCompletionSource _inputEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    public SocketStream Client => client;
+
     public EventLoop? Loop => (client as LoopStream)?.Loop;
 
     /// <summary>Null for the local app.</summary>

@@ -57,8 +57,6 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         limits.RequestHeadersTimeout = shared.HeadTimeout;
         limits.Http2.InitialConnectionWindowSize = options.Buffers.InitialWindow(shared.ConnectionWindow, divisor: 64);
         limits.Http2.InitialStreamWindowSize = options.Buffers.InitialWindow(shared.StreamWindow, divisor: 512);
-        limits.Http2.KeepAlivePingDelay = shared.KeepAlivePingDelay;
-        limits.Http2.KeepAlivePingTimeout = shared.KeepAlivePingTimeout;
 
         // Exceeding this limit fails the whole connection, not just the request.
         limits.Http2.MaxRequestHeaderFieldSize = limits.MaxRequestHeadersTotalSize;

@@ -23,7 +23,8 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
-        SocketTuning.DetectVanishedPeer(client, options.PeerAckTimeout);
+        // TCP_USER_TIMEOUT would also reset a client that pauses reading.
+        SocketTuning.DetectVanishedPeer(client, ackTimeout: TimeSpan.Zero);
         if (listener.Model is not { Ingress: { Tls: not null } ingress } model)
         {
             await outbound.HandleAsync(listener, client, pending);

@@ -298,19 +298,17 @@ public sealed partial class Http2ServerTests
         Assert.Equal("GoAway 0 Internal", await rig.ReadToCloseAsync());
     }
 
+    /// <summary>A PING would wait behind the data that a slow client has yet to read.</summary>
     [Fact]
-    public async Task KeepAlive_PingsASilentClientAndEndsOneThatDoesNotAnswer()
+    public async Task Stream_OfASilentClient_StaysOpenWithoutAPing()
     {
-        using var rig = new ServerRig(Defaults with { KeepAlivePingDelay = TimeSpan.FromSeconds(15) });
+        using var rig = new ServerRig();
         using var stream = await rig.OpenAsync(1, endStream: true);
 
-        rig.Time.Advance(TimeSpan.FromSeconds(19));
-        Assert.Equal("Ping 0", await rig.ExchangeAsync());
-        rig.Time.Advance(TimeSpan.FromSeconds(14));
-        Assert.False(stream.Aborted.IsCancellationRequested);
-        rig.Time.Advance(TimeSpan.FromSeconds(6));
+        rig.Time.Advance(TimeSpan.FromMinutes(10));
 
-        Assert.Equal("Ping 0|GoAway 1 Internal", await rig.ReadToCloseAsync());
+        Assert.False(stream.Aborted.IsCancellationRequested);
+        Assert.Equal("", await rig.ExchangeAsync());
     }
 
     [Fact]

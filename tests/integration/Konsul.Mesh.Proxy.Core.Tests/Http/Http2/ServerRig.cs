@@ -24,7 +24,6 @@ internal sealed class ServerRig : IDisposable
         MaxHeaderCount = 20,
         IdleTimeout = TimeSpan.FromMinutes(2),
         HeadTimeout = TimeSpan.FromSeconds(10),
-        KeepAlivePingDelay = Timeout.InfiniteTimeSpan,
     };
 
     private readonly Channel<Http2ServerStream> _accepted = Channel.CreateUnbounded<Http2ServerStream>();
