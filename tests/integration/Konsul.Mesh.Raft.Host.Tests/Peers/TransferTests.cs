@@ -200,7 +200,8 @@ public sealed class TransferTests
         time.Advance(TimeSpan.FromSeconds(20));
         Assert.Empty(one.Handler.Snapshots);
 
-        time.Advance(TimeSpan.FromSeconds(20));
+        // Exactly to the timeout: any further time could also end the delay that follows it.
+        time.Advance(TimeSpan.FromSeconds(10));
 
         await one.HoldsAsync("it is given up", n => n.Log.Count(LogLevel.Warning, "no progress") > 0);
         Assert.Empty(one.Handler.Snapshots);
