@@ -19,4 +19,6 @@ public sealed record SetConfigEntry : Command
     public DateTimeOffset At { get; init; }
 
     public override bool UsesNamespaces() => EntryNamespaces.AreUsedBy(Entry);
+
+    public override string? RequiredFeature() => EntryFeatures.RequiredBy(Entry) ?? base.RequiredFeature();
 }

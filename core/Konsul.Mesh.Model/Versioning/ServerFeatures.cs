@@ -7,8 +7,16 @@ public static class ServerFeatures
 {
     public const string DatacenterFailover = "datacenter_failover";
 
+    /// <summary>Destinations outside the mesh, by host name or address.</summary>
+    public const string Egress = "egress";
+
     /// <summary>RSA roots and imported intermediates.</summary>
     public const string ExtendedCa = "extended_ca";
+
+    public const string ExternalAuthorization = "external_authorization";
+
+    /// <summary>Routes of gateways and consumers, and the route fields that came with them.</summary>
+    public const string GatewayApi = "gateway_api";
 
     public const string KeyRotation = "key_rotation";
 
@@ -25,5 +33,6 @@ public static class ServerFeatures
         [DatacenterFailover, ExtendedCa, KeyRotation, LoginMethods, Namespaces, Secrets];
 
     /// <summary>The features of this build.</summary>
-    public static ImmutableArray<string> Current { get; } = [.. ImpliedByNamespaces];
+    public static ImmutableArray<string> Current { get; } =
+        [.. ImpliedByNamespaces.AddRange(Egress, ExternalAuthorization, GatewayApi).Order(StringComparer.Ordinal)];
 }

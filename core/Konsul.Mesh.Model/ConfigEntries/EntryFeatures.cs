@@ -1,0 +1,14 @@
+using Konsul.Mesh.Model.Versioning;
+
+namespace Konsul.Mesh.Model.ConfigEntries;
+
+/// <summary>The entries that older servers would reject, or store without acting on them.</summary>
+public static class EntryFeatures
+{
+    /// <returns>The <see cref="ServerFeatures">feature</see> that every server needs before the entry is written, or null.</returns>
+    public static string? RequiredBy(ConfigEntry entry) => entry switch
+    {
+        ServiceDefaults { Destination: not null } => ServerFeatures.Egress,
+        _ => null,
+    };
+}
