@@ -66,6 +66,9 @@ public static class Annotations
     /// <summary>Comma-separated database roles whose credentials are delivered too.</summary>
     public const string SecretsDatabases = "konsul.io/secrets-databases";
 
+    /// <summary>The label of a Gateway's pods and other objects: the name that they share.</summary>
+    public const string Gateway = "konsul.io/gateway";
+
     public const string ProxyLogLevel = "konsul.io/proxy-log-level";
     public const string ProxyCpuRequest = "konsul.io/proxy-cpu-request";
     public const string ProxyCpuLimit = "konsul.io/proxy-cpu-limit";

@@ -27,21 +27,12 @@ internal static class SidecarContainers
     {
         var container = Container(SidecarDefaults.ContainerName, config.ProxyImage, SidecarDefaults.UserId, resources, config);
         container["restartPolicy"] = "Always";
-        string[] login = config.AuthMethod.Length == 0
-            ? []
-            : [$"--login-method={config.AuthMethod}", $"--login-bearer-token-file={IdentityPath}/token"];
         container["args"] = Strings(
         [
             "sidecar",
             ServiceArgument(settings),
             "--pod=$(POD_NAMESPACE)/$(POD_NAME)",
-            $"--server={config.Server}",
-            $"--ca-cert={IdentityPath}/{SidecarDefaults.RootsKey}",
-            .. login,
-            $"--admin-addr=127.0.0.1:{SidecarDefaults.AdminPort}",
-            $"--agent-addr=127.0.0.1:{SidecarDefaults.AgentPort}",
-            $"--health-addr=0.0.0.0:{SidecarDefaults.HealthPort}",
-            $"--cache-dir={DataPath}",
+            .. CommonArguments(config),
             $"--log-level={settings.LogLevel}",
             $"--log-format={config.LogFormat}",
             .. settings.Secrets?.Arguments ?? [],
@@ -56,12 +47,29 @@ internal static class SidecarContainers
         container.EnsureObject("lifecycle").EnsureObject("postStart").EnsureObject("exec")["command"] = wait;
         container["readinessProbe"] = Probe("/ready", periodSeconds: 5, failureThreshold: 3);
         container["livenessProbe"] = Probe("/healthz", periodSeconds: 10, failureThreshold: 6);
-        container["volumeMounts"] = new JsonArray(
-            new JsonObject { ["name"] = IdentityVolume, ["mountPath"] = IdentityPath, ["readOnly"] = true },
-            new JsonObject { ["name"] = DataVolume, ["mountPath"] = DataPath },
-            new JsonObject { ["name"] = TempVolume, ["mountPath"] = "/tmp" });
+        container["volumeMounts"] = Mounts();
         return container;
     }
+
+    public static string[] CommonArguments(InjectorConfig config)
+    {
+        string[] login = [$"--login-method={config.AuthMethod}", $"--login-bearer-token-file={IdentityPath}/token"];
+        return
+        [
+            $"--server={config.Server}",
+            $"--ca-cert={IdentityPath}/{SidecarDefaults.RootsKey}",
+            .. config.AuthMethod.Length == 0 ? [] : login,
+            $"--admin-addr=127.0.0.1:{SidecarDefaults.AdminPort}",
+            $"--agent-addr=127.0.0.1:{SidecarDefaults.AgentPort}",
+            $"--health-addr=0.0.0.0:{SidecarDefaults.HealthPort}",
+            $"--cache-dir={DataPath}",
+        ];
+    }
+
+    public static JsonArray Mounts() => new(
+        new JsonObject { ["name"] = IdentityVolume, ["mountPath"] = IdentityPath, ["readOnly"] = true },
+        new JsonObject { ["name"] = DataVolume, ["mountPath"] = DataPath },
+        new JsonObject { ["name"] = TempVolume, ["mountPath"] = "/tmp" });
 
     public static JsonObject[] Volumes(InjectorConfig config)
     {
@@ -92,7 +100,7 @@ internal static class SidecarContainers
     public static JsonObject HealthRequest(string path) => new() { ["path"] = path, ["port"] = SidecarDefaults.HealthPort };
 
     /// <summary>Every field that a pod's security context could override is set.</summary>
-    private static JsonObject Container(string name, string image, int user, JsonObject resources, InjectorConfig config) => new()
+    public static JsonObject Container(string name, string image, int user, JsonObject resources, InjectorConfig config) => new()
     {
         ["name"] = name,
         ["image"] = image,
@@ -111,7 +119,7 @@ internal static class SidecarContainers
         ["terminationMessagePolicy"] = "FallbackToLogsOnError",
     };
 
-    private static JsonArray Environment(JsonObject resources, InjectorConfig config)
+    public static JsonArray Environment(JsonObject resources, InjectorConfig config)
     {
         // The sidecar is stopped after the app has exited, so little is left to drain.
         var values = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["KONSUL_DRAIN_TIMEOUT"] = "5s" };
@@ -156,7 +164,7 @@ internal static class SidecarContainers
             new() { ["name"] = name, ["valueFrom"] = new JsonObject { [kind] = source } };
     }
 
-    private static JsonObject Probe(string path, int periodSeconds, int failureThreshold) => new()
+    public static JsonObject Probe(string path, int periodSeconds, int failureThreshold) => new()
     {
         ["httpGet"] = HealthRequest(path),
         ["periodSeconds"] = periodSeconds,
@@ -164,5 +172,5 @@ internal static class SidecarContainers
         ["failureThreshold"] = failureThreshold,
     };
 
-    private static JsonArray Strings(params string[] values) => new([.. values.Select(value => (JsonNode)value)]);
+    public static JsonArray Strings(params string[] values) => new([.. values.Select(value => (JsonNode)value)]);
 }

@@ -44,7 +44,9 @@ internal static class ControllerResources
                 case (_, RouteParser.Group):
                     if (spec["parentRefs"].Items.Select(p => p["name"].Required).ToList() is [] && !spec["useDefaultGateways"].IsSet)
                         throw spec["parentRefs"].Error("is required");
-                    skipped(node.Line, $"the {kind} has no parent of kind Service, so the mesh ignores it");
+                    if (RouteSpec.GatewayParents("", json).Count > 0)
+                        return ValidateForGateway(node, kind, json, skipped);
+                    skipped(node.Line, $"the {kind} has no parent of kind Service or Gateway, so the mesh ignores it");
                     return false;
                 default:
                     throw Field("kind").Error($"{DisplayText.Of(kind)} is not a konsul.io resource");
@@ -54,6 +56,24 @@ internal static class ControllerResources
         {
             throw new ConfigFileException(LineOf(node, e.Path), e.Message);
         }
+    }
+
+    /// <summary>Only warns, because the Gateway may be another controller's.</summary>
+    private static bool ValidateForGateway(ConfigNode node, string kind, JsonObject spec, Action<int, string> skipped)
+    {
+        string? error;
+        try
+        {
+            error = RouteParser.ParseForGateway(kind == "GRPCRoute", "default", spec).InvalidRule?.Message;
+        }
+        catch (SpecException e)
+        {
+            error = e.Message;
+        }
+
+        if (error is not null)
+            skipped(LineOf(node, error.Split(':')[0]), $"on a Konsul Mesh Gateway, {error}");
+        return error is null;
     }
 
     /// <summary>The line of a field, or of its nearest parent.</summary>

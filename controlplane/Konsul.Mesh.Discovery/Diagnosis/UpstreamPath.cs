@@ -19,6 +19,9 @@ public sealed record UpstreamPath(string Listener, ServiceProtocol Protocol, Imm
     /// <summary>The port of an ingress gateway's listener; 0 for a sidecar.</summary>
     public int IngressPort { get; init; }
 
+    /// <summary>On a gateway with attached routes: the entry of the only rule, or "" if none matches. Otherwise null.</summary>
+    public string? AttachedRoute { get; init; }
+
     public Passthrough Passthrough { get; init; }
 
     /// <summary>Set if the destination is meshed pods without a Service port, which are called by their addresses.</summary>

@@ -18,8 +18,9 @@ namespace Konsul.Mesh.Discovery.Diagnosis;
 public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
 {
     private readonly ResourceCache _cache = new();
-    private readonly ConcurrentDictionary<string, List<Endpoint>> _healthy = new();
+    private readonly ConcurrentDictionary<(string, RouteBackend?), List<Endpoint>> _healthy = new();
     private readonly ConcurrentDictionary<string, IntentionPolicy> _policies = new();
+    private readonly ConcurrentDictionary<string, GatewayPaths> _gateways = new();
     private readonly TrustDomain _domain = TrustDomain.ForCluster(view.Ca?.ClusterId ?? Guid.Empty);
 
     public PathNormalizer Normalizer => PathNormalizer.Of(ListenerTranslator.Normalization(view));
@@ -32,7 +33,8 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
     {
         ServiceKind.ConnectProxy when SpecOf(proxy) is { } spec => spec.Upstreams.Select(
             u => PathOf($"{u.Address}:{u.Port}", OutboundTranslator.ChainOf(view, spec, u.Target, _domain, _cache))),
-        ServiceKind.IngressGateway => GatewayLink.Of(view, proxy.Name).Where(link => !link.FromWildcard).Select(PathOf),
+        ServiceKind.IngressGateway =>
+            GatewayLink.Of(view, proxy.Name).Where(link => !link.FromWildcard).Select(PathOf).Concat(Routes(proxy.Name).Backends),
         _ => [],
     };
 
@@ -57,6 +59,12 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
             : Passthrough.None;
         return PathOf("transparent proxy", chain) with { Passthrough = passthrough, IsByAddress = isByAddress };
     }
+
+    public GatewayPaths Routes(string gateway) =>
+        _gateways.GetOrAdd(gateway, _ => new(new GatewayRoutes(view, gateway, options.Datacenter, _domain, _cache)));
+
+    /// <summary>The healthy endpoints of a gateway's backend that have no sidecar.</summary>
+    public int Plaintext(ClusterTarget target) => target.Backend is null ? 0 : Healthy(target).Count(e => e.IsPlaintext);
 
     /// <summary>The listeners of an ingress gateway, as it receives them.</summary>
     public IReadOnlyList<IngressPort> Listeners(ServiceInstance gateway) =>
@@ -107,6 +115,7 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
     /// <summary>The intention decision for a caller, for each identity in a cluster.</summary>
     public IEnumerable<(string Destination, IntentionDecision Decision)> Decide(string source, ClusterTarget target) =>
         ServiceVisibility.IdentitiesOf(view, target, options.Datacenter, _cache)
+            .Where(_ => Plaintext(target) == 0 || Plaintext(target) < Healthy(target).Count)
             .Select(identity => (identity, PolicyOf(identity).Decide(source)));
 
     /// <summary>Every shared limit that matches a request applies, but only the first matching one of each instance.</summary>
@@ -118,7 +127,7 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
 
     /// <summary>Empty for a cluster in another datacenter.</summary>
     private List<Endpoint> Healthy(ClusterTarget target) => !target.IsIn(options.Datacenter) ? [] : _healthy.GetOrAdd(
-        target.Name, _ => [.. EndpointsTranslator.Translate(view, target.Service, target.Subset).Where(EndpointsTranslator.IsHealthy)]);
+        (target.Name, target.Backend), _ => [.. EndpointsTranslator.OfBackend(view, target).Where(EndpointsTranslator.IsHealthy)]);
 
     /// <summary>Whether all of a service's instances are permissive pods. The mode is on each pod's own record.</summary>
     private bool IsPermissive(string service) =>

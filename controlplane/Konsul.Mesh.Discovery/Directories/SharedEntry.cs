@@ -20,6 +20,7 @@ internal sealed class SharedEntry
     private readonly (VisibilityCheck Check, bool Result)[] _checks;
     private readonly TrackedEntries _chainEntries;
     private readonly ulong _intentionsIndex;
+    private readonly AttachedRoute[] _consumerRoutes;
     private readonly OutboundSpec _spec;
 
     /// <param name="topics">Receives what the result depends on, apart from the caller.</param>
@@ -29,6 +30,10 @@ internal sealed class SharedEntry
         var (domain, target) = (TrustDomain.ForCluster(view.Ca!.ClusterId), UpstreamTarget.Of(service, options.Datacenter));
         var chain = OutboundTranslator.ChainOf(view, spec, target, domain, cache);
         var visibility = new ServiceVisibility(view, spec.Service, caller.Access, options, cache) { Checks = [] };
+
+        // A namespace with a consumer route gets an entry of its own.
+        _consumerRoutes = [.. cache.Attached(view, options.Datacenter).ConsumerRoutes[service]];
+        Array.ForEach(_consumerRoutes, route => visibility.IsForeign(route.Name));
         if ((!visibility.IsForeign(service) && CaptureScope.IsWhole(QualifiedName.NamespaceOf(service), spec.IsPod))
             || visibility.MayCall(chain))
         {
@@ -85,6 +90,7 @@ internal sealed class SharedEntry
     public bool IsUnchangedIn(StateView view, ResourceCache cache, RemoteView remote, Topic[] watched)
     {
         if (view.Intentions.Index != _intentionsIndex || !_chainEntries.AreUnchangedIn(view.Config)
+            || !_consumerRoutes.SequenceEqual(cache.Attached(view, _spec.Options.Datacenter).ConsumerRoutes[_targets[0].Service])
             || !Array.TrueForAll(_targets, t => t.Facts == cache.Facts(view, t.Service)))
             return false;
         if (Entry is null)

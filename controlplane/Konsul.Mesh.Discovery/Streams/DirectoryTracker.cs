@@ -46,7 +46,7 @@ internal sealed class DirectoryTracker : IDisposable
     {
         var view = _context.Store.View;
         var inputs = (spec, access, view.Config.Defaults(spec.Service)?.UpstreamConfig);
-        var namespaces = _context.Cache.SearchedNamespaces(view, spec.Service, spec.Options.DefaultAllow);
+        var namespaces = _context.Cache.SearchedNamespaces(view, spec.Service, spec.Options);
         if (_inputs != inputs || !(namespaces == Namespaces || (namespaces is not null && Namespaces?.SetEquals(namespaces) == true)))
             _cursor = NoCursor;
 

@@ -20,10 +20,11 @@ internal sealed record CaptureScope(string[] Services, HashSet<string> Namespace
         StateView view, OutboundSpec spec, TrustDomain domain, ResourceCache cache, Func<ILookup<string, string>> byIdentity)
     {
         var (caller, options, own) = (spec.Service, spec.Options, QualifiedName.NamespaceOf(spec.Service));
-        var (allowed, searched) = (AllowedDestinations(view, caller), cache.SearchedNamespaces(view, caller, options.DefaultAllow));
+        var (allowed, searched) = (AllowedDestinations(view, caller), cache.SearchedNamespaces(view, caller, options));
 
         // Where every allowed destination is named, only the services that lead to one need a closer look.
         var candidates = options.DefaultAllow || allowed.Any(Intention.IsWildcard) || OverridesProtocols(view, caller)
+            || cache.Attached(view, options.Datacenter).ConsumedServices.Contains(own)
             ? null
             : allowed.SelectMany(identity => byIdentity()[identity]).ToHashSet(StringComparer.Ordinal);
         var visibility = new ServiceVisibility(view, caller, null, options, cache);
@@ -40,10 +41,11 @@ internal sealed record CaptureScope(string[] Services, HashSet<string> Namespace
     public static bool IsWhole(string ownNamespace, bool isPod) => isPod || ownNamespace != Names.DefaultNamespace;
 
     /// <summary>The namespaces in which a caller may reach anything under default deny; null for all.</summary>
-    public static HashSet<string>? Searched(StateView view, string caller) =>
+    public static HashSet<string>? Searched(StateView view, string caller, AttachedIndex attached) =>
         AllowedDestinations(view, caller) is var allowed && allowed.Contains(Intention.Everything)
             ? null
-            : [.. allowed.Append(caller).Select(QualifiedName.NamespaceOf)];
+            : [.. allowed.Append(caller).Concat(attached.ConsumedServices[QualifiedName.NamespaceOf(caller)])
+                .Select(QualifiedName.NamespaceOf)];
 
     /// <summary>For each identity, the services whose requests may end there.</summary>
     public static ILookup<string, string> ByIdentity(StateView view, string datacenter, TrustDomain domain, ResourceCache cache) =>

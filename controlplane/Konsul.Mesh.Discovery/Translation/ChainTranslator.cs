@@ -21,6 +21,11 @@ internal static class ChainTranslator
             Datacenter = target.Datacenter,
             ConnectTimeout = target.ConnectTimeout > TimeSpan.Zero ? target.ConnectTimeout : DefaultConnectTimeout,
         }.Disambiguate(asked);
+        if (target.Start == ChainStart.GatewayBackend && ConfigLinks.LeaveNamespace(asked, target.Service))
+        {
+            return new UpstreamChain(protocol, common, [own], null, asked);
+        }
+
         DiscoveryChain chain;
         try
         {
@@ -32,6 +37,7 @@ internal static class ChainTranslator
                 OverrideProtocol = target.Protocol == ServiceProtocol.Auto ? "" : target.Protocol.ToString().ToLowerInvariant(),
                 OverrideConnectTimeout = target.ConnectTimeout,
                 OverrideMeshGateway = target.MeshGateway,
+                SkipsRouter = target.Start != ChainStart.Router,
             });
         }
         catch (ChainException)

@@ -47,6 +47,11 @@ public sealed record ClusterTarget
     /// <summary>False lets connections to the manual addresses that have a port pass through.</summary>
     public bool CapturesPorts { get; init; }
 
+    /// <summary>
+    /// Set if a gateway's route leads here. The route then grants the gateway the endpoints, including those without a sidecar.
+    /// </summary>
+    public RouteBackend? Backend { get; init; }
+
     /// <summary>The caller may not learn its config entries and addresses.</summary>
     public bool IsHidden { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -55,6 +56,21 @@ internal static class EndpointsTranslator
     {
         var endpoints = Of(view, instances, new SubsetFilter(new ServiceSubset()), false, null);
         return endpoints.Exists(IsHealthy) ? endpoints.FindAll(e => !e.IsSilent) : endpoints;
+    }
+
+    /// <summary>Adds the pods and addresses without a sidecar, unless a VM's sidecar or a terminating gateway may stand for them.</summary>
+    public static IReadOnlyList<Endpoint> OfBackend(StateView view, ClusterTarget target)
+    {
+        var (catalog, meshed) = (view.Catalog, Translate(view, target.Service, target.Subset));
+        if (target.Backend is not { } backend || !Instances(view, target.Service).All(i => PodRecords.IsOnPod(catalog, i)))
+            return meshed;
+
+        // Only the pod's own address counts, which the controller wrote.
+        var pods = catalog.Instances(target.Service).Where(i => i.Address.Length == 0 && PodRecords.IsUnmeshed(catalog, i));
+        var others = (target.IsWhole ? backend.Addresses : []).Select(IPEndPoint.Parse).Distinct()
+            .Select(address => new Endpoint($"{address}", $"{address.Address}", address.Port, 1));
+        var plain = Of(view, pods, new SubsetFilter(target.Subset), false, null).Concat(others);
+        return [.. meshed.Concat(plain.Select(e => e with { IsPlaintext = true })).OrderBy(e => e.Id, StringComparer.Ordinal)];
     }
 
     public static bool IsHealthy(Endpoint endpoint) => endpoint is { IsDirectOnly: false, IsSilent: false };

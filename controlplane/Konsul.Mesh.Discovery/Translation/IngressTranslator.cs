@@ -35,6 +35,7 @@ internal static class IngressTranslator
         var topics = new HashSet<Topic>(ProxyTranslator.RegistrationTopics(gateway.Node, gateway.Id))
         {
             Topic.ConfigEntry(IngressGateway.KindWord, gateway.Name), Topic.ConfigEntry(MeshConfig.KindWord, MeshConfig.KindWord), Topic.Service(gateway.Name),
+            Topic.Chain(gateway.Name),
             Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
         };
         topics.UnionWith(IntentionsTranslator.Topics(gateway.Name));
@@ -46,6 +47,8 @@ internal static class IngressTranslator
 
         var reached = new ReachableServices(gateway.Name, new ServiceVisibility(view, gateway.Name, access, options, cache));
         var links = GatewayLink.Of(view, gateway.Name).ToLookup(l => l.Port);
+        var routes = new GatewayRoutes(view, gateway.Name, options.Datacenter, domain, cache);
+        routes.AddTo(reached);
         var side = new Gateway
         {
             Address = ListenerTranslator.BindAddress(gateway),
@@ -54,11 +57,12 @@ internal static class IngressTranslator
             Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,
             TokenProviders = [.. entry.TokenProviders().Distinct().Order(StringComparer.Ordinal).Select(n => view.Config.Find(JwtProvider.KindWord, n)).OfType<JwtProvider>()],
-            Ingress = [.. entry.Listeners.Select(listener => Port(listener, Hosts(listener)))],
+            Ingress = [.. routes.Ports.Concat(entry.Listeners.Select(l => Port(l, Hosts(l)))).DistinctBy(port => port.Port)],
         };
         List<EncodedResource> resources =
         [
             cache.TrustBundle(view, domain),
+            .. routes.Tables.Select(cache.RouteTable),
             cache.Intentions(view, gateway.Name, options.DefaultAllow),
             .. RateLimitsTranslator.Translate(view, gateway.Name, () => view.Catalog.Instances(gateway.Name).Count()),
             new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)),

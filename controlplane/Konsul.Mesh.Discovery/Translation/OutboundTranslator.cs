@@ -1,6 +1,7 @@
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
@@ -73,7 +74,16 @@ internal static class OutboundTranslator
         }
     }
 
-    public static UpstreamChain ChainOf(
-        StateView view, OutboundSpec spec, UpstreamTarget target, TrustDomain domain, ResourceCache cache) =>
-        cache.Chain(view, ClusterRules.Of(view.Config, spec.Service, target.Service).Complete(target, spec.GatewayMode), domain);
+    public static UpstreamChain ChainOf(StateView view, OutboundSpec spec, UpstreamTarget target, TrustDomain domain, ResourceCache cache)
+    {
+        var chain = cache.Chain(view, Complete(target), domain);
+        var routes = cache.Attached(view, spec.Options.Datacenter).ConsumerRoutes[target.Service]
+            .Where(route => QualifiedName.NamespaceOf(route.Name) == QualifiedName.NamespaceOf(spec.Service)).ToList();
+        return routes.Count == 0 || chain.Protocol == ServiceProtocol.Tcp || target.Datacenter != spec.Options.Datacenter
+            ? chain
+            : AttachedRouteTranslator.Consume(view.Config, target, routes, domain, Complete);
+
+        UpstreamTarget Complete(UpstreamTarget plain) =>
+            ClusterRules.Of(view.Config, spec.Service, plain.Service).Complete(plain, spec.GatewayMode);
+    }
 }

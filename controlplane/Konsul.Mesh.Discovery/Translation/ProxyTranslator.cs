@@ -6,6 +6,7 @@ using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
@@ -51,7 +52,8 @@ public static class ProxyTranslator
         HashSet<Topic> topics =
         [
             .. RegistrationTopics(node, proxyId), .. RateLimitsTranslator.Topics(view, service),
-            Topic.Proxy(node, proxy.DestinationServiceId), Topic.ConfigEntry(MeshConfig.KindWord, MeshConfig.KindWord),
+            Topic.Proxy(node, proxy.DestinationServiceId),
+            AttachedTopics.ConsumersOf(service), Topic.ConfigEntry(MeshConfig.KindWord, MeshConfig.KindWord),
             Topic.ConfigEntry(ServiceDefaults.KindWord, service), Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
         ];
         List<EncodedResource> resources =

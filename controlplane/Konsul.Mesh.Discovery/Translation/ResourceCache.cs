@@ -44,6 +44,7 @@ public sealed class ResourceCache
     private readonly IndexedCache<ulong, ILookup<string, string>> _names = new();
     private readonly IndexedCache<ulong, HashSet<string>?> _searched = new();
     private readonly IndexedCache<ulong, bool> _prefersNear = new();
+    private readonly IndexedCache<ulong, AttachedIndex> _attached = new();
     private volatile EndpointCache _endpointCache = new();
     private volatile OutboundCache? _outbound;
 
@@ -59,6 +60,7 @@ public sealed class ResourceCache
         _enforced.Clear();
         _names.Clear();
         _searched.Clear();
+        _attached.Clear();
         _prefersNear.Clear();
         _endpointCache = new EndpointCache();
     }
@@ -95,8 +97,14 @@ public sealed class ResourceCache
         VirtualServices.Names(view).Where(s => QualifiedName.Check(s) is null).ToLookup(QualifiedName.NamespaceOf, StringComparer.Ordinal));
 
     /// <inheritdoc cref="CaptureScope.Searched"/>
-    internal HashSet<string>? SearchedNamespaces(StateView view, string caller, bool defaultAllow) =>
-        defaultAllow ? null : _searched.Get(caller, view.Intentions.Index, () => CaptureScope.Searched(view, caller));
+    internal HashSet<string>? SearchedNamespaces(StateView view, string caller, DiscoveryOptions options) => options.DefaultAllow
+        ? null
+        : _searched.Get(
+            caller, Math.Max(view.Intentions.Index, AttachedIndex.Version(view)),
+            () => CaptureScope.Searched(view, caller, Attached(view, options.Datacenter)));
+
+    internal AttachedIndex Attached(StateView view, string datacenter) =>
+        _attached.Get(datacenter, AttachedIndex.Version(view), () => new(view, datacenter));
 
     /// <summary>Whether any service is balanced by locality.</summary>
     internal bool AnyPrefersNear(StateView view) =>
@@ -127,6 +135,14 @@ public sealed class ResourceCache
     /// <returns>One, or several for a service with very many instances.</returns>
     internal IReadOnlyList<EncodedResource> Endpoints(StateView view, ClusterTarget target, Func<ServiceInstance, bool>? sees = null)
     {
+        if (target.Backend is { } backend)
+        {
+            return _endpoints.Get(
+                $"{target.Name} {string.Join(' ', backend.Addresses)}",
+                (EndpointsTranslator.CacheVersion(view, target.Service), target.Subset, false),
+                () => Endpoints(target.Name, EndpointsTranslator.OfBackend(view, target)));
+        }
+
         var isDirect = CaptureTranslator.IsDialedDirectly(view.Config, target.Service);
         return sees is null || (EndpointsTranslator.Instances(view, target.Service) is var all && all.Any() && all.All(sees))
             ? _endpoints.Get(

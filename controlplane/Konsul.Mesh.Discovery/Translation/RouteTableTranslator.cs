@@ -24,28 +24,36 @@ internal static class RouteTableTranslator
         return shares is [var only] && only == new RouteShare(own, RouteShare.Whole) ? null : new RouteTable(own, [new RouteRule { Shares = shares }]);
     }
 
-    private static RouteRule Rule(DiscoveryChain chain, IReadOnlyDictionary<string, ClusterTarget> clusters, ChainRoute route)
+    /// <param name="shares">Empty for a redirect or direct response.</param>
+    /// <param name="mirrored">Where the mirror's service leads.</param>
+    public static RouteRule Rule(ServiceRoute written, ImmutableArray<RouteShare> shares, ImmutableArray<RouteShare> mirrored) => new()
     {
-        var written = route.Definition;
-        var rule = new RouteRule { Match = written.Match?.Http, Fault = written.Fault, Redirect = written.Redirect, Response = written.Response };
-        return route.NextNode.Length == 0 ? rule : rule with
-        {
-            Shares = Shares(chain, clusters, route.NextNode, written.Destination),
-            PrefixRewrite = written.Destination?.PrefixRewrite ?? "",
-            IdleTimeout = written.Destination?.IdleTimeout ?? TimeSpan.Zero,
-            Retry = Retry(written.Destination),
+        Match = written.Match?.Http,
+        Fault = written.Fault,
+        Cors = written.Cors,
+        Redirect = written.Redirect,
+        Response = written.Response,
+        Shares = shares,
+        PrefixRewrite = written.Destination?.PrefixRewrite ?? "",
+        PathRewrite = written.Destination?.PathRewrite ?? "",
+        IdleTimeout = written.Destination?.IdleTimeout ?? TimeSpan.Zero,
+        Retry = Retry(written.Destination),
 
-            // A mirror has one destination, so use a splitter's highest-weighted split.
-            Mirror = written.Mirror is { } mirror
-                ? new RouteMirror(Shares(chain, clusters, route.MirrorNode, null).MaxBy(s => s.Parts)!.Cluster, mirror.Percent ?? 100)
-                {
-                    MaxRequests = mirror.MaxRequests > 0 ? mirror.MaxRequests : RouteMirror.DefaultMaxRequests,
-                    MaxBodyBytes = mirror.MaxBodyBytes > 0 ? mirror.MaxBodyBytes : RouteMirror.DefaultMaxBodyBytes,
-                    Timeout = mirror.Timeout > TimeSpan.Zero ? mirror.Timeout : RouteMirror.DefaultTimeout,
-                }
-                : null,
-        };
-    }
+        // A mirror has one destination, so use a splitter's highest-weighted split.
+        Mirror = written.Mirror is { } mirror && mirrored.MaxBy(s => s.Parts) is { } target
+            ? new RouteMirror(target.Cluster, mirror.Percent ?? 100)
+            {
+                MaxRequests = mirror.MaxRequests > 0 ? mirror.MaxRequests : RouteMirror.DefaultMaxRequests,
+                MaxBodyBytes = mirror.MaxBodyBytes > 0 ? mirror.MaxBodyBytes : RouteMirror.DefaultMaxBodyBytes,
+                Timeout = mirror.Timeout > TimeSpan.Zero ? mirror.Timeout : RouteMirror.DefaultTimeout,
+            }
+            : null,
+    };
+
+    private static RouteRule Rule(DiscoveryChain chain, IReadOnlyDictionary<string, ClusterTarget> clusters, ChainRoute route) => Rule(
+        route.Definition,
+        route.NextNode.Length == 0 ? [] : Shares(chain, clusters, route.NextNode, route.Definition.Destination),
+        route.MirrorNode.Length == 0 ? [] : Shares(chain, clusters, route.MirrorNode, null));
 
     private static ImmutableArray<RouteShare> Shares(
         DiscoveryChain chain, IReadOnlyDictionary<string, ClusterTarget> clusters, string node, ServiceRouteDestination? route)
@@ -78,8 +86,8 @@ internal static class RouteTableTranslator
 
     private static RetryPolicy Retry(ServiceRouteDestination? route)
     {
-        if (route is null or
-            { NumRetries: <= 0, RetryOnConnectFailure: false, RetryOn.IsEmpty: true, RetryOnStatusCodes.IsEmpty: true, HedgeDelay.Ticks: <= 0, PerTryTimeout.Ticks: <= 0 })
+        if (route is null or ({ NumRetries: <= 0, RetryOnConnectFailure: false, RetryOn.IsEmpty: true, RetryOnStatusCodes.IsEmpty: true }
+            and { HedgeDelay.Ticks: <= 0, PerTryTimeout.Ticks: <= 0, RetryBackoff.Ticks: <= 0 }))
         {
             return RetryPolicy.Default;
         }
@@ -92,6 +100,7 @@ internal static class RouteTableTranslator
             OnStatusCodes = route.RetryOnStatusCodes,
             HedgeDelay = route.HedgeDelay,
             PerTryTimeout = route.PerTryTimeout,
+            Backoff = route.RetryBackoff,
         };
     }
 }

@@ -13,6 +13,8 @@ internal sealed record UpstreamTarget(string Service, string Datacenter, Service
     /// <summary>The caller's mesh gateway mode: none, local or remote; empty if unset.</summary>
     public string MeshGateway { get; init; } = "";
 
+    public ChainStart Start { get; init; }
+
     /// <summary>The value in registrations that do not set it, in milliseconds.</summary>
     private const int DefaultConnectTimeout = 5000;
 

@@ -5,10 +5,10 @@ using Konsul.Mesh.Kubernetes.Runtime;
 
 namespace Konsul.Mesh.Kubernetes.Catalog;
 
-/// <summary>The namespaces that are labeled for injection or hold an injected pod. Create it while the cache is empty.</summary>
+/// <summary>The namespaces with the injection label, an injected pod or a Gateway's pods or backends. Create it on an empty cache.</summary>
 internal sealed class MeshedNamespaces
 {
-    /// <summary>Per namespace: its injected pods, plus one for the label.</summary>
+    /// <summary>Per namespace: its injected pods, plus one each for the label and for Gateways.</summary>
     private readonly ConcurrentDictionary<string, int> _reasons = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
 
@@ -27,7 +27,8 @@ internal sealed class MeshedNamespaces
 
     private static bool IsLabeled(V1Namespace? ns) => AnnotationValues.Switch(ns?.GetLabel(Annotations.Inject)) == true;
 
-    private void Count(string ns, bool before, bool after)
+    /// <summary>Adds or removes one reason.</summary>
+    public void Count(string ns, bool before, bool after)
     {
         if (before == after)
             return;

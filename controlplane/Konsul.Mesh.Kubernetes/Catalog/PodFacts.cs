@@ -26,6 +26,9 @@ internal static class PodFacts
         AnnotationValues.List(pod.GetAnnotation(Annotations.ExcludeInboundPorts)).Select(pod.ResolvePort).OfType<int>()
             .Prepend(SidecarDefaults.HealthPort).Distinct();
 
+    /// <summary>A Gateway's pods register themselves.</summary>
+    public static bool IsGateway(this V1Pod pod) => pod.GetLabel(Annotations.Gateway) is not null && !pod.IsInjected();
+
     public static bool IsFinished(this V1Pod pod) => pod.Status?.Phase is "Succeeded" or "Failed";
 
     public static bool IsReady(this V1Pod pod) => pod.Status?.Conditions?.Any(c => c is { Type: "Ready", Status: "True" }) == true;

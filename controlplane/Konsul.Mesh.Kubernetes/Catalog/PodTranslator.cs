@@ -48,7 +48,7 @@ internal sealed class PodTranslator
 
     /// <summary>The node, then each instance followed by its check. Empty if the pod does not belong in the catalog.</summary>
     public static IReadOnlyList<CatalogRecord> Translate(PodInputs inputs, Action<SyncWarning> warn) =>
-        inputs.Pod.IsFinished() ? [] : new PodTranslator(inputs, warn).Records();
+        inputs.Pod.IsFinished() || inputs.Pod.IsGateway() ? [] : new PodTranslator(inputs, warn).Records();
 
     private List<CatalogRecord> Records()
     {

@@ -25,6 +25,7 @@ internal static class ControllerOptions
             OptionSpec.Text("namespace", "Namespace of the release", "konsul-system"),
             File("kubeconfig", "Kubeconfig file (default: the pod's service account)"),
             File("injector-config", "JSON file with the injector's settings, reloaded on change"),
+            OptionSpec.Flag("gateway-api", "Run the Gateways of this controller's GatewayClasses, which needs further RBAC rules"),
             OptionSpec.Listen("health-addr", "Listen address for /ready, /healthz and /metrics", "0.0.0.0:8080"),
             OptionSpec.Listen("webhook-addr", "HTTPS listen address for the admission webhooks", "0.0.0.0:9443"))
         .RequireValue("ca-cert", "token-file", "kubeconfig");

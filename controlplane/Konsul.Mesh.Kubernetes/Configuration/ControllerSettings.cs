@@ -20,6 +20,8 @@ internal sealed record ControllerSettings
 
     public string? InjectorConfigFile { get; init; }
 
+    public bool RunsGateways { get; init; }
+
     public required HostPort HealthAddress { get; init; }
 
     public required HostPort WebhookAddress { get; init; }
@@ -32,6 +34,7 @@ internal sealed record ControllerSettings
         Namespace = values.Text("namespace"),
         Kubeconfig = ExistingFile(values, "kubeconfig"),
         InjectorConfigFile = ExistingFile(values, "injector-config"),
+        RunsGateways = values.Flag("gateway-api"),
         HealthAddress = values.HostPort("health-addr"),
         WebhookAddress = values.HostPort("webhook-addr"),
     };

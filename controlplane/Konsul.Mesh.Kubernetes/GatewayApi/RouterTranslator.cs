@@ -27,68 +27,43 @@ internal static class RouterTranslator
         {
             foreach (var rule in route.Spec.Rules)
             {
-                var action = rule.Filters.Redirect is { } redirect
-                    ? new ServiceRoute { Redirect = WithPort(redirect, rule.Filters, parent.Port) }
-                    : Forward(parent, route, rule, splitters);
+                var action = ActionOf(parent, route, rule, splitters);
                 matches.AddRange(rule.Matches.Select(match => (match, rule.Filters, action)));
             }
         }
 
         // The sort is stable, so ties go to the older route and then to the earlier rule.
-        var ordered = matches.OrderByDescending(m => m.Match.Precedence).SelectMany(m => Expand(m.Match.Http, m.Filters, m.Action));
+        var ordered = matches.OrderByDescending(m => m.Match.Precedence)
+            .SelectMany(m => RuleTranslator.Expand(m.Match.Http, m.Filters, m.Action));
 
         // gRPC clients read 404 as UNIMPLEMENTED.
-        var router = new ServiceRouter { Name = parent.Service, Routes = [.. ordered, Respond(404, "no route matches the request")] };
+        var rest = RuleTranslator.Respond(404, "no route matches the request");
+        var router = new ServiceRouter { Name = parent.Service, Routes = [.. ordered, rest] };
         return (router, [.. splitters.Values]);
     }
 
-    private static ServiceRoute Forward(
+    private static ServiceRoute ActionOf(
         ServicePort parent, ResolvedRoute route, RouteSpec.Rule rule, Dictionary<string, ServiceSplitter> splitters)
     {
-        // gRPC clients read 503 as UNAVAILABLE.
-        var invalidStatus = route.Spec.IsGrpc ? 503 : 500;
-        var valid = rule.Backends.Where(b => route.Backends.ContainsKey(b.Target)).ToList();
-        var (weight, total) = (valid.Sum(b => (long)b.Weight), rule.Backends.Sum(b => (long)b.Weight));
-        if (weight == 0)
-            return Respond(invalidStatus, "the route has no valid backend");
-
-        // Backends without weight stay in the splitter: proxies then have their endpoints before they get traffic.
-        var splits = ImmutableArray.CreateBuilder<ServiceSplit>();
-        var (sum, given) = (0L, 0L);
-        foreach (var backend in valid)
-        {
-            // Rounding the running total keeps the sum at exactly 100.
-            sum += backend.Weight;
-            var hundredths = (long)Math.Round(10_000.0 * sum / weight) - given;
-            given += hundredths;
-            splits.Add(new ServiceSplit
-            {
-                Service = route.Backends[backend.Target].Service,
-                Weight = hundredths / 100.0,
-                RequestHeaders = backend.Filters.RequestHeaders,
-                ResponseHeaders = backend.Filters.ResponseHeaders,
-            });
-        }
+        var (action, splits) = RuleTranslator.Translate(route, rule, parent.Port);
+        if (action.Destination is not { } destination)
+            return action;
 
         var target = splits[0];
-        if (splits.Count > 1)
+        if (splits.Length > 1)
         {
             target = new ServiceSplit { Service = SplitterName(parent, route, rule, splits) };
-            splitters.TryAdd(target.Service, new ServiceSplitter { Name = target.Service, Splits = splits.ToImmutable() });
+            splitters.TryAdd(target.Service, new ServiceSplitter { Name = target.Service, Splits = splits });
         }
 
-        return new ServiceRoute
+        return action with
         {
-            Destination = rule.Policy with
+            Destination = destination with
             {
                 Service = target.Service,
-                RequestHeaders = HeaderModifiers.Join(rule.Filters.RequestHeaders, target.RequestHeaders),
-                ResponseHeaders = HeaderModifiers.Join(rule.Filters.ResponseHeaders, target.ResponseHeaders),
+                RequestHeaders = HeaderModifiers.Join(destination.RequestHeaders, target.RequestHeaders),
+                ResponseHeaders = HeaderModifiers.Join(destination.ResponseHeaders, target.ResponseHeaders),
             },
-            Mirror = rule.Filters.Mirror is { } mirror && route.Backends.TryGetValue(mirror, out var port)
-                ? new() { Service = port.Service, Percent = rule.Filters.MirrorPercent }
-                : null,
-            Fault = weight == total ? null : new() { AbortPercent = 100.0 * (total - weight) / total, AbortStatus = invalidStatus },
         };
     }
 
@@ -102,35 +77,4 @@ internal static class RouterTranslator
         var digest = Convert.ToHexStringLower(SHA256.HashData([.. identity, .. matches]), 0, 6);
         return QualifiedName.Of(ns, $"{name[..Math.Min(name.Length, 100)]}.route-{digest}");
     }
-
-    /// <summary>A prefix matches whole path elements: /a is the exact path /a and the prefix /a/.</summary>
-    private static IEnumerable<ServiceRoute> Expand(ServiceRouteHttpMatch match, RouteSpec.Filters filters, ServiceRoute action)
-    {
-        if (match.PathPrefix is [.. { Length: > 0 } exact, '/'])
-            yield return Route(match with { PathExact = exact, PathPrefix = "" }, filters.Prefix is "" ? "/" : filters.Prefix);
-        yield return Route(match, filters.Prefix is null ? null : filters.Prefix + "/");
-
-        ServiceRoute Route(ServiceRouteHttpMatch http, string? prefix) => action with
-        {
-            Match = new() { Http = http },
-            Redirect = action.Redirect is null ? null : action.Redirect with { Path = filters.FullPath ?? "", PathPrefix = prefix ?? "" },
-            Destination = action.Destination is null ? null : action.Destination with { PrefixRewrite = filters.FullPath ?? prefix ?? "" },
-        };
-    }
-
-    /// <summary>Without a scheme the port defaults to the Service's, and a scheme's own port is left out of the location.</summary>
-    private static ServiceRouteRedirect WithPort(ServiceRouteRedirect redirect, RouteSpec.Filters filters, int servicePort)
-    {
-        // A redirect that changes only the path is relative.
-        var changesPath = (filters.FullPath ?? filters.Prefix) is not null;
-        var port = redirect is { Port: 0, Scheme: "" } && (redirect.Host.Length > 0 || !changesPath) ? servicePort : redirect.Port;
-        return (redirect.Scheme, port) switch
-        {
-            ("" or "http", 80) => redirect with { Scheme = "http", Port = 0 },
-            ("https", 443) => redirect with { Port = 0 },
-            _ => redirect with { Port = port },
-        };
-    }
-
-    private static ServiceRoute Respond(int status, string text) => new() { Response = new() { StatusCode = status, Body = text + "\n" } };
 }

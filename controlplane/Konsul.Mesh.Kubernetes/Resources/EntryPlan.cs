@@ -1,4 +1,7 @@
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Kubernetes.Gateways;
+using Konsul.Mesh.Kubernetes.Runtime;
 
 namespace Konsul.Mesh.Kubernetes.Resources;
 
@@ -8,11 +11,19 @@ internal sealed class Outcome
     public Problem? Problem { get; set; }
 
     public List<EntryKey> Entries { get; } = [];
+
+    /// <summary>A route's reference, as written.</summary>
+    public JsonObject? Parent { get; init; }
+
+    /// <summary>The first backend that is invalid or has no sidecars, or an intention's identity mismatch.</summary>
+    public Problem? Warning { get; set; }
+
+    /// <summary>Null for an invalid route, whose backends are not resolved.</summary>
+    public RouteSpec? Route { get; init; }
 }
 
 /// <param name="Outcomes">One for each of a route's parents; exactly one for other kinds.</param>
-/// <param name="Warning">The first backend that is invalid or has no sidecars, or an intention's identity mismatch.</param>
-internal sealed record Report(ParsedResource Resource, Outcome[] Outcomes, Problem? Warning = null);
+internal sealed record Report(ParsedResource Resource, Outcome[] Outcomes);
 
 /// <summary>The desired config entries of one pass. An owned entry that is neither desired nor kept is deleted.</summary>
 internal sealed class EntryPlan
@@ -25,6 +36,11 @@ internal sealed class EntryPlan
     public Dictionary<EntryKey, Report> Claims { get; } = [];
 
     public List<Report> Reports { get; } = [];
+
+    /// <summary>By namespace and name.</summary>
+    public Dictionary<(string, string), GatewayState> Gateways { get; } = [];
+
+    public List<(CustomResource Class, Problem? Rejected)> Classes { get; init; } = [];
 
     /// <summary>The Services that routes and entries refer to, whether or not they exist.</summary>
     public HashSet<(string Namespace, string Name)> Services { get; } = [];

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Kubernetes.Gateways;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.ConfigEntries;
 
@@ -8,21 +9,25 @@ namespace Konsul.Mesh.Kubernetes.Resources;
 
 /// <summary>Computes the desired entries from all resources. Parsing and translation are repeated only for what changed.</summary>
 internal sealed class EntryPlanner(
-    ClusterCache cache, EntryStore store, ServiceIdentities identities, ServiceSidecars sidecars, string releaseNamespace)
+    ClusterCache cache, EntryStore store, ServiceIdentities identities, ServiceSidecars sidecars, GatewayResolver gateways,
+    string releaseNamespace)
 {
     private readonly PassCache<(ResourceId, string?, long?), Parsed> _parsed = new();
-    private readonly RoutePlanner _routes = new(new RouteResolver(cache), store);
+    private readonly AttachmentPlanner _attachments = new(cache, new RouteResolver(cache), store);
+
+    private RoutePlanner Routes => field ??= new(new RouteResolver(cache), store, _attachments);
 
     public EntryPlan Plan()
     {
         _parsed.NextPass();
-        var plan = new EntryPlan();
+        var plan = new EntryPlan { Classes = gateways.Classes() };
+        _attachments.BeginPass(plan, gateways.Gateways());
         var checker = new BackendChecker(cache, sidecars, store, plan);
         var invalid = new Dictionary<string, Report>();
         foreach (var (resource, entry) in ResourceKind.Entries.SelectMany(Parse))
         {
             var warning = entry?.Entry is ServiceIntentions intentions ? identities.Mismatch(intentions.Name) : checker.Check(entry?.Entry);
-            var report = new Report(resource, [new Outcome { Problem = resource.Problem }], warning);
+            var report = new Report(resource, [new Outcome { Problem = resource.Problem, Warning = warning }]);
             plan.Reports.Add(report);
             if (entry is null)
                 invalid[resource.Name] = report;
@@ -38,7 +43,7 @@ internal sealed class EntryPlanner(
                 Claim(plan, report, entry);
         }
 
-        _routes.Plan(plan, ResourceKind.Routes.SelectMany(Parse).Select(route => route.Resource), owned, checker);
+        Routes.Plan(plan, ResourceKind.Routes.SelectMany(Parse).Select(route => route.Resource), owned, checker);
 
         // A resource that now names another service keeps its old entry until the new one is written.
         var unsettled = plan.Reports

@@ -56,7 +56,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
         var reread = _reread[kind];
         lock (reread)
             reread.Clear();
-        var (body, next) = await server.WatchAsync($"/v1/config/{kind}?ns=*", index, cancellationToken);
+        var (body, next) = await ReadKindAsync(kind, index, cancellationToken);
         var listed = (body?.AsArray() ?? []).Select(item => Parse(kind, item!)).ToDictionary(e => e.Key);
         lock (reread)
         {
@@ -119,6 +119,19 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
             _failures[key] = new Failure(desired?.Digest, problem, attempts, time.GetUtcNow() + delay, changes);
             if (problem != last?.Problem)
                 changed();
+        }
+    }
+
+    /// <summary>During an upgrade, a server may not know the generated kinds. None of their entries can exist until all do.</summary>
+    private async Task<(JsonNode? Body, ulong Index)> ReadKindAsync(string kind, ulong index, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await server.WatchAsync($"/v1/config/{kind}?ns=*", index, cancellationToken);
+        }
+        catch (ServerException e) when (e.Status == 400 && !ConfigEntryReader.AuthoredKinds.Contains(kind))
+        {
+            return default;
         }
     }
 

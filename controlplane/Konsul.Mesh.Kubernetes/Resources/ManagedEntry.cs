@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
 
@@ -22,9 +23,6 @@ internal sealed class ManagedEntry(ConfigEntry entry)
     /// <summary>The datacenter whose controller owns the entry.</summary>
     public const string DatacenterKey = "konsul.io/datacenter";
 
-    /// <summary>The <see cref="ParsedResource.Name"/> of the resource, or of the oldest route.</summary>
-    public const string ResourceKey = "konsul.io/resource";
-
     /// <summary>On a router made from routes: their digests, or "*" if there are too many.</summary>
     public const string RoutesKey = "konsul.io/routes";
 
@@ -34,7 +32,7 @@ internal sealed class ManagedEntry(ConfigEntry entry)
 
     public string? Datacenter { get; } = entry.Meta.GetValueOrDefault(DatacenterKey);
 
-    public string? Resource { get; } = entry.Meta.GetValueOrDefault(ResourceKey);
+    public string? Resource { get; } = entry.Meta.GetValueOrDefault(KubernetesCatalog.ResourceKey);
 
     public string? Routes { get; } = entry.Meta.GetValueOrDefault(RoutesKey);
 
@@ -44,6 +42,6 @@ internal sealed class ManagedEntry(ConfigEntry entry)
     public static ManagedEntry Owned(ConfigEntry entry, string datacenter, ParsedResource? resource = null)
     {
         var meta = entry.Meta.SetItem(DatacenterKey, datacenter);
-        return new(entry with { Meta = resource is null ? meta : meta.SetItem(ResourceKey, resource.Name) });
+        return new(entry with { Meta = resource is null ? meta : meta.SetItem(KubernetesCatalog.ResourceKey, resource.Name) });
     }
 }

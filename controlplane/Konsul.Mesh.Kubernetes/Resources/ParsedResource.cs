@@ -15,9 +15,13 @@ namespace Konsul.Mesh.Kubernetes.Resources;
 /// <summary>One generation of a resource, validated by itself. Admission and the reconciler both use it, so they agree.</summary>
 internal sealed partial class ParsedResource
 {
+    private readonly JsonObject? _spec;
+    private (RouteSpec?, Problem?)? _forGateway;
+
     public ParsedResource(ResourceId id, JsonObject? spec, string releaseNamespace)
     {
-        Id = id;
+        (Id, _spec) = (id, spec);
+        GatewayParents = RouteSpec.GatewayParents(id.Namespace, spec);
         try
         {
             if (id.Kind.EntryKind is not null)
@@ -63,8 +67,24 @@ internal sealed partial class ParsedResource
 
     public RouteSpec? Route { get; }
 
-    /// <summary>A route's references to Services, as written. A route without any belongs to other controllers.</summary>
+    /// <summary>A route's references to Services, as written.</summary>
     public IReadOnlyList<JsonObject> Parents { get; } = [];
+
+    /// <inheritdoc cref="RouteSpec.GatewayParents"/>
+    public IReadOnlyList<(JsonObject Json, RouteSpec.Parent Parent)> GatewayParents { get; }
+
+    /// <summary>The route as a Gateway takes it, or why none does. Routes of other controllers are never parsed.</summary>
+    public (RouteSpec? Route, Problem? Problem) ForGateway()
+    {
+        try
+        {
+            return _forGateway ??= (RouteParser.ParseForGateway(Id.Kind == ResourceKind.GrpcRoute, Id.Namespace, _spec), null);
+        }
+        catch (SpecException e)
+        {
+            return _forGateway ??= (null, e.Problem);
+        }
+    }
 
     private ConfigEntry ReadEntry(JsonObject spec, string releaseNamespace)
     {

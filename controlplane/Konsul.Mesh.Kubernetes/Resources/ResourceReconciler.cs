@@ -5,7 +5,10 @@ using System.Threading.Channels;
 using k8s;
 using k8s.Autorest;
 using k8s.Models;
+using Konsul.Mesh.Injection;
+using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Kubernetes.Gateways;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.ConfigEntries;
 using Microsoft.Extensions.Logging;
@@ -19,6 +22,8 @@ internal sealed class ResourceReconciler : IReconciler
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(250);
 
     private readonly ClusterCache _cache;
+    private readonly GatewayCache _gateways;
+    private readonly Func<InjectorConfig> _config;
     private readonly ServerClient _server;
     private readonly IKubernetes _kubernetes;
     private readonly string _namespace;
@@ -37,8 +42,10 @@ internal sealed class ResourceReconciler : IReconciler
     private volatile EntryPlan? _plan;
 
     public ResourceReconciler(
-        ClusterCache cache, ServerClient server, IKubernetes kubernetes, string releaseNamespace, TimeProvider time, ILogger log)
+        ClusterCache cache, GatewayCache gateways, ServerClient server, IKubernetes kubernetes, Func<InjectorConfig> config,
+        string releaseNamespace, TimeProvider time, ILogger log)
     {
+        (_gateways, _config) = (gateways, config);
         (_cache, _server, _kubernetes, _namespace, _time, _log) = (cache, server, kubernetes, releaseNamespace, time, log);
         _identities = new ServiceIdentities(cache.Pods);
         _sidecars = new ServiceSidecars(cache);
@@ -48,6 +55,12 @@ internal sealed class ResourceReconciler : IReconciler
         cache.Watch(RouteResolver.ReferenceGrants).Changed += (_, _) => Wake();
         cache.Services.Changed += (old, now) => OnService(((now ?? old).Namespace(), (now ?? old).Name()));
         cache.EndpointSlices.Changed += (old, now) => OnSlice((now ?? old)!, now is null);
+        gateways.Classes.Changed += (_, _) => Wake();
+        gateways.Gateways.Changed += (_, _) => Wake();
+        cache.Namespaces.Changed += (_, _) => Wake();
+        cache.Services.Changed += OnGatewayObject;
+        cache.ServiceAccounts.Changed += OnGatewayObject;
+        cache.Pods.Changed += OnGatewayObject;
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -61,10 +74,12 @@ internal sealed class ResourceReconciler : IReconciler
             OnSlice(slice, false);
         _statuses.Clear();
         var queue = _statusQueue = new WorkQueue<ResourceId>("Status update", _time, _log);
+        var gateways = new GatewayReconciler(_cache, _gateways, _kubernetes, _config, _time, _log);
         using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] tasks =
         [
-            ReconcileAsync(store, queue, term.Token),
+            ReconcileAsync(store, queue, gateways, term.Token),
+            gateways.RunAsync(term.Token),
             queue.RunAsync(WriteStatusAsync, StatusWorkers, term.Token),
             .. ConfigEntryReader.Kinds.Select((kind, i) => WatchAsync(store, kind, indexes[i], term.Token)),
         ];
@@ -90,16 +105,27 @@ internal sealed class ResourceReconciler : IReconciler
             Wake();
     }
 
+    private void OnGatewayObject(IMetadata<V1ObjectMeta>? old, IMetadata<V1ObjectMeta>? now)
+    {
+        if ((old ?? now).GetLabel(Annotations.Gateway) is not null)
+            Wake();
+    }
+
     private void OnSlice(V1EndpointSlice slice, bool deleted)
     {
+        if (!SliceEndpoint.IsManaged(slice))
+            OnService((slice.Namespace(), SliceEndpoint.ServiceOf(slice)));
         if (_identities.Update(slice, deleted) is { } service
             && _plan?.Claims.ContainsKey(new(ServiceIntentions.KindWord, service)) != false)
             Wake();
     }
 
-    private async Task ReconcileAsync(EntryStore store, WorkQueue<ResourceId> queue, CancellationToken cancellationToken)
+    private async Task ReconcileAsync(
+        EntryStore store, WorkQueue<ResourceId> queue, GatewayReconciler gateways, CancellationToken cancellationToken)
     {
-        var planner = new EntryPlanner(_cache, store, _identities, _sidecars, _namespace);
+        using var objects = new ObjectWatches(_kubernetes, Wake, _time, _log);
+        var resolver = new GatewayResolver(_gateways, new RouteResolver(_cache), objects);
+        var planner = new EntryPlanner(_cache, store, _identities, _sidecars, resolver, _namespace);
         using var retry = _time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         while (true)
         {
@@ -107,7 +133,10 @@ internal sealed class ResourceReconciler : IReconciler
             _plan = null;
             var plan = _plan = planner.Plan();
             var cost = _time.GetElapsedTime(start);
+            objects.Trim();
             await store.ApplyAsync(plan, cancellationToken);
+            StatusTranslator.CompleteGateways(plan, store);
+            gateways.Submit(plan.Gateways, plan.Classes);
             foreach (var status in StatusTranslator.Translate(plan, store))
             {
                 if (status.SameAs(_statuses.GetValueOrDefault(status.Resource.Id)))
@@ -156,19 +185,7 @@ internal sealed class ResourceReconciler : IReconciler
             return;
         }
 
-        if (status.Update(resource.Status, _time.GetUtcNow()) is not { } update)
-            return;
-        var metadata = new JsonObject { ["resourceVersion"] = resource.ResourceVersion() };
-        var patch = new V1Patch(
-            new JsonObject { ["metadata"] = metadata, ["status"] = update }.ToJsonString(), V1Patch.PatchType.MergePatch);
-        try
-        {
-            await _kubernetes.CustomObjects.PatchNamespacedCustomObjectStatusAsync(
-                patch, type.Group, type.Version, id.Namespace, type.Plural, id.Name, cancellationToken: cancellationToken);
-        }
-        catch (HttpOperationException e) when (e.Response.StatusCode is HttpStatusCode.Conflict or HttpStatusCode.NotFound)
-        {
-            // The change that came first is on its way to the cache, and queues the resource again.
-        }
+        if (status.Update(resource.Status, _time.GetUtcNow()) is { } update)
+            await Conditions.WriteAsync(_kubernetes, type, resource, update, cancellationToken);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Kubernetes.Gateways;
 using Konsul.Mesh.Kubernetes.Webhooks;
 using Konsul.Mesh.Model.Warnings;
 
@@ -8,7 +9,7 @@ namespace Konsul.Mesh.Kubernetes.Resources;
 /// Refuses a resource that is invalid by itself. Problems that depend on other resources are reported in its status instead, so that a set
 /// of manifests applies in any order.
 /// </summary>
-internal sealed class ResourceValidator(string releaseNamespace) : IAdmissionValidator
+internal sealed class ResourceValidator(string releaseNamespace, GatewayCache gateways) : IAdmissionValidator
 {
     public Task<AdmissionResult> ValidateAsync(AdmissionRequest request, CancellationToken cancellation)
     {
@@ -22,8 +23,14 @@ internal sealed class ResourceValidator(string releaseNamespace) : IAdmissionVal
         var parsed = new ParsedResource(id, spec as JsonObject, releaseNamespace);
         return Task.FromResult(
             parsed.Problem is { } problem ? AdmissionResult.Denied(problem.Message)
-            : parsed.Entry is { } entry && SettingWarnings.Of(entry).Select(w => $"{w}").ToList() is [_, ..] warnings
+            : WarningsOf(parsed).ToList() is [_, ..] warnings
                 ? new AdmissionResult { Warnings = warnings }
             : AdmissionResult.Allowed);
     }
+
+    /// <summary>A Gateway's route is never refused: the Gateway API expects its problems in the status.</summary>
+    private IEnumerable<string> WarningsOf(ParsedResource parsed) => parsed.Entry is { } entry ? SettingWarnings.Of(entry).Select(w => $"{w}")
+        : parsed.GatewayParents.Any(p => gateways.IsOurs(gateways.Gateways.Get(p.Parent.Namespace, p.Parent.Name)))
+            && (parsed.ForGateway().Problem ?? parsed.ForGateway().Route!.InvalidRule) is { } problem ? [problem.Message]
+        : [];
 }

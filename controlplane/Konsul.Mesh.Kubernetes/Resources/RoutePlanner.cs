@@ -7,7 +7,7 @@ using Konsul.Mesh.Model.ConfigEntries;
 namespace Konsul.Mesh.Kubernetes.Resources;
 
 /// <summary>Adds the routers and splitters of Gateway API routes to a plan, and the protocols that they need.</summary>
-internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
+internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store, AttachmentPlanner attachments)
 {
     /// <summary>A Meta value has at most 512 characters.</summary>
     private const int MaxListedRoutes = 56;
@@ -29,30 +29,26 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
         var invalid = new Dictionary<string, ParsedResource>();
         foreach (var route in routes.Order(ParsedResource.ByAge))
         {
-            var outcomes = route.Parents.Select(_ => new Outcome { Problem = route.Problem }).ToArray();
-            plan.Reports.Add(new Report(route, outcomes, route.Route is null ? null : Attach(plan, route, outcomes, parents, checker)));
+            var outcomes = route.Parents.Select(p => new Outcome { Parent = p, Route = route.Route, Problem = route.Problem }).ToArray();
+            if (route.Route is not null)
+                Attach(plan, route, outcomes, parents, checker);
+            plan.Reports.Add(new Report(route, [.. outcomes, .. attachments.AttachToGateways(plan, route)]));
             if (route.Problem is not null)
                 invalid[route.Digest] = route;
         }
 
-        // The last valid spec of a route exists only as part of the router, so the whole router stays as it is.
+        // The last valid spec of a route exists only as part of the router, which is kept unless that would hold up another route.
         var routers = owned.Where(e => e.Routes is not null).ToList();
         foreach (var router in invalid.Count > 0 ? routers : [])
         {
             var culprit = router.Routes == "*"
                 ? invalid.Values.FirstOrDefault(r => r.Id.Namespace == Model.QualifiedName.NamespaceOf(router.Key.Name))
                 : router.Routes!.Split(' ').Select(invalid.GetValueOrDefault).FirstOrDefault(r => r is not null);
-            if (culprit is null)
-                continue;
-            Hold(plan, router.Key.Name);
-            if (parents.TryGetValue(router.Key.Name, out var waiting))
-            {
-                Reject(waiting, new("Pending", $"changes to this Service's routes wait until {culprit.Name} is corrected or deleted"));
-                waiting.Clear();
-            }
+            if (culprit is not null && !parents.ContainsKey(router.Key.Name))
+                Hold(plan, router.Key.Name);
         }
 
-        foreach (var attached in parents.Values.Where(attached => attached.Count > 0))
+        foreach (var attached in parents.Values)
             PlanParent(plan, attached, routers);
         foreach (var (service, protocol) in _protocols)
             RequireProtocol(plan, service, protocol);
@@ -65,8 +61,7 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
         }
     }
 
-    /// <returns>The first invalid backend reference, else the first backend without sidecars.</returns>
-    private Problem? Attach(
+    private void Attach(
         EntryPlan plan, ParsedResource route, Outcome[] outcomes, OrderedDictionary<string, List<Attachment>> parents,
         BackendChecker checker)
     {
@@ -74,8 +69,7 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
         var backends = new Dictionary<RouteSpec.Reference, ServicePort>(ReferenceEqualityComparer.Instance);
         var version = new List<string?> { route.Name, route.Uid, $"{route.Generation}" };
         Problem? unresolved = null, unmeshed = null;
-        var targets = spec.Rules.SelectMany(r => r.Backends.Select(b => b.Target).Append(r.Filters.Mirror));
-        foreach (var target in targets.OfType<RouteSpec.Reference>())
+        foreach (var target in spec.References)
         {
             plan.Services.Add((target.Namespace, target.Name));
             var (port, problem) = resolver.Backend(route.Id.Kind.Name, ns, target);
@@ -92,16 +86,21 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store)
         var resolved = new ResolvedRoute(route.Name, spec, backends);
         foreach (var (parent, outcome) in spec.Parents.Zip(outcomes))
         {
-            plan.Services.Add((ns, parent.Name));
-            (var ports, outcome.Problem) = resolver.Parent(ns, parent);
+            plan.Services.Add((parent.Namespace, parent.Name));
+            outcome.Warning = parent.Namespace == ns ? unresolved ?? unmeshed : null;
+            (var ports, outcome.Problem) = resolver.Parent(parent);
             foreach (var port in ports)
             {
+                if (parent.Namespace != ns)
+                {
+                    attachments.AttachAsConsumer(plan, route, port, outcome, checker);
+                    continue;
+                }
+
                 parents.TryAdd(port.Service, []);
                 parents[port.Service].Add(new Attachment(route, resolved, string.Join(' ', version), port, outcome));
             }
         }
-
-        return unresolved ?? unmeshed;
     }
 
     private void PlanParent(EntryPlan plan, List<Attachment> attached, List<ManagedEntry> routers)

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.Kubernetes.Resources;
 
@@ -10,22 +11,35 @@ internal static class StatusTranslator
     {
         foreach (var report in plan.Reports)
         {
-            var results = new (Problem? Rejected, Problem? Failed)[report.Outcomes.Length];
+            var results = new AppliedOutcome[report.Outcomes.Length];
             var settled = true;
             foreach (var (i, outcome) in report.Outcomes.Index())
             {
-                results[i].Rejected = outcome.Problem;
+                Problem? failed = null;
                 foreach (var key in outcome.Problem is null ? outcome.Entries : [])
                 {
                     if (plan.Desired.TryGetValue(key, out var desired) && store.Holds(desired))
                         continue;
                     settled &= store.IsStuck(key);
-                    results[i].Failed ??= store.FailureOf(key);
+                    failed ??= store.FailureOf(key);
                 }
+
+                results[i] = new(outcome.Parent, outcome.Route, outcome.Problem, failed, outcome.Warning);
             }
 
             if (settled)
-                yield return new ResourceStatus(report.Resource, results, report.Warning);
+                yield return new ResourceStatus(report.Resource, results);
+        }
+    }
+
+    /// <summary>Sets <see cref="GatewayState.NotStored"/>.</summary>
+    public static void CompleteGateways(EntryPlan plan, EntryStore store)
+    {
+        foreach (var gateway in plan.Gateways.Values)
+        {
+            var key = new EntryKey(AttachedListeners.KindWord, gateway.ToEntry(store.Datacenter).Name);
+            if (plan.Desired.TryGetValue(key, out var desired) && !store.Holds(desired))
+                gateway.NotStored = new("Pending", (store.Conflict(key, "") ?? store.FailureOf(key))?.Message ?? "waiting for the servers");
         }
     }
 }

@@ -16,7 +16,8 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
     private const int WatchSeconds = 300;
     private static readonly TimeSpan MissingTypeInterval = TimeSpan.FromSeconds(2);
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly string? _selector = type.Name is null ? null : $"metadata.name={type.Name}";
+    private readonly string? _selector =
+        type.Name is null ? null : $"metadata.name={type.Name}{(type.Namespace is null ? "" : $",metadata.namespace={type.Namespace}")}";
     private string? _version;
     private bool _isMissing;
 
@@ -93,9 +94,13 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         var items = new List<T>();
         for (string? next = null; ;)
         {
-            using var response = await client.CustomObjects.ListClusterCustomObjectWithHttpMessagesAsync<Page>(
-                type.Group, type.Version, type.Plural, continueParameter: next, fieldSelector: _selector, limit: PageSize,
-                cancellationToken: cancellationToken);
+            using var response = type.Namespace is { } ns
+                ? await client.CustomObjects.ListNamespacedCustomObjectWithHttpMessagesAsync<Page>(
+                    type.Group, type.Version, ns, type.Plural, continueParameter: next, fieldSelector: _selector, limit: PageSize,
+                    cancellationToken: cancellationToken)
+                : await client.CustomObjects.ListClusterCustomObjectWithHttpMessagesAsync<Page>(
+                    type.Group, type.Version, type.Plural, continueParameter: next, fieldSelector: _selector, limit: PageSize,
+                    cancellationToken: cancellationToken);
             items.AddRange(response.Body.Items.Select(Trim));
             next = response.Body.Metadata.ContinueProperty;
             if (string.IsNullOrEmpty(next))

@@ -6,8 +6,11 @@ internal sealed record ResourceType(string Group, string Version, string Plural)
     /// <summary>Restricts an informer to the objects of this name, which RBAC can grant with resourceNames.</summary>
     public string? Name { get; init; }
 
+    /// <summary>Restricts an informer to one namespace.</summary>
+    public string? Namespace { get; init; }
+
     /// <summary>Whether it comes from a CustomResourceDefinition, which may not be installed.</summary>
-    public bool IsCustom => Group is not ("" or "discovery.k8s.io");
+    public bool IsCustom => Group is not ("" or "apps" or "discovery.k8s.io");
 
     public override string ToString() => Group.Length == 0 ? Plural : $"{Plural}.{Group}";
 }

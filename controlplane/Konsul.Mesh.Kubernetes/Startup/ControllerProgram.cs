@@ -7,6 +7,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Kubernetes.Clusters;
 using Konsul.Mesh.Kubernetes.Configuration;
+using Konsul.Mesh.Kubernetes.Gateways;
 using Konsul.Mesh.Kubernetes.Resources;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Webhooks;
@@ -38,7 +39,8 @@ internal static class ControllerProgram
         reconcilers.Add(clusters);
         injectorConfig.Overlay = clusters.Overlay;
 
-        var validator = new ResourceValidator(settings.Namespace);
+        var gateways = new GatewayCache(cache, settings.RunsGateways);
+        var validator = new ResourceValidator(settings.Namespace, gateways);
         await using var webhooks = new WebhookHost(context, settings, kubernetes, cache, injectorConfig, validator);
         await webhooks.StartAsync(stopping);
         await using var health = new AdminEndpoint(
@@ -47,9 +49,10 @@ internal static class ControllerProgram
         context.Ports.Add("health", health.Port);
         context.Ports.Write();
 
-        var resources =
-            new ResourceReconciler(cache, server, kubernetes, settings.Namespace, time, loggers.CreateLogger<ResourceReconciler>());
-        reconcilers.AddRange(PodReconcilers.Create(settings, cache, kubernetes, server, injectorConfig, resources, time, loggers));
+        var resources = new ResourceReconciler(
+            cache, gateways, server, kubernetes, () => injectorConfig.Current, settings.Namespace, time,
+            loggers.CreateLogger<ResourceReconciler>());
+        reconcilers.AddRange(PodReconcilers.Create(settings, cache, gateways, kubernetes, server, injectorConfig, resources, time, loggers));
         var informers = cache.RunAsync(kubernetes, time, loggers.CreateLogger<ClusterCache>(), stopping);
         await cache.WhenSyncedAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         synced.Met();

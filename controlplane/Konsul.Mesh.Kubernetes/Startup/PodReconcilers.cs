@@ -1,6 +1,8 @@
 using k8s;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Configuration;
+using Konsul.Mesh.Kubernetes.Gateways;
+using Konsul.Mesh.Kubernetes.Resources;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Trust;
 using Konsul.Mesh.Kubernetes.Webhooks;
@@ -13,11 +15,12 @@ internal static class PodReconcilers
 {
     /// <summary>Call it before the cache runs.</summary>
     public static IEnumerable<IReconciler> Create(
-        ControllerSettings settings, ClusterCache cache, IKubernetes client, ServerClient server, InjectorConfigSource injector,
-        IReconciler resources, TimeProvider time, ILoggerFactory loggers)
+        ControllerSettings settings, ClusterCache cache, GatewayCache gateways, IKubernetes client, ServerClient server,
+        InjectorConfigSource injector, IReconciler resources, TimeProvider time, ILoggerFactory loggers)
     {
         var (catalog, trust) = (loggers.CreateLogger<CatalogSync>(), loggers.CreateLogger<LoginSetup>());
         var (meshed, events) = (new MeshedNamespaces(cache), new EventRecorder(client, time, catalog));
+        new GatewayNamespaces(cache, gateways, meshed).Follow(ResourceKind.Routes.Select(kind => kind.Type));
         cache.Services.Transform = DefaultPort.Inherit;
         IReconciler[] always =
         [

@@ -67,6 +67,7 @@ internal static class ConfigCommands
             draft.Config = draft.Config.With(old, null);
             Touch(draft, old.Kind, old.Name);
             TerminatingGatewayTopics.Touch(draft, old);
+            AttachedTopics.Touch(draft, old);
         }
 
         return Validate(draft, command.Kind, command.Name);
@@ -144,7 +145,9 @@ internal static class ConfigCommands
         draft.Config = draft.Config.With(old, entry);
         Touch(draft, entry.Kind, entry.Name);
         TerminatingGatewayTopics.Touch(draft, old);
+        AttachedTopics.Touch(draft, old);
         TerminatingGatewayTopics.Touch(draft, entry);
+        AttachedTopics.Touch(draft, entry);
     }
 
     private static void Touch(StateDraft draft, string kind, string name)

@@ -2,18 +2,18 @@ using System.Text.Json.Nodes;
 
 namespace Konsul.Mesh.Formats.GatewayApi;
 
-/// <summary>Reads the spec of a ReferenceGrant, which lets routes of other namespaces refer to Services in its own.</summary>
+/// <summary>Reads the spec of a ReferenceGrant, which lets resources of other namespaces refer to objects in its own.</summary>
 public static class ReferenceGrant
 {
     /// <summary>A malformed grant permits nothing.</summary>
-    public static bool Permits(JsonObject? json, string kind, string ns, string service)
+    public static bool Permits(JsonObject? json, string kind, string ns, string targetKind, string target)
     {
         try
         {
             var spec = new SpecNode(json, "spec");
             return spec["from"].Items.Any(f => f["group"].Text == RouteParser.Group && f["kind"].Text == kind && f["namespace"].Text == ns)
                 && spec["to"].Items.Any(
-                    t => t["group"].Text is null or "" or "core" && t["kind"].Text == "Service" && (t["name"].Text ?? service) == service);
+                    t => t["group"].Text is null or "" or "core" && t["kind"].Text == targetKind && (t["name"].Text ?? target) == target);
         }
         catch (SpecException)
         {

@@ -31,17 +31,58 @@ public sealed partial class RouteParser
     /// <exception cref="SpecException">Names the first field that is invalid or not supported.</exception>
     public static RouteSpec Parse(bool grpc, string ns, JsonObject? spec) => new RouteParser(grpc, ns).Parse(spec);
 
+    /// <summary>
+    /// Reads a route for a Gateway. An invalid rule keeps its matches and has no backends, so that its requests fail and do not go to a
+    /// wider rule without its filters.
+    /// </summary>
+    /// <exception cref="SpecException">No rule is valid, or the error is outside the rules.</exception>
+    public static RouteSpec ParseForGateway(bool grpc, string ns, JsonObject? json)
+    {
+        var (parser, spec) = (new RouteParser(grpc, ns), SpecOf(json));
+        var hostnames = spec["hostnames"].Items
+            .Select(host => HostPatterns.IsValid(host.Required) ? host.Required : throw host.Error("must be a host name")).ToList();
+        var (rules, errors, hasValid) = (new List<Rule>(), new List<SpecException>(), false);
+        foreach (var rule in parser.RulesOf(spec))
+        {
+            if (TryAdd(() => parser.ParseRule(rule)))
+                hasValid = true;
+            else
+                TryAdd(() => new Rule(parser.ParseMatches(rule), [], new(), new()));
+        }
+
+        return hasValid || errors.Count == 0
+            ? new RouteSpec(grpc, [], rules) { Hostnames = hostnames, InvalidRule = errors.FirstOrDefault()?.Problem }
+            : throw errors[0];
+
+        bool TryAdd(Func<Rule> parse)
+        {
+            try
+            {
+                parser._probes.Clear();
+                var rule = parse();
+                parser.CheckProbes();
+                rules.Add(rule);
+                return true;
+            }
+            catch (SpecException e)
+            {
+                errors.Add(e);
+                return false;
+            }
+        }
+    }
+
+    private static SpecNode SpecOf(JsonObject? json) =>
+        new SpecNode(json, "spec").Only("parentRefs", "hostnames", "rules", "useDefaultGateways");
+
+    private IReadOnlyList<SpecNode> RulesOf(SpecNode spec) =>
+        spec["rules"].IsSet || _grpc ? spec["rules"].Items : [new SpecNode(null, "spec.rules[0]")];
+
     private RouteSpec Parse(JsonObject? json)
     {
-        var spec = new SpecNode(json, "spec").Only("parentRefs", "hostnames", "rules", "useDefaultGateways");
-        var ours = ServiceParents(json);
-        var parents = spec["parentRefs"].Items;
-
-        // GEP-1294: hostnames select a Gateway's listeners and mean nothing for a Service.
-        if (spec["hostnames"].Items.Count > 0 && ours.Count == parents.Count && !spec["useDefaultGateways"].IsSet)
-            throw spec["hostnames"].Error("is not supported with only Service parents; match the Host header instead");
-        var rules = spec["rules"].IsSet || _grpc ? spec["rules"].Items : [new SpecNode(null, "spec.rules[0]")];
-        var route = new RouteSpec(_grpc, [.. parents.Where(p => ours.Contains(p.Json)).Select(ParseParent)], [.. rules.Select(ParseRule)]);
+        var (spec, ours) = (SpecOf(json), ServiceParents(json));
+        var parents = spec["parentRefs"].Items.Where(p => ours.Contains(p.Json)).Select(ParseParent);
+        var route = new RouteSpec(_grpc, [.. parents], [.. RulesOf(spec).Select(ParseRule)]);
         CheckProbes();
         return route;
     }
@@ -51,17 +92,15 @@ public sealed partial class RouteParser
         parent.Only("group", "kind", "namespace", "name", "port", "sectionName");
         if (parent["group"].Text is null or Group)
             throw parent["group"].Error("must be \"\" for a Service");
-        if ((parent["namespace"].Text ?? _namespace) != _namespace)
-            throw parent["namespace"].Error("consumer routes are not supported; create the route in the Service's namespace");
-        return new Parent(parent.Path, parent["name"].Required, parent["port"].Number(1, 65535), parent["sectionName"].Text);
+        var ns = parent["namespace"].Text ?? _namespace;
+        return new Parent(parent.Path, ns, parent["name"].Required, parent["port"].Number(1, 65535), parent["sectionName"].Text);
     }
 
     private Rule ParseRule(SpecNode rule)
     {
         string[] common = ["name", "matches", "filters", "backendRefs"];
         rule.Only(_grpc ? common : [.. common, "timeouts", "retry"]);
-        var written = rule["matches"].Items is { Count: > 0 } items ? items : [new SpecNode(null, $"{rule.Path}.matches")];
-        List<RouteSpec.Match> matches = [.. written.Select(m => _grpc ? ParseGrpcMatch(m) : ParseHttpMatch(m))];
+        var matches = ParseMatches(rule);
         var filters = ParseFilters(rule["filters"], matches);
         var backends = new List<Backend>();
         foreach (var node in rule["backendRefs"].Items)
@@ -82,6 +121,11 @@ public sealed partial class RouteParser
         return new Rule(matches, backends, filters, ParsePolicy(rule));
     }
 
+    private List<RouteSpec.Match> ParseMatches(SpecNode rule) =>
+    [
+        .. rule["matches"].Items.DefaultIfEmpty(new(null, $"{rule.Path}.matches")).Select(m => _grpc ? ParseGrpcMatch(m) : ParseHttpMatch(m)),
+    ];
+
     private Reference ParseReference(SpecNode node)
     {
         var isService = node["group"].Text is null or "" or "core" && node["kind"].Text is null or "Service";
@@ -95,7 +139,7 @@ public sealed partial class RouteParser
         var (request, backend) = (timeouts["request"].Duration(), timeouts["backendRequest"].Duration());
         if (request > TimeSpan.Zero && backend > request)
             throw timeouts["backendRequest"].Error("must not be longer than the request timeout");
-        var retry = rule["retry"].Only("attempts", "codes");
+        var retry = rule["retry"].Only("attempts", "codes", "backoff");
         var attempts = retry["attempts"].Number(0, 1000) ?? (retry.IsSet ? 1 : 0);
 
         // Without retries there is one backend request, and RequestTimeout also covers its response body.
@@ -104,6 +148,7 @@ public sealed partial class RouteParser
             RequestTimeout = request,
             PerTryTimeout = backend,
             NumRetries = attempts,
+                RetryBackoff = retry["backoff"].Duration(),
             RetryOn = ["connect-failure", "reset"],
             RetryOnStatusCodes = [.. retry["codes"].Items.Select(code => code.Number(400, 599) ?? throw code.Error("is required"))],
         };
@@ -168,7 +213,7 @@ public sealed partial class RouteParser
         string[] headers = ["RequestHeaderModifier", "ResponseHeaderModifier"];
         string[] supported = matches is null ? headers
             : _grpc ? [.. headers, "RequestMirror"]
-            : [.. headers, "RequestMirror", "RequestRedirect", "URLRewrite"];
+            : [.. headers, "RequestMirror", "RequestRedirect", "URLRewrite", "CORS"];
         var (filters, seen) = (new Filters(), new HashSet<string>());
         foreach (var item in list.Items)
         {
@@ -177,7 +222,7 @@ public sealed partial class RouteParser
             if (!seen.Add(type))
                 throw new SpecException(item.Path, $"only one {type} filter is supported", Incompatible);
             if (seen.Contains("RequestRedirect")
-                && seen.FirstOrDefault(t => t is not ("RequestRedirect" or "RequestHeaderModifier")) is { } other)
+                && seen.FirstOrDefault(t => t is "URLRewrite" or "RequestMirror") is { } other)
                 throw new SpecException(item.Path, $"RequestRedirect cannot be combined with {other}", Incompatible);
             var name = JsonNamingPolicy.CamelCase.ConvertName(type);
             var config = item.Only("type", name)[name] is { IsSet: true } set ? set : throw item[name].Error("is required");
@@ -185,6 +230,7 @@ public sealed partial class RouteParser
             {
                 "RequestHeaderModifier" => filters with { RequestHeaders = ParseModifiers(config) },
                 "ResponseHeaderModifier" => filters with { ResponseHeaders = ParseModifiers(config) },
+                "CORS" => filters with { Cors = ParseCors(config) },
                 "RequestMirror" => ParseMirror(config, filters),
                 "RequestRedirect" => ParseRedirect(config, ParsePath(config["path"], filters, matches!)),
                 _ => ParseRewrite(config, filters, matches!),
@@ -209,6 +255,22 @@ public sealed partial class RouteParser
         static ImmutableSortedDictionary<string, string> Map(SpecNode list) => list.Items
             .DistinctBy(header => header.Only("name", "value")["name"].Required, StringComparer.OrdinalIgnoreCase)
             .ToImmutableSortedDictionary(header => header["name"].Required, header => header["value"].Text ?? "");
+    }
+
+    private CorsPolicy ParseCors(SpecNode node)
+    {
+        node.Only("allowOrigins", "allowMethods", "allowHeaders", "exposeHeaders", "allowCredentials", "maxAge");
+        var cors = new CorsPolicy
+        {
+            AllowOrigins = [.. node["allowOrigins"].Items.Select(origin => origin.Required)],
+            AllowMethods = [.. node["allowMethods"].Items.Select(method => method.Required)],
+            AllowHeaders = [.. node["allowHeaders"].Items.Select(name => name.Required)],
+            ExposeHeaders = [.. node["exposeHeaders"].Items.Select(name => name.Required)],
+            AllowCredentials = node["allowCredentials"].IsTrue,
+            MaxAge = node["maxAge"].Number(1, int.MaxValue) ?? 0,
+        };
+        _probes.Add((node.Path, new() { Cors = cors }));
+        return cors;
     }
 
     private Filters ParseMirror(SpecNode node, Filters filters)
@@ -245,10 +307,7 @@ public sealed partial class RouteParser
         var host = node.Only("hostname", "path")["hostname"].Text;
         if (host is not null && !Names.IsHostName(host))
             throw node["hostname"].Error("must be a host name");
-        filters = ParsePath(node["path"], filters with { Host = host }, matches);
-        return filters.FullPath is null || matches.TrueForAll(m => m.Http.PathExact.Length > 0)
-            ? filters
-            : throw node["path"]["type"].Error("ReplaceFullPath is supported only with Exact path matches");
+        return ParsePath(node["path"], filters with { Host = host }, matches);
     }
 
     private static Filters ParsePath(SpecNode path, Filters filters, List<RouteSpec.Match> matches)

@@ -6,8 +6,16 @@ namespace Konsul.Mesh.Formats.GatewayApi;
 /// <summary>A valid HTTPRoute or GRPCRoute, with defaults applied and references not yet resolved.</summary>
 public sealed record RouteSpec(bool IsGrpc, IReadOnlyList<RouteSpec.Parent> Parents, IReadOnlyList<RouteSpec.Rule> Rules)
 {
-    /// <summary>A Service in the route's namespace.</summary>
-    public sealed record Parent(string Field, string Name, int? Port, string? SectionName);
+    /// <summary>They select among a Gateway's listeners, and mean nothing for a Service (GEP-1294).</summary>
+    public IReadOnlyList<string> Hostnames { get; init; } = [];
+
+    /// <summary>Why the first invalid rule of a Gateway's route has no backends.</summary>
+    public Problem? InvalidRule { get; init; }
+
+    public IEnumerable<Reference> References =>
+        Rules.SelectMany(r => r.Backends.Select(b => b.Target).Append(r.Filters.Mirror)).OfType<Reference>();
+
+    public sealed record Parent(string Field, string Namespace, string Name, int? Port, string? SectionName);
 
     /// <param name="Matches">Alternatives.</param>
     /// <param name="Backends">In the order of the spec.</param>
@@ -31,6 +39,8 @@ public sealed record RouteSpec(bool IsGrpc, IReadOnlyList<RouteSpec.Parent> Pare
 
         public ServiceRouteRedirect? Redirect { get; init; }
 
+        public CorsPolicy? Cors { get; init; }
+
         public Reference? Mirror { get; init; }
 
         public double? MirrorPercent { get; init; }
@@ -48,6 +58,16 @@ public sealed record RouteSpec(bool IsGrpc, IReadOnlyList<RouteSpec.Parent> Pare
     /// <summary>The parentRefs that are this controller's. It never throws: a malformed reference is not one of them.</summary>
     public static IReadOnlyList<JsonObject> ServiceParents(JsonObject? spec) =>
         [.. (spec?["parentRefs"] as JsonArray ?? []).OfType<JsonObject>().Where(IsServiceParent)];
+
+    /// <summary>The parentRefs that name a Gateway of any class, each as written and as read. It never throws.</summary>
+    public static IReadOnlyList<(JsonObject Json, Parent Parent)> GatewayParents(string ns, JsonObject? spec) =>
+    [
+        .. from json in (spec?["parentRefs"] as JsonArray ?? []).OfType<JsonObject>()
+           where json["kind"]?.ToString() is null or "Gateway" && json["group"]?.ToString() is null or RouteParser.Group
+           select (json, new Parent(
+               $"spec.parentRefs[{json.GetElementIndex()}]", json["namespace"]?.ToString() ?? ns, $"{json["name"]}",
+               int.TryParse(json["port"]?.ToString(), out var port) ? port : null, json["sectionName"]?.ToString())),
+    ];
 
     /// <summary>Includes a Service in the default group, which is a mistake that no other controller would report.</summary>
     private static bool IsServiceParent(JsonObject parent) =>

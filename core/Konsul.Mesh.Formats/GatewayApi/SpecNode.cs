@@ -12,6 +12,19 @@ public readonly record struct SpecNode(JsonNode? Json, string Path)
 
     public string Required => Text is { Length: > 0 } text ? text : throw Error("is required");
 
+    public bool IsTrue => Json is not null && Value<bool>("true or false");
+
+    /// <summary>An object whose values are scalars, as text.</summary>
+    public Dictionary<string, string> Map
+    {
+        get
+        {
+            var self = this;
+            return (Members ?? []).ToDictionary(
+                m => m.Key, m => m.Value is JsonValue value ? value.ToString() : throw self[m.Key].Error("must be a string"));
+        }
+    }
+
     public IReadOnlyList<SpecNode> Items
     {
         get

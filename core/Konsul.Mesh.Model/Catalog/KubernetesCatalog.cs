@@ -42,6 +42,9 @@ public static class KubernetesCatalog
     /// <summary>Proxy metadata: "strict" or "permissive". Overrides config entries.</summary>
     public const string MutualTlsModeKey = "konsul-mtls-mode";
 
+    /// <summary>Config entry metadata: KIND NAMESPACE/NAME of the resource, or of the oldest route, that it was made from.</summary>
+    public const string ResourceKey = "konsul.io/resource";
+
     /// <summary>The manual virtual IPs with a port that one service may have. A node port needs one for each node address.</summary>
     public const int MaxAddresses = 256;
 

@@ -45,7 +45,9 @@ public sealed partial class ChainCompiler
         // Routes do not apply to a TCP caller.
         _plain = _request.OverrideProtocol.Length > 0 && !ConfigEntrySets.IsHttpLike(_request.OverrideProtocol);
         RecordProtocol(service);
-        var start = !_plain && _entries.Router(service) is { } router ? Route(router) : SplitOrResolve(TargetOf(service));
+        var start = !_plain && !_request.SkipsRouter && _entries.Router(service) is { } router
+            ? Route(router)
+            : SplitOrResolve(TargetOf(service));
         if (_advanced && !ConfigEntrySets.IsHttpLike(_protocol))
         {
             throw new ChainException(

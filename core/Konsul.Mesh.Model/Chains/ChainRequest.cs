@@ -19,4 +19,7 @@ public sealed record ChainRequest
 
     /// <summary>Overrides the services' gateway mode unless empty.</summary>
     public string OverrideMeshGateway { get; init; } = "";
+
+    /// <summary>Starts after the service's router, for a request that another route has sent here.</summary>
+    public bool SkipsRouter { get; init; }
 }

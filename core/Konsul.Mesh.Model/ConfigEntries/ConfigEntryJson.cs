@@ -21,6 +21,8 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 [JsonSerializable(typeof(TerminatingGateway))]
 [JsonSerializable(typeof(ExportedServices))]
 [JsonSerializable(typeof(RateLimit))]
+[JsonSerializable(typeof(AttachedListeners))]
+[JsonSerializable(typeof(AttachedRoute))]
 [JsonSerializable(typeof(PreparedQuery))]
 [JsonSerializable(typeof(ImmutableArray<IntentionPermission>))]
 [JsonSerializable(typeof(JsonElement))]

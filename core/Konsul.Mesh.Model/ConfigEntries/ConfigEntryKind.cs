@@ -14,6 +14,8 @@ internal sealed record ConfigEntryKind(string Word, JsonTypeInfo Type, string On
 
     public static IReadOnlyDictionary<string, ConfigEntryKind> All { get; } = new[]
     {
+        Of(AttachedListeners.KindWord, ConfigEntryJson.Default.AttachedListeners, AttachedRules.Check),
+        Of(AttachedRoute.KindWord, ConfigEntryJson.Default.AttachedRoute, AttachedRules.Check),
         Of(ExportedServices.KindWord, ConfigEntryJson.Default.ExportedServices, GatewayRules.Check, "default"),
         Of(IngressGateway.KindWord, ConfigEntryJson.Default.IngressGateway, GatewayRules.Check),
         Of(JwtProvider.KindWord, ConfigEntryJson.Default.JwtProvider, JwtProviderRules.Check),

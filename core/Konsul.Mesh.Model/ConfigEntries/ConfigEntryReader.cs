@@ -15,6 +15,9 @@ public static class ConfigEntryReader
     /// <summary>All kinds, in order.</summary>
     public static ImmutableArray<string> Kinds { get; } = [.. ConfigEntryKind.All.Keys.Order(StringComparer.Ordinal)];
 
+    /// <summary>The kinds that people write. The others are <see cref="IAttachedEntry"/>, which Consul and older servers lack.</summary>
+    public static ImmutableArray<string> AuthoredKinds { get; } = Kinds.Remove(AttachedListeners.KindWord).Remove(AttachedRoute.KindWord);
+
     public static bool IsKind(string word) => ConfigEntryKind.All.ContainsKey(word);
 
     /// <summary>Whether entries of the kind belong to a namespace. The others apply to the whole mesh.</summary>

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Versioning;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
@@ -9,6 +10,11 @@ public static class EntryFeatures
     public static string? RequiredBy(ConfigEntry entry) => entry switch
     {
         ServiceDefaults { Destination: not null } => ServerFeatures.Egress,
+        IAttachedEntry => ServerFeatures.GatewayApi,
+        ServiceRouter router when router.Routes.Any(HasExtendedFields) => ServerFeatures.GatewayApi,
         _ => null,
     };
+
+    private static bool HasExtendedFields(ServiceRoute route) => route is { Cors: not null } or { Redirect.ResponseHeaders: not null }
+        or { Destination: { PathRewrite: not "" } or { RetryBackoff.Ticks: > 0 } };
 }

@@ -16,6 +16,8 @@ public static class EntryNamespaces
 
     private static readonly Dictionary<Type, string> QualifiedFields = new()
     {
+        [typeof(AttachedListeners)] = Name,
+        [typeof(AttachedRoute)] = Name,
         [typeof(IngressGateway)] = Name,
         [typeof(RateLimit)] = Name,
         [typeof(ServiceDefaults)] = Name,
@@ -30,6 +32,8 @@ public static class EntryNamespaces
         [typeof(SourceIntention)] = Name,
         [typeof(UpstreamSettings)] = Name,
         [typeof(FailoverTarget)] = Service,
+        [typeof(ParentReference)] = Service,
+        [typeof(RouteBackend)] = Service,
         [typeof(ResolverFailover)] = Service,
         [typeof(ResolverRedirect)] = Service,
         [typeof(ServiceRouteDestination)] = Service,
@@ -62,6 +66,8 @@ public static class EntryNamespaces
     public static IEnumerable<string?> References(ConfigEntry entry) => entry switch
     {
         ServiceRouter router => router.Routes.SelectMany(r => new[] { r.Destination?.Service, r.Mirror?.Service }),
+        AttachedRoute route => route.Services().Append(route.Parent?.Service),
+        AttachedListeners listeners => [listeners.Parent?.Service],
         ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),
         ServiceResolver resolver =>
             resolver.Failover.Values.SelectMany(f => f.Targets.Select(t => t.Service).Append(f.Service)).Append(resolver.Redirect?.Service),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Text;
@@ -15,15 +16,10 @@ internal sealed class PatternLimits(RegexBudget? budget = null)
         switch (entry)
         {
             case ServiceRouter router:
-                foreach (var (i, route) in router.Routes.Index())
-                {
-                    if (route.Match?.Http is { } match)
-                    {
-                        Request($"Routes[{i}].Match.HTTP", match.PathRegex, match.Header);
-                        Each($"Routes[{i}].Match.HTTP.QueryParam", match.QueryParam, (at, query) => Pattern($"{at}.Regex", query.Regex));
-                    }
-                }
-
+                Each("Routes", router.Routes, Route);
+                break;
+            case AttachedRoute attached:
+                Each("Rules", attached.Rules, (at, rule) => Route($"{at}.Route", rule.Route));
                 break;
             case ServiceIntentions intentions:
                 Each("Sources", intentions.Sources, (at, source) => Permissions($"{at}.Permissions", source.Permissions));
@@ -74,5 +70,14 @@ internal sealed class PatternLimits(RegexBudget? budget = null)
     {
         Pattern($"{path}.PathRegex", pathRegex);
         Each($"{path}.Header", headers, (at, header) => Pattern($"{at}.Regex", header.Regex));
+    }
+
+    private void Route(string path, ServiceRoute? route)
+    {
+        if (route?.Match?.Http is { } match)
+        {
+            Request($"{path}.Match.HTTP", match.PathRegex, match.Header);
+            Each($"{path}.Match.HTTP.QueryParam", match.QueryParam, (at, query) => Pattern($"{at}.Regex", query.Regex));
+        }
     }
 }

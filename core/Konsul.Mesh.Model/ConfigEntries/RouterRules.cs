@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 
 internal static class RouterRules
 {
-    private const int MaxRoutes = 1000;
+    public const int MaxRoutes = 1000;
     private const int MaxMirrored = 10_000;
 
     /// <summary>Kept in a proxy's memory: 16 MiB.</summary>
@@ -28,7 +28,7 @@ internal static class RouterRules
         return router;
     }
 
-    private static void Route(string at, ServiceRoute route)
+    public static void Route(string at, ServiceRoute route)
     {
         var match = route.Match?.Http;
         if (match is not null)
@@ -65,6 +65,11 @@ internal static class RouterRules
             Rule.Require(answers == 0, $"{at}.Mirror", $"{at}.Mirror cannot be combined with Redirect or Response");
         }
 
+        if (route.Cors is { } cors)
+        {
+            Cors($"{at}.CORS", cors);
+        }
+
         if (route.Fault is { } fault)
         {
             Fault($"{at}.Fault", fault);
@@ -97,6 +102,14 @@ internal static class RouterRules
             Rule.Require(destination.PrefixRewrite[0] == '/', $"{at}.PrefixRewrite", $"{at}.PrefixRewrite doesn't start with '/'");
         }
 
+        if (destination.PathRewrite is [var first, ..] path)
+        {
+            Rule.Require(destination.PrefixRewrite.Length == 0, at, $"{at} should only contain one of PrefixRewrite or PathRewrite");
+            Rule.Require(
+                first == '/' && path.All(c => c is > ' ' and <= '~' and not ('?' or '#')), $"{at}.PathRewrite",
+                $"{at}.PathRewrite must be an escaped absolute path without a query");
+        }
+
         foreach (var condition in destination.RetryOn)
         {
             Rule.Require(RetryConditions.Contains(condition), $"{at}.RetryOn", $"{at}.RetryOn contains an invalid condition \"{DisplayText.Of(condition)}\"");
@@ -115,6 +128,7 @@ internal static class RouterRules
     {
         Rule.OneOf($"{at}.Scheme", redirect.Scheme, "http", "https");
         Rule.Port($"{at}.Port", redirect.Port);
+        Rule.Modifiers($"{at}.ResponseHeaders", redirect.ResponseHeaders);
         Rule.Require(
             redirect.Host.Length == 0 || Uri.CheckHostName(redirect.Host) != UriHostNameType.Unknown, $"{at}.Host",
             $"{at}.Host \"{DisplayText.Of(redirect.Host)}\" is not a valid host name");
@@ -145,5 +159,21 @@ internal static class RouterRules
         Rule.Require(
             fault.AbortPercent > 0 ? fault.AbortStatus is >= 400 and <= 599 : fault.AbortStatus == 0, $"{at}.AbortStatus",
             $"{at}: AbortPercent and AbortStatus (400 to 599) must be set together");
+    }
+
+    private static void Cors(string at, CorsPolicy cors)
+    {
+        foreach (var origin in cors.AllowOrigins is ["*"] ? [] : cors.AllowOrigins)
+        {
+            Rule.Require(
+                WebOrigin.Parse(origin) is not null, $"{at}.AllowOrigins",
+                $"{at}.AllowOrigins contains \"{DisplayText.Of(origin)}\", which is not http[s]://HOST[:PORT] or a lone \"*\"");
+        }
+
+        Rule.MethodList($"{at}.AllowMethods", cors.AllowMethods is ["*"] ? [] : cors.AllowMethods);
+        foreach (var name in cors.AllowHeaders)
+            Rule.HeaderName($"{at}.AllowHeaders", name);
+        foreach (var name in cors.ExposeHeaders)
+            Rule.HeaderName($"{at}.ExposeHeaders", name);
     }
 }

@@ -78,7 +78,7 @@ public static class KubernetesResources
     }
 
     /// <summary>The kind of entry for a kind of resource, or null.</summary>
-    public static string? EntryKind(string resourceKind) => ConfigEntryReader.Kinds.FirstOrDefault(
+    public static string? EntryKind(string resourceKind) => ConfigEntryReader.AuthoredKinds.FirstOrDefault(
         kind => string.Equals(Unhyphenated(kind), Unhyphenated(resourceKind), StringComparison.OrdinalIgnoreCase));
 
     private static string Unhyphenated(string kind) => kind.Replace("-", "", StringComparison.Ordinal);

@@ -36,6 +36,9 @@ public sealed record Endpoint(string Id, string Address, int Port, int Weight)
     /// <summary>The mesh gateways to dial instead of its address, as HOST:PORT separated by spaces; empty to dial it directly.</summary>
     public string Gateways { get; init; } = "";
 
+    /// <summary>A gateway's backend without a sidecar: the address and port are the app's.</summary>
+    public bool IsPlaintext { get; init; }
+
     /// <summary>Whether it is a pod whose port is reached without the sidecar.</summary>
     public bool IsExcluded() => Pod?.Excludes(DirectPort) == true;
 

@@ -22,4 +22,7 @@ public sealed record RetryPolicy
 
     /// <summary>The delay before a safe request is hedged to another instance. Default zero: no hedging.</summary>
     public TimeSpan HedgeDelay { get; init; }
+
+    /// <summary>The minimum delay before a retry; zero for the proxy's default.</summary>
+    public TimeSpan Backoff { get; init; }
 }

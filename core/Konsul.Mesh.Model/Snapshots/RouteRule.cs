@@ -27,4 +27,16 @@ public sealed record RouteRule
     public ServiceRouteResponse? Response { get; init; }
 
     public ServiceRouteFault? Fault { get; init; }
+
+    /// <summary>Takes the place of the whole path; empty for none.</summary>
+    public string PathRewrite { get; init; } = "";
+
+    public CorsPolicy? Cors { get; init; }
+
+    /// <inheritdoc cref="AttachedRule.Precedence"/>
+    public long Precedence { get; init; }
+
+    /// <summary>Whether it needs <see cref="Versioning.ProxyFeatures.ExtendedRoutes"/>.</summary>
+    public bool IsExtended() =>
+        this is { Cors: not null } or { PathRewrite: not "" } or { Redirect.ResponseHeaders: not null } or { Retry.Backoff.Ticks: > 0 };
 }

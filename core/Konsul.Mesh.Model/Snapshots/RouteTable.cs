@@ -7,7 +7,11 @@ namespace Konsul.Mesh.Model.Snapshots;
 /// <param name="Rules">The first match wins; unmatched requests use the last rule.</param>
 public sealed record RouteTable(string Cluster, ImmutableArray<RouteRule> Rules)
 {
+    /// <summary>Set for one of a gateway's routes. <see cref="Cluster"/> is then only its name, and no rule is a catch-all.</summary>
+    public RouteAttachment? Attachment { get; init; }
+
     /// <summary>Every cluster that must be known before the table can be used, some more than once.</summary>
     public IEnumerable<string> Clusters => Rules
-        .SelectMany(r => r.Shares.Select(s => s.Cluster).Concat(r.Mirror is { } mirror ? [mirror.Cluster] : [])).Prepend(Cluster);
+        .SelectMany(r => r.Shares.Select(s => s.Cluster).Concat(r.Mirror is { } mirror ? [mirror.Cluster] : []))
+        .Concat(Attachment is null ? [Cluster] : []);
 }

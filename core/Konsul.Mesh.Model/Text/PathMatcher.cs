@@ -28,11 +28,15 @@ public sealed class PathMatcher
         var spellings = RequestPath.Spellings(rule, isPrefix);
         _hasEscapes = spellings.Any(s => s.Contains('%'));
         _spellings = [.. spellings.Select(Compile)];
+        Literal = spellings is [var only] && !_hasEscapes && !ignoreCase ? only : null;
         _decoded = Compile(RequestPath.Decoded(rule, isPrefix));
 
         TextMatcher Compile(string path) =>
             isPrefix ? TextMatcher.Of(prefix: path, ignoreCase: ignoreCase) : TextMatcher.Of(exact: path, ignoreCase: ignoreCase);
     }
+
+    /// <summary>The exact path or prefix, if every matching path starts with these very characters; otherwise null.</summary>
+    public string? Literal { get; }
 
     /// <param name="path">A request's path as it is routed and forwarded.</param>
     /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>

@@ -8,10 +8,13 @@ public static class ProxyFeatures
     /// <summary>Accepts callers from namespaces other than <c>default</c>.</summary>
     public const string Namespaces = "namespaces";
 
+    /// <summary>CORS, full path rewrites, retry backoff and header edits on redirects.</summary>
+    public const string ExtendedRoutes = "extended_routes";
+
     public const string TrafficReports = "traffic_reports";
 
     /// <summary>The features of this build.</summary>
-    public static ImmutableArray<string> Current { get; } = [Namespaces, TrafficReports];
+    public static ImmutableArray<string> Current { get; } = [ExtendedRoutes, Namespaces, TrafficReports];
 
     /// <summary>The features of a proxy that this build knows.</summary>
     /// <param name="announced">Empty from 0.1.0.</param>

@@ -17,7 +17,8 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
         ((ServiceRouter)entry).Routes.SkipWhile(route => !MatchesAll(route.Match?.Http)).Skip(1), ReferenceEqualityComparer.Instance);
 
     private bool IsGateway =>
-        (entries.Find(IngressGateway.KindWord, entry.Name) ?? entries.Find(TerminatingGateway.KindWord, entry.Name)) is not null;
+        entries.OfKind(AttachedListeners.KindWord).Any(e => ((AttachedListeners)e).Parent?.Service == entry.Name)
+        || (entries.Find(IngressGateway.KindWord, entry.Name) ?? entries.Find(TerminatingGateway.KindWord, entry.Name)) is not null;
 
     /// <returns>Null if it takes effect.</returns>
     public string? Reason(Setting setting) =>
@@ -65,8 +66,10 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
         (ServiceRouteHttpMatch { PathExact: "", PathPrefix: "", PathRegex: "" }, "CaseInsensitive") => "it applies only to a path match",
         (HeaderMatch { Regex.Length: > 0 }, "IgnoreCase") => "it does not apply to Regex; start the pattern with (?i)",
         (HeaderMatch { Present: true }, "IgnoreCase") => "Present compares no value",
-        (ServiceRouteDestination { RequestTimeout.Ticks: > 0 } route, "PerTryTimeout" or "HedgeDelay")
+        (ServiceRouteDestination { RequestTimeout.Ticks: > 0 } route, "PerTryTimeout" or "HedgeDelay" or "RetryBackoff")
             when (TimeSpan)s.Value > route.RequestTimeout => "RequestTimeout is shorter",
+        (CorsPolicy { AllowOrigins.IsEmpty: true }, _) => "AllowOrigins is not set",
+        (CorsPolicy { AllowCredentials: true, ExposeHeaders: ["*"] }, "ExposeHeaders") => "browsers ignore * with AllowCredentials",
         (RateLimitRule { Mode: "sliding-log" }, "Burst") => "Mode is sliding-log",
         (RateLimitRule { Mode: "local" }, "OnBackendFailure") => "Mode is local",
         (RateLimitRule { Key.IsEmpty: true }, "MaxKeys") => "Key is not set",
@@ -74,7 +77,7 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
             "URI is not https",
         _ when s.Value is InstanceRouteLimit { RequestsPerSecond: 0 } => "RequestsPerSecond is not set",
         _ when s.Value is ExposePath { ListenerPort: 0 } => "ListenerPort is not set",
-        _ when s.Value is ServiceRoute && UnreachableRoutes.Contains(s.Value) => "an earlier route matches every request",
+        _ when entry is ServiceRouter && UnreachableRoutes.Contains(s.Value) => "an earlier route matches every request",
         _ => null,
     };
 

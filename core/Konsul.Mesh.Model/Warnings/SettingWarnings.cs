@@ -8,7 +8,7 @@ public static class SettingWarnings
 {
     /// <param name="entries">The other entries. A missing one causes no warning, so the set may be partial.</param>
     public static IEnumerable<SettingWarning> Of(ConfigEntry entry, IConfigEntrySet entries) =>
-        entry.DroppedSettings.Concat(Unsupported(entry))
+        entry.DroppedSettings.Concat(Unsupported(entry)).Concat(UnfollowedChains(entry, entries))
             .Concat(Below(Setting.Of(entry), new InertSettings(entry, entries))).DistinctBy(warning => warning.Field);
 
     /// <summary>Those that do not depend on another entry.</summary>
@@ -22,6 +22,12 @@ public static class SettingWarnings
             ? [new(setting.Path, $"is only {duration.Ticks * TimeSpan.NanosecondsPerTick}ns: {SettingWarning.UnitAdvice}")]
         : inert.Reason(setting) is { } reason && setting.IsSet ? [new(setting.Path, $"has no effect: {reason}")]
         : Below(setting, inert));
+
+    private static IEnumerable<SettingWarning> UnfollowedChains(ConfigEntry entry, IConfigEntrySet entries) =>
+        from service in entry is AttachedRoute { Listeners.IsEmpty: false } route ? route.Services() : []
+        where ConfigLinks.LeaveNamespace(entries, service)
+        select new SettingWarning(
+            "Rules", $"leads to {service}, whose splitter or resolver leads to another namespace, which a gateway does not follow");
 
     /// <summary>An earlier release may have stored what a write rejects.</summary>
     private static SettingWarning[] Unsupported(ConfigEntry entry)

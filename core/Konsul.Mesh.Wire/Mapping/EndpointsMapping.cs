@@ -32,6 +32,7 @@ public static class EndpointsMapping
                 DirectPort = (uint)e.DirectPort,
                 SecondaryAddress = e.SecondaryAddress,
                 Silent = e.IsSilent,
+                Plaintext = e.IsPlaintext,
                 Pod = PodEndpointMapping.ToWire(e.Pod),
                 Identities = { e.Identities.Split(',', StringSplitOptions.RemoveEmptyEntries) },
             });
@@ -121,6 +122,7 @@ public static class EndpointsMapping
                 SecondaryAddress = endpoint.SecondaryAddress,
                 IsDirectOnly = read.Count >= ready,
                 IsSilent = endpoint.Silent,
+                IsPlaintext = endpoint.Plaintext,
 
                 // Most pods of a service are alike, and share one object.
                 Pod = read.Count > 0 && Equals(wire[read.Count - 1].Pod, endpoint.Pod)

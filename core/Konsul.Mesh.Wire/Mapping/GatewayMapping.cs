@@ -70,6 +70,7 @@ public static class GatewayMapping
             : null,
         Hosts = { port.Hosts.Where(h => h.Permission is null).Select(ToWire) },
         GuardedHosts = { port.Hosts.Where(h => h.Permission is not null).Select(ToWire) },
+        Listeners = { port.Listeners.Select(l => new NamedListener { Name = l.Name, Hostname = l.Hostname, CertFiles = { l.CertFiles } }) },
     };
 
     private static V1.IngressHost ToWire(IngressHost host) => new()
@@ -88,6 +89,11 @@ public static class GatewayMapping
         var at = $"gateway.ingress {wire.Port}";
         var protocol = fields.Protocol(wire.Protocol);
         var isTcp = protocol == Model.Catalog.ServiceProtocol.Tcp;
+        if (wire.Listeners.Count > 0 && wire.Hosts.Count + wire.GuardedHosts.Count != 1)
+        {
+            fields.Fail(at, "has listeners and must have exactly one host");
+        }
+
         if (isTcp && (wire.Hosts.Count != 1 || wire.GuardedHosts.Count > 0))
         {
             fields.Fail(at, "is TCP and must have exactly one host");
@@ -101,7 +107,14 @@ public static class GatewayMapping
         return new IngressPort(fields.Port(at, wire.Port), protocol, Read(fields, at, wire.Tls),
         [
             .. wire.Hosts.Concat(wire.GuardedHosts).Select(h => Read(fields, at, h)),
-        ]);
+        ])
+        {
+            Listeners = wire.Listeners.Count == 0 ? [] :
+            [
+                .. wire.Listeners.Select(l =>
+                    new GatewayListener { Name = l.Name, Port = (int)wire.Port, Hostname = l.Hostname, CertFiles = [.. l.CertFiles] }),
+            ],
+        };
     }
 
     private static IngressHost Read(ResourceFields fields, string at, V1.IngressHost wire)

@@ -16,6 +16,7 @@ internal static class RouteActionMapping
         Path = redirect.Path,
         Prefix = redirect.PathPrefix,
         Status = (uint)redirect.StatusCode,
+        ResponseHeaders = ToWire(redirect.ResponseHeaders),
     };
 
     public static RouteResponse ToWire(ServiceRouteResponse response) =>
@@ -32,6 +33,26 @@ internal static class RouteActionMapping
     public static HeaderEdits? ToWire(HeaderModifiers? edits) =>
         edits is null ? null : new HeaderEdits { Add = { edits.Add }, Set = { edits.Set }, Remove = { edits.Remove } };
 
+    public static RouteCors? ToWire(CorsPolicy? cors) => cors is null ? null : new RouteCors
+    {
+        AllowOrigins = { cors.AllowOrigins },
+        AllowMethods = { cors.AllowMethods },
+        AllowHeaders = { cors.AllowHeaders },
+        ExposeHeaders = { cors.ExposeHeaders },
+        AllowCredentials = cors.AllowCredentials,
+        MaxAgeS = (uint)cors.MaxAge,
+    };
+
+    public static CorsPolicy? Read(ResourceFields fields, string at, RouteCors? wire) => wire is null ? null : new CorsPolicy
+    {
+        AllowOrigins = [.. wire.AllowOrigins],
+        AllowMethods = [.. wire.AllowMethods.Select(method => fields.Visible($"{at}.allow_methods", method))],
+        AllowHeaders = [.. wire.AllowHeaders.Select(name => fields.Visible($"{at}.allow_headers", name))],
+        ExposeHeaders = [.. wire.ExposeHeaders.Select(name => fields.Visible($"{at}.expose_headers", name))],
+        AllowCredentials = wire.AllowCredentials,
+        MaxAge = fields.Number($"{at}.max_age_s", wire.MaxAgeS, 0, int.MaxValue),
+    };
+
     public static ServiceRouteRedirect Read(ResourceFields fields, string at, RouteRedirect wire) => new()
     {
         Scheme = wire.Scheme.Length == 0 ? "" : fields.Visible($"{at}.scheme", wire.Scheme),
@@ -40,6 +61,7 @@ internal static class RouteActionMapping
         Path = fields.Path($"{at}.path", wire.Path),
         PathPrefix = fields.Path($"{at}.prefix", wire.Prefix),
         StatusCode = wire.Status == 0 ? 0 : fields.Number($"{at}.status", wire.Status, 300, 399),
+        ResponseHeaders = Read(fields, $"{at}.response_headers", wire.ResponseHeaders),
     };
 
     public static ServiceRouteResponse Read(ResourceFields fields, string at, RouteResponse wire) => new()

@@ -17,7 +17,13 @@ public static class RouteTableMapping
     /// <summary>The chain compiler's bound for nested splitters.</summary>
     private const int MaxShares = 1000;
 
-    public static V1.RouteTable ToWire(RouteTable table) => new() { Rules = { table.Rules.Select(ToWire) } };
+    public static V1.RouteTable ToWire(RouteTable table) => new()
+    {
+        Rules = { table.Rules.Select(ToWire) },
+        Attachment = table.Attachment is { } to
+            ? new() { Listeners = { to.Listeners }, Hostnames = { to.Hostnames }, Order = to.Order }
+            : null,
+    };
 
     /// <summary>Returns an error, or null with <paramref name="table"/> set.</summary>
     public static string? TryRead(string name, ByteString body, out RouteTable? table)
@@ -41,13 +47,15 @@ public static class RouteTableMapping
             rules.Add(Read(fields, $"rules[{i}]", wire.Rules[i]));
         }
 
-        table = fields.Good ? new RouteTable(name, rules.DrainToImmutable()) : null;
+        var attachment = wire.Attachment is { } to ? new RouteAttachment([.. to.Listeners], [.. to.Hostnames], to.Order) : null;
+        table = fields.Good ? new RouteTable(name, rules.DrainToImmutable()) { Attachment = attachment } : null;
         return fields.Error;
     }
 
     private static V1.RouteRule ToWire(RouteRule rule)
     {
         var wire = new V1.RouteRule { Match = RouteMatchMapping.ToWire(rule.Match), Fault = RouteActionMapping.ToWire(rule.Fault) };
+        (wire.Cors, wire.Precedence) = (RouteActionMapping.ToWire(rule.Cors), rule.Precedence);
         if (rule.Redirect is { } redirect)
         {
             wire.Redirect = RouteActionMapping.ToWire(redirect);
@@ -62,6 +70,7 @@ public static class RouteTableMapping
             {
                 Shares = { rule.Shares.Select(ToWire) },
                 PrefixRewrite = rule.PrefixRewrite,
+                PathRewrite = rule.PathRewrite,
                 IdleTimeoutMs = Milliseconds(rule.IdleTimeout),
                 Retry = ToWire(rule.Retry),
                 Mirror = ToWire(rule.Mirror),
@@ -105,6 +114,7 @@ public static class RouteTableMapping
         OnStatus = { retry.OnStatusCodes.Select(s => (uint)s) },
         HedgeDelayMs = Milliseconds(retry.HedgeDelay),
         PerTryTimeoutMs = Milliseconds(retry.PerTryTimeout),
+        BackoffMs = Milliseconds(retry.Backoff),
     };
 
     private static RouteRule Read(ResourceFields fields, string at, V1.RouteRule wire)
@@ -113,6 +123,8 @@ public static class RouteTableMapping
         {
             Match = RouteMatchMapping.Read(fields, $"{at}.match", wire.Match),
             Fault = RouteActionMapping.Read(fields, $"{at}.fault", wire.Fault),
+            Cors = RouteActionMapping.Read(fields, $"{at}.cors", wire.Cors),
+            Precedence = wire.Precedence,
         };
         switch (wire.ActionCase)
         {
@@ -125,6 +137,7 @@ public static class RouteTableMapping
                 {
                     Shares = ReadShares(fields, at, wire.Forward.Shares),
                     PrefixRewrite = fields.Path($"{at}.prefix_rewrite", wire.Forward.PrefixRewrite),
+                    PathRewrite = fields.Path($"{at}.path_rewrite", wire.Forward.PathRewrite),
                     IdleTimeout = fields.Milliseconds($"{at}.idle_timeout_ms", wire.Forward.IdleTimeoutMs, least: 0),
                     Retry = Read(fields, at, wire.Forward.Retry),
                     Mirror = Read(fields, at, wire.Forward.Mirror),
@@ -161,6 +174,7 @@ public static class RouteTableMapping
         OnStatusCodes = [.. wire.OnStatus.Select(s => fields.Number($"{at}.retry.on_status", s, 100, 599))],
         HedgeDelay = fields.Milliseconds($"{at}.retry.hedge_delay_ms", wire.HedgeDelayMs, least: 0),
         PerTryTimeout = fields.Milliseconds($"{at}.retry.per_try_timeout_ms", wire.PerTryTimeoutMs, least: 0),
+        Backoff = fields.Milliseconds($"{at}.retry.backoff_ms", wire.BackoffMs, least: 0),
     };
 
     /// <summary>Clamps to one day, the most that a peer accepts and longer than any practical timeout.</summary>

@@ -136,6 +136,14 @@ injector:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 64Mi}
 
+gatewayAPI:
+  # Install a GatewayClass, and let the controller read Secrets and create Deployments in every namespace.
+  # auto does so if the cluster has the Gateway API CRDs and rbac.enabled is set.
+  enabled: auto
+  className: konsul
+  # The defaults of every Gateway, such as `service: {type: NodePort}`; see docs/guides/gateway-api.md.
+  parameters: {}
+
 # A node agent on every node, for tools that expect Consul's. Pods reach it at status.hostIP. Needs the host network.
 agent:
   enabled: false

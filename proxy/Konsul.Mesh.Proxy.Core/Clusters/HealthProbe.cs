@@ -37,7 +37,7 @@ internal static class HealthProbe
                 : new HttpRequestMessage(HttpMethod.Get, PeerLink.PeerPrefix + check.Target);
             request.Headers.Host = cluster.Service;
             var isHttp1 = check.Kind == HealthCheckKind.Http
-                && cluster is { Outside: not null, Protocol: not (ServiceProtocol.Http2 or ServiceProtocol.Grpc) };
+                && endpoint.Target.Outside is not null && cluster.Protocol is not (ServiceProtocol.Http2 or ServiceProtocol.Grpc);
             request.Version = isHttp1 ? HttpVersion.Version11 : HttpVersion.Version20;
             request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
             using var response = await (isHttp1 ? link.External : link.Streams).SendAsync(request, cancellation);

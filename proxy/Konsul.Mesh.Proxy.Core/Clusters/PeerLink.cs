@@ -2,6 +2,7 @@ using System.Net.Security;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
@@ -26,7 +27,7 @@ internal sealed class PeerLink
     private readonly Http1ConnectionPool? _streams;
     private readonly HttpMessageInvoker? _muxed;
     private readonly Lazy<(Http2ConnectionPool Pool, HttpMessageInvoker Invoker)> _http2;
-    private readonly Lazy<HttpMessageInvoker> _http1;
+    private readonly Lazy<(Http1ConnectionPool Pool, HttpMessageInvoker Invoker)> _http1;
     private readonly Lazy<HttpMessageInvoker> _external;
     private int _references = 1;
     private int _dials;
@@ -67,8 +68,11 @@ internal sealed class PeerLink
             return (handler, _links is null ? Counted(handler) : new HttpMessageInvoker(handler));
         });
         _external = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Create(options, ConnectHttp1Async));
-        _http1 = new Lazy<HttpMessageInvoker>(() =>
-            new HttpMessageInvoker(new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue }, ConnectHttp1Async, time)));
+        _http1 = new(() =>
+        {
+            var handler = new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue }, ConnectHttp1Async, time);
+            return (handler, new HttpMessageInvoker(handler));
+        });
 
         MuxLinks Links(int slots, SslApplicationProtocol protocol, SslApplicationProtocol fallback) =>
             new(slots, protocol, c => DialAsync(fallback, c, protocol), sockets, options.EventLoops, time);
@@ -82,14 +86,11 @@ internal sealed class PeerLink
     /// <summary>Whether the last connection for requests could be opened, and none is being opened.</summary>
     public bool IsOpen => _isOpen;
 
-    /// <summary>The pool of kmux streams; null while no link is open.</summary>
-    public Http1ConnectionPool? Direct => _links is { IsOpen: true } ? _streams : null;
-
     /// <summary>For ordinary requests: kmux/1 or HTTP/2.</summary>
     public HttpMessageInvoker Streams => _muxed ?? Http2;
 
     /// <summary>Always HTTP/1.1: for upgrades, pinned connections, and what <see cref="External"/> cannot send.</summary>
-    public HttpMessageInvoker Http1 => _http1.Value;
+    public HttpMessageInvoker Http1 => _http1.Value.Invoker;
 
     /// <summary>For ordinary HTTP/1.1 requests to a service outside the mesh.</summary>
     public HttpMessageInvoker External => _external.Value;
@@ -129,10 +130,17 @@ internal sealed class PeerLink
         : _circuit.TryWait() ? _circuit
         : throw new DialException("Too many requests are pending a connection.") { IsOverflow = true };
 
+    /// <summary>The pool for a request, if that is known without connecting: that of an open kmux link, or of an app.</summary>
+    public HttpMessageHandler? KnownPool(bool isGrpc) => _links is { IsOpen: true } ? _streams
+        : _endpoint.Target.Outside is null ? null
+        : isGrpc || _endpoint.Cluster.Model.Config.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc ? _http2.Value.Pool
+        : _http1.Value.Pool;
+
     /// <summary>The pool behind <see cref="Streams"/>. Connects if the peer's protocol is not known yet.</summary>
     /// <exception cref="DialException">The peer cannot be reached.</exception>
     public async ValueTask<HttpMessageHandler> SelectPoolAsync(bool isGrpc, CancellationToken cancellation) =>
-        _links is not null && await _links.CarriesAsync(isGrpc, cancellation) ? _streams! : _http2.Value.Pool;
+        _links is null ? KnownPool(isGrpc) ?? _http2.Value.Pool
+        : await _links.CarriesAsync(isGrpc, cancellation) ? _streams! : _http2.Value.Pool;
 
     public bool TryAcquire()
     {
@@ -162,10 +170,8 @@ internal sealed class PeerLink
         _links?.Dispose();
         _tcp?.Dispose();
         (_http2.IsValueCreated ? Http2 : null)?.Dispose();
-        foreach (var invoker in new[] { _external, _http1 }.Where(i => i.IsValueCreated))
-        {
-            invoker.Value.Dispose();
-        }
+        (_http1.IsValueCreated ? Http1 : null)?.Dispose();
+        (_external.IsValueCreated ? External : null)?.Dispose();
     }
 
     /// <summary>Opens a stream on an open link, or else a dedicated connection.</summary>

@@ -18,7 +18,10 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read, Func
 
     public T Current => _current!;
 
-    public string? Error => validate?.Invoke(Current) is { } invalid ? $"{paths[0]} is in use but invalid. {invalid}"
+    public bool IsLoaded => _current is not null;
+
+    public string? Error => !IsLoaded ? $"{paths[0]} is not loaded. {_lastError}"
+        : validate?.Invoke(Current) is { } invalid ? $"{paths[0]} is in use but invalid. {invalid}"
         : _lastError is { Length: > 0 } trouble ? $"{paths[0]} was not reloaded, and its previous contents stay in use. {trouble}"
         : null;
 
@@ -58,7 +61,7 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read, Func
         }
         catch (Exception e) when (FileSecrets.IsUnusable(e))
         {
-            if (_lastError != e.Message)
+            if (_lastError != e.Message && IsLoaded)
             {
                 log.LogWarning("Failed to reload {Path}; keeping its previous contents: {Reason}", paths[0], e.Message);
             }

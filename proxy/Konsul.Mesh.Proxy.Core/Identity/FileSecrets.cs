@@ -15,13 +15,14 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
 
     /// <summary>A certificate with its chain, and its key.</summary>
     /// <exception cref="Exception">See <see cref="IsUnusable"/>.</exception>
-    public FileSecret<SslStreamCertificateContext> Certificate(string certificate, string key) =>
+    /// <param name="mayWait">Unusable files are no error, and are loaded once they are valid.</param>
+    public FileSecret<SslStreamCertificateContext> Certificate(string certificate, string key, bool mayWait = false) =>
         Get<SslStreamCertificateContext>((certificate, key), () => new([certificate, key], texts =>
         {
             X509Certificate2Collection all = [];
             all.ImportFromPem(texts[0]);
             return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(texts[0], texts[1]), [.. all.Skip(1)], offline: true);
-        }, CheckValidity));
+        }, CheckValidity), mayWait);
 
     /// <summary>Trusted CA certificates.</summary>
     /// <exception cref="Exception">See <see cref="IsUnusable"/>.</exception>
@@ -70,7 +71,7 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
         return now > until ? $"The certificate expired at {until:u}." : now < from ? $"The certificate is not valid until {from:u}." : null;
     }
 
-    private FileSecret<T> Get<T>((string, string) files, Func<FileSecret<T>> make)
+    private FileSecret<T> Get<T>((string, string) files, Func<FileSecret<T>> make, bool mayWait = false)
         where T : class
     {
         lock (_known)
@@ -81,7 +82,10 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
             }
 
             var secret = make();
-            secret.Load();
+            if (mayWait)
+                secret.Refresh(log);
+            else
+                secret.Load();
             _known.Add(files, secret);
             return secret;
         }

@@ -16,6 +16,8 @@ namespace Konsul.Mesh.Proxy.Core.Management;
 /// <summary>Compiles a gateway's ports into listener models.</summary>
 internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets files)
 {
+    private readonly VirtualHostCompiler _virtualHosts = new(files);
+
     public static string NameOf(IngressPort port) => string.Create(CultureInfo.InvariantCulture, $"ingress:{port.Port}");
 
     /// <returns>A model for each port, or why there is none.</returns>
@@ -38,6 +40,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
             }));
         }
 
+        _virtualHosts.Use(snapshot, clusters);
         foreach (var port in snapshot.Gateway?.Ingress ?? [])
         {
             if (port.Hosts.FirstOrDefault(h => !clusters.ContainsKey(h.Cluster)) is { } lost)
@@ -51,7 +54,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
                 models.Add((port.Port, new ListenerModel(NameOf(port), snapshot.Service, port.Protocol, null, isTcp ? clusters[port.Hosts[0].Cluster] : null)
                 {
                     Normalizer = PathNormalizer.Of(snapshot.Gateway!.Normalization),
-                    Ingress = Compile(port, clusters),
+                    Ingress = port.Listeners.IsEmpty ? Compile(port, clusters) : _virtualHosts.Compile(port),
                 }));
             }
             catch (NotSupportedException e)

@@ -30,8 +30,13 @@ internal static class RouteTableCompiler
                 return $"The route table of {name} references unknown cluster {missing}.";
             }
 
+            if (table.Attachment is not null)
+            {
+                continue;
+            }
+
             var isSame = ReferenceEquals(old.RouteTables.GetValueOrDefault(name), table);
-            compiled[name] = isSame && clusters[name].Routes is { } known ? known : Compile(table, clusters);
+            compiled[name] = isSame && clusters[name].Routes is { } known ? known : new(Compile(table, clusters[name], clusters));
         }
 
         models = compiled;
@@ -53,17 +58,22 @@ internal static class RouteTableCompiler
         }
     }
 
-    private static RouteTableModel Compile(RouteTable table, ImmutableDictionary<string, RoutedCluster> clusters) =>
-        new([.. table.Rules.Select(rule => new RuleModel(new RouteMatcher(rule.Match), Shares(table, rule, clusters)))]);
+    /// <param name="own">Direct responses are reported under this cluster.</param>
+    public static RuleModel[] Compile(RouteTable table, RoutedCluster own, ImmutableDictionary<string, RoutedCluster> clusters) =>
+    [
+        .. table.Rules.Select(rule => new RuleModel(new RouteMatcher(rule.Match), Shares(own, rule, clusters))
+        {
+            Cors = rule.Cors is { } cors ? new CorsStep(cors) : null,
+        }),
+    ];
 
-    private static (int, RequestPlan)[] Shares(RouteTable table, RouteRule rule, ImmutableDictionary<string, RoutedCluster> clusters)
+    private static (int, RequestPlan)[] Shares(RoutedCluster own, RouteRule rule, ImmutableDictionary<string, RoutedCluster> clusters)
     {
         var fault = rule.Fault is null ? null : new FaultStep(rule.Fault);
         if (rule.Shares.IsEmpty)
         {
-            // A direct response is reported under the destination's own cluster.
             var response = new RouteSteps { Fault = fault, Response = new DirectResponse(rule) };
-            return [(RouteShare.Whole, new RequestPlan(clusters[table.Cluster], RoutePolicy.Default, response))];
+            return [(RouteShare.Whole, new RequestPlan(own, RoutePolicy.Default, response))];
         }
 
         var shares = new (int, RequestPlan)[rule.Shares.Length];
@@ -76,7 +86,8 @@ internal static class RouteTableCompiler
             var steps = new RouteSteps
             {
                 Fault = fault,
-                Rewrite = rule.PrefixRewrite.Length > 0 ? new RewriteStep(rule.Match, rule.PrefixRewrite) : null,
+                Rewrite = rule.PathRewrite.Length > 0 ? new RewriteStep(rule.Match, rule.PathRewrite) { IsWhole = true }
+                    : rule.PrefixRewrite.Length > 0 ? new RewriteStep(rule.Match, rule.PrefixRewrite) : null,
                 RequestHeaders = HeaderStep.Of(share.RequestHeaders),
                 ResponseHeaders = HeaderStep.Of(share.ResponseHeaders),
                 Mirror = mirror,

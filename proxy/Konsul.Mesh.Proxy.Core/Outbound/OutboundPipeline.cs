@@ -5,6 +5,7 @@ using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Loops;
+using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
@@ -51,9 +52,34 @@ internal sealed class OutboundPipeline(
             return new(Unroutable(request));
         }
 
-        var plan = request.Destination.Routes is { } routes ? Split(routes.Match(request), request.Affinity) : new(cluster, _defaultPolicy);
+        var rule = request.Destination.Routes?.Match(request);
+        if (ApplyCors(request, rule))
+        {
+            return default;
+        }
+
+        var plan = rule is null ? new(cluster, _defaultPolicy) : Split(rule, request.Affinity);
         request.Cluster = plan.Cluster;
         return plan.Steps is null && filter is null ? sender.SendAsync(request, plan.Policy) : RunStepsAsync(request, plan, filter);
+    }
+
+    /// <returns>True for a preflight request, which then has its response.</returns>
+    public static bool ApplyCors(ProxyRequest request, RuleModel? rule)
+    {
+        if (rule?.Cors is not { } cors)
+        {
+            return false;
+        }
+
+        request.EditResponse(cors.EditFor(request));
+        if (!CorsStep.IsPreflight(request))
+        {
+            return false;
+        }
+
+        request.Cluster = request.Destination.Cluster;
+        ((RequestContext)request).Http.Response.StatusCode = StatusCodes.Status204NoContent;
+        return true;
     }
 
     private async PooledTask<LocalReply?> RunStepsAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter)
@@ -81,7 +107,7 @@ internal sealed class OutboundPipeline(
 
         if (steps.Response is { } response)
         {
-            await response.WriteAsync(((RequestContext)request).Http, request.Scheme);
+            await response.WriteAsync(((RequestContext)request).Http, request.Scheme, request.Destination.Ingress?.Listener?.Port ?? 0);
             return null;
         }
 

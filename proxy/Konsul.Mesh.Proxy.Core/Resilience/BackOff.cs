@@ -9,4 +9,8 @@ internal static class BackOff
     /// <param name="jitter">In [0, 1).</param>
     public static TimeSpan Before(int retry, double jitter) =>
         jitter * ExponentialBackoff.Delay(retry, first: TimeSpan.FromMilliseconds(25), max: TimeSpan.FromMilliseconds(250));
+
+    /// <summary>At least <paramref name="minimum"/>, and at most ten times as long.</summary>
+    public static TimeSpan AtLeast(TimeSpan minimum, int retry, double jitter) =>
+        minimum + (jitter * ExponentialBackoff.Delay(retry, first: minimum / 2, max: minimum * 9));
 }

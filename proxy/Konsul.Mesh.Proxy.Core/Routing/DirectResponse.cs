@@ -11,16 +11,19 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 internal sealed class DirectResponse(RouteRule rule)
 {
     private readonly byte[] _body = Encoding.UTF8.GetBytes(rule.Response?.Body ?? "");
-    private readonly HeaderStep? _headers = HeaderStep.Of(rule.Response is { } response ? new HeaderModifiers { Set = response.Headers } : null);
+    private readonly HeaderStep? _headers =
+        HeaderStep.Of(rule.Response is { } response ? new HeaderModifiers { Set = response.Headers } : rule.Redirect?.ResponseHeaders);
     private readonly RewriteStep? _rewrite = rule.Redirect is { PathPrefix.Length: > 0 } redirect ? new RewriteStep(rule.Match, redirect.PathPrefix) : null;
 
-    public Task WriteAsync(HttpContext http, string scheme)
+    /// <param name="listenerPort">The port of a Gateway's listener, which a redirect defaults to; otherwise 0.</param>
+    public Task WriteAsync(HttpContext http, string scheme, int listenerPort)
     {
         var (request, response) = (http.Request, http.Response);
         if (rule.Redirect is { } redirect)
         {
             response.StatusCode = redirect.StatusCode == 0 ? StatusCodes.Status302Found : redirect.StatusCode;
-            response.Headers.Location = Location(redirect, request, scheme);
+            response.Headers.Location = Location(redirect, request, scheme, listenerPort);
+            _headers?.Apply(new HeaderDictionaryEditor(response.Headers));
             response.ContentLength = 0;
             return Task.CompletedTask;
         }
@@ -38,7 +41,7 @@ internal sealed class DirectResponse(RouteRule rule)
     }
 
     /// <summary>Relative as long as the client stays on its host.</summary>
-    private string Location(ServiceRouteRedirect redirect, HttpRequest request, string scheme)
+    private string Location(ServiceRouteRedirect redirect, HttpRequest request, string scheme, int listenerPort)
     {
         var target = request.HttpContext.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         target = redirect.Path.Length > 0 ? redirect.Path + request.QueryString
@@ -53,7 +56,14 @@ internal sealed class DirectResponse(RouteRule rule)
         // Keep the request's port only if the scheme and host are unchanged.
         var host = redirect.Host.Length > 0 ? redirect.Host : request.Host.Host;
         var port = redirect.Port > 0 ? redirect.Port : redirect.Scheme.Length + redirect.Host.Length == 0 ? request.Host.Port : null;
+        scheme = redirect.Scheme.Length > 0 ? redirect.Scheme : scheme;
+        if (listenerPort > 0)
+        {
+            port ??= redirect.Scheme.Length == 0 ? listenerPort : null;
+            port = port == (scheme == "https" ? 443 : 80) ? null : port;
+        }
+
         var authority = port is { } number ? new HostString(host, number) : new HostString(host);
-        return $"{(redirect.Scheme.Length > 0 ? redirect.Scheme : scheme)}://{authority}{target}";
+        return $"{scheme}://{authority}{target}";
     }
 }

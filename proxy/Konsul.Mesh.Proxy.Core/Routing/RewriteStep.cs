@@ -9,6 +9,9 @@ internal sealed class RewriteStep(ServiceRouteHttpMatch? match, string with)
 {
     private readonly string _matched = match is null ? "" : match.PathExact.Length > 0 ? match.PathExact : match.PathPrefix;
 
+    /// <summary>Whether the whole path is replaced.</summary>
+    public bool IsWhole { get; init; }
+
     /// <summary>Whether the result is always a valid request target.</summary>
     public bool IsVerbatim => HttpSyntax.IsValidTarget(with);
 
@@ -16,6 +19,6 @@ internal sealed class RewriteStep(ServiceRouteHttpMatch? match, string with)
     public string Apply(string target)
     {
         var path = RequestPath.WithoutQuery(target);
-        return string.Concat(RequestPath.Rewrite(path, _matched, with), target.AsSpan(path.Length));
+        return string.Concat(IsWhole ? with : RequestPath.Rewrite(path, _matched, with), target.AsSpan(path.Length));
     }
 }

@@ -3,47 +3,28 @@ using Konsul.Mesh.Proxy.Core.Clusters;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
-/// <summary>A compiled route table, replaced as a whole on change. The last rule is the catch-all.</summary>
-internal sealed class RouteTableModel(RuleModel[] rules)
+/// <summary>A compiled route table, replaced as a whole on change.</summary>
+/// <param name="fallback">Takes the requests that no rule matches. Without one, the last rule is the catch-all.</param>
+internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallback = null)
 {
-    private bool? _isAlwaysFast;
+    private readonly RuleIndex _index = new(fallback is null ? rules[..^1] : rules);
+    private readonly bool _isAlwaysFast = fallback is not { _isAlwaysFast: false } && Array.TrueForAll(rules, static r => r.IsFast);
+
+    public bool HasCors { get; } = fallback is { HasCors: true } || Array.Exists(rules, static r => r.Cors is not null);
 
     /// <summary>The clusters that requests are forwarded to.</summary>
     public IEnumerable<ClusterState> Targets => rules.SelectMany(rule => rule.Targets);
 
     /// <summary>Whether the fast path supports every rule that may take the request.</summary>
     /// <param name="areHeadersFinal">False when the request's headers may be edited before it is routed.</param>
-    public bool IsFast(IRoutedRequest request, bool areHeadersFinal)
-    {
-        if (_isAlwaysFast ??= Array.TrueForAll(rules, static r => r.IsFast))
-        {
-            return true;
-        }
+    public bool IsFast(IRoutedRequest request, bool areHeadersFinal) =>
+        !(HasCors && request.Method == "OPTIONS") && (_isAlwaysFast || Find(request, areHeadersFinal).IsFast);
 
-        foreach (var rule in rules)
-        {
-            if (!areHeadersFinal && rule.Matcher.UsesHeaders ? !rule.IsFast : rule.Matcher.Matches(request))
-            {
-                return rule.IsFast;
-            }
-        }
-
-        return rules[^1].IsFast;
-    }
-
-    public RuleModel Match(IRoutedRequest request)
-    {
-        for (var i = 0; i < rules.Length - 1; i++)
-        {
-            if (rules[i].Matcher.Matches(request))
-            {
-                return rules[i];
-            }
-        }
-
-        return rules[^1];
-    }
+    public RuleModel Match(IRoutedRequest request) => Find(request, areHeadersFinal: true);
 
     /// <summary>Routes a TCP connection by the last rule's split.</summary>
     public ClusterState Connection() => rules[^1].Next().Cluster;
+
+    private RuleModel Find(IRoutedRequest request, bool areHeadersFinal) =>
+        _index.Find(request, areHeadersFinal) ?? fallback?.Find(request, areHeadersFinal) ?? rules[^1];
 }

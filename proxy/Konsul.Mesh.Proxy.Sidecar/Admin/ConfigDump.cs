@@ -76,6 +76,7 @@ internal static class ConfigDump
         ["zone"] = i.Zone,
         ["silent"] = i.IsSilent,
         ["directOnly"] = i.IsDirectOnly,
+        ["plaintext"] = i.IsPlaintext,
         ["pod"] = PodEndpointMapping.ToWire(i.Pod) is { } pod ? JsonNode.Parse(JsonFormatter.Default.Format(pod)) : null,
     };
 
@@ -139,6 +140,12 @@ internal static class ConfigDump
                 ["cipherSuites"] = new JsonArray([.. tls.CipherSuites.Select(s => (JsonNode)s)]),
             }
             : null,
+        ["listeners"] = Array(port.Listeners.Select(l => new JsonObject
+        {
+            ["name"] = l.Name,
+            ["hostname"] = l.Hostname,
+            ["certFiles"] = new JsonArray([.. l.CertFiles.Select(path => (JsonNode)path)]),
+        })),
         ["hosts"] = new JsonObject(port.Hosts.Select(h => KeyValuePair.Create(h.Host, (JsonNode?)h.Cluster))),
         ["tokens"] = new JsonObject(port.Hosts.Where(h => h.Permission is not null).Select(h => KeyValuePair.Create(
             h.Host, (JsonNode?)new JsonArray([.. new[] { h.Permission!.Jwt, h.Permission.CommonJwt }.SelectMany(j => j?.Providers ?? []).Select(p => (JsonNode)p.Name)])))),

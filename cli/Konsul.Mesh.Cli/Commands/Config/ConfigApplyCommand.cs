@@ -33,7 +33,7 @@ internal static class ConfigApplyCommand
             throw new CliException(CliExit.BadFile, $"no config entries found in {folder}");
         }
 
-        var current = await ConfigCommands.FetchAsync(run, ConfigEntryReader.Kinds);
+        var current = await ConfigCommands.FetchAsync(run, ConfigEntryReader.AuthoredKinds.Union(wanted.Select(w => w.Entry.Kind)));
         var steps = wanted.Select(w => StepOf(current.Find(w.Entry.Kind, w.Entry.Name), w.Entry)).OrderBy(s => EntryOrder.Of(s.Entry)).ToList();
         foreach (var (_, entry) in wanted)
         {

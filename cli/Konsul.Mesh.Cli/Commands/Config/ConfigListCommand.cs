@@ -27,7 +27,7 @@ internal static class ConfigListCommand
         }
 
         var entries = new JsonArray();
-        foreach (var one in kind is null ? ConfigEntryReader.Kinds : [kind])
+        foreach (var one in kind is null ? ConfigEntryReader.AuthoredKinds : [kind])
         {
             foreach (var entry in (await run.Api.GetAsync($"/v1/config/{one}", run.Cancellation)).Array())
             {

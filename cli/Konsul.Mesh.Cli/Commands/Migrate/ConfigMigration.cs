@@ -35,7 +35,7 @@ internal sealed class ConfigMigration(Migration migration)
         }
 
         List<JsonObject> listed = [];
-        foreach (var kind in config ? ConfigEntryReader.Kinds.Remove(Intentions).Concat(UnsupportedKinds) : [])
+        foreach (var kind in config ? ConfigEntryReader.AuthoredKinds.Remove(Intentions).Concat(UnsupportedKinds) : [])
         {
             listed.AddRange((await migration.ListSourceAsync(kind, migration.EntriesPath(kind))).Items);
         }
@@ -103,7 +103,7 @@ internal sealed class ConfigMigration(Migration migration)
 
     private async Task<bool> ReadTargetAsync()
     {
-        foreach (var kind in ConfigEntryReader.Kinds)
+        foreach (var kind in ConfigEntryReader.AuthoredKinds)
         {
             if (await migration.ListTargetAsync("config entry", migration.EntriesPath(kind)) is not { } entries)
             {

@@ -142,6 +142,16 @@ internal static class RouteExplainCommand
             words.Add($"path {Rewrite(route, destination.PrefixRewrite, request.Path)}");
         }
 
+        if (route?.Destination is { PathRewrite: [_, ..] whole })
+        {
+            words.Add($"path {whole}");
+        }
+
+        if (route?.Cors is not null)
+        {
+            words.Add("CORS");
+        }
+
         if (route?.Destination is { NumRetries: > 0 } retried)
         {
             words.Add(string.Create(CultureInfo.InvariantCulture, $"{retried.NumRetries} retries"));

@@ -42,7 +42,11 @@ internal sealed class CallExplainer
                select (proxy, path),
         ];
         Path = _declared.Count > 0 ? _declared[0].Path : facts.Resolver.Default(destination);
-        if (_declared is [({ Kind: ServiceKind.IngressGateway } gateway, _), ..])
+        if (Path.Clusters[0].Backend is not null)
+        {
+            (Path, _ingress) = IngressMatch.OfRoutes(facts.Resolver, _declared[0].Proxy, Path, query);
+        }
+        else if (_declared is [({ Kind: ServiceKind.IngressGateway } gateway, _), ..])
         {
             var listeners = facts.Resolver.Listeners(gateway);
             (Path, _ingress) = facts.Resolver.Declared(gateway).Where(p => p.Service == destination).Append(Path)
@@ -82,7 +86,8 @@ internal sealed class CallExplainer
                let target = _paths.Serving(Path, share.Cluster) ?? Path.WithFailover(share.Cluster)[0]
                select new Hop(share, target, request?.Forward(rule, share).Normalize(_facts.Resolver.Normalizer, target.Service)),
         ];
-        yield return ("route", Finding.Merge(hops.Select(h => h.Request?.Refusal).OfType<Finding>().Prepend(Route(rule, request))));
+        var refusals = hops.Select(h => h.Request?.Refusal).OfType<Finding>();
+        yield return ("route", Finding.Merge(refusals.Concat(_proxies.Ignoring(rule, _callers)).Prepend(Route(rule, request))));
         yield return ("endpoints", Merge(hops.Select(h => Endpoints(h.Share)).Concat(hops.SelectMany(h => Receivers(h.Target)))));
 
         var services = hops.Select(h => h.Target.Service).Append(_destination).ToHashSet();
@@ -135,6 +140,7 @@ internal sealed class CallExplainer
             return Finding.Skipped("The source has no proxy. The other steps assume an upstream with default settings.");
         var add = _callers[0].Kind == ServiceKind.ConnectProxy
             ? $"Start its sidecar with `--upstream {_destination}:PORT`, or add the upstream to its registration."
+            : _facts.HasAttachedListeners(_source) ? $"Attach a route with the backend {_destination} to the Gateway, and read its status."
             : $"Add {_destination} to a listener in the ingress-gateway entry of {_source}.";
         if (_declared.Count == 0)
         {
@@ -147,7 +153,8 @@ internal sealed class CallExplainer
             return Finding.Error($"{_source} has no upstream {_destination}.{has}", add);
         }
 
-        if (Path.Datacenter == _facts.Datacenter && Path.Clusters.Length == 1 && !KnownServices.Contains(_facts.View, _destination))
+        if (Path.Datacenter == _facts.Datacenter && Path.Clusters.Length == 1 && !KnownServices.Contains(_facts.View, _destination)
+            && _facts.Resolver.Plaintext(Path.Clusters[0]) == 0)
         {
             return _facts.NoInstances(_destination) is { } known
                 ? Finding.Error($"The upstream {known}", "Start the service.")
@@ -158,7 +165,9 @@ internal sealed class CallExplainer
         {
             return Finding.Error(
                 $"On {Path.Listener}, the host {DisplayText.Of(_ingress.Authority)} does not lead to {_destination}.",
-                $"Correct the Host header, or the service's Hosts in the ingress-gateway entry of {_source}.");
+                _ingress.Listener.Listeners.IsEmpty
+                    ? $"Correct the Host header, or the service's Hosts in the ingress-gateway entry of {_source}."
+                    : "Correct the Host header, or the hostname of a listener of the Gateway.");
         }
 
         if (Path.Passthrough == Passthrough.ExcludedPort)
@@ -193,8 +202,12 @@ internal sealed class CallExplainer
     {
         var isGiven = _query.IsExact || _query.Method.Length + _query.Target.Length > 0;
         var index = Path.Rules.IndexOf(rule);
-        var name = index == Path.Rules.Length - 1 ? "The default route" : $"Routes[{index}]";
-        var edit = $"Edit the service-router entry of {_destination}.";
+        var (name, edit) = Path.AttachedRoute switch
+        {
+            null => (index == Path.Rules.Length - 1 ? "The default route" : $"Routes[{index}]", $"Edit the routes of {_destination}."),
+            "" => ("No route matches, so the gateway", "Correct the request, or the route's hostnames and matches."),
+            var entry => (_facts.ResourceOf(entry), "Read the conditions in the route's status."),
+        };
         var shares = rule.Shares.Where(s => s.Parts > 0).Select(s =>
             (s.Parts == RouteShare.Whole ? "" : PathFindings.Percent(s) + " ") + $"to {_paths.Name(Path.WithFailover(s.Cluster)[0])}");
         var result = rule switch
@@ -205,7 +218,7 @@ internal sealed class CallExplainer
             { Response: { StatusCode: >= 400 } response } => Finding.Error($"{name} responds with {response.StatusCode} itself.", edit),
             { Response: { } response } => Finding.Ok($"{name} responds with {response.StatusCode} itself."),
             { Redirect: not null } => Finding.Ok($"{name} responds with a redirect."),
-            _ when isGiven && !ConfigEntrySets.IsHttpLike(_facts.View.Config.ProtocolOf(_destination)) => Finding.Warning(
+            _ when isGiven && Path.Table is null && !ConfigEntrySets.IsHttpLike(_facts.View.Config.ProtocolOf(_destination)) => Finding.Warning(
                 $"No config entry gives {_destination} an HTTP protocol, so no route or intention can match on the method or path.",
                 $"Write a service-defaults entry named {_destination} with Protocol = \"http\"."),
             _ => Finding.Ok($"{name} forwards {string.Join(", ", shares)}."),
@@ -250,6 +263,13 @@ internal sealed class CallExplainer
             yield return access.Gateway(permission, received);
         foreach (var hop in hops)
         {
+            if (_facts.Resolver.Plaintext(hop.Target) is > 0 and var count)
+            {
+                yield return Finding.Warning(
+                    $"{count} of the endpoints of {hop.Target.Service} have no sidecar, and get plaintext without intentions.",
+                    "To secure them, inject their pods.");
+            }
+
             foreach (var (identity, decision) in _facts.Resolver.Decide(_source, hop.Target))
                 yield return access.Intention(identity, decision, hop.Request);
         }

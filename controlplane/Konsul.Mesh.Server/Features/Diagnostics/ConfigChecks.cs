@@ -54,7 +54,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
         var running = catalog.AllInstances.Where(i => i.Kind == kind).ToLookup(i => i.QualifiedName);
         foreach (var name in running.Select(g => g.Key).Union(config.OfKind(entryKind).Select(e => e.Name)).Where(includes))
         {
-            if (config.Find(entryKind, name) is null)
+            if (config.Find(entryKind, name) is null && !facts.HasAttachedListeners(name))
             {
                 yield return Finding.Warning(
                     $"The gateway has no {entryKind} entry, so it serves nothing.",

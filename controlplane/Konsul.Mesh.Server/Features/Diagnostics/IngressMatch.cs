@@ -27,4 +27,17 @@ internal sealed record IngressMatch(IngressPort Listener, string Authority, Ingr
                 .Find(HostName.Of(authority), HostName.PortOf(authority, listener.Tls is not null));
         return new IngressMatch(listener, authority ?? first.Host, found?.Cluster == first.Cluster ? found : null);
     }
+
+    /// <summary>The same for a backend of the gateway's attached routes, with the path of the rule that takes the request.</summary>
+    public static (UpstreamPath, IngressMatch) OfRoutes(
+        UpstreamResolver resolver, ServiceInstance gateway, UpstreamPath backend, CallQuery query)
+    {
+        var isDescribed = query.IsExact || query.Target.Length > 0;
+        return resolver.Routes(gateway.Name).Find(backend, query.Host, isDescribed ? Matches : null) is var (path, port, authority)
+            ? (path, new(port, authority, port.Hosts[0]))
+            : (backend with { Listener = "the Gateway" }, new(resolver.Listeners(gateway)[0], query.Host!, null));
+
+        bool Matches(IngressPort listener, string host, RouteRule rule) => new RouteMatcher(rule.Match).Matches(
+            SimulatedRequest.Of(query, host).Normalize(resolver.Normalizer, gateway.Name).Over(listener.Tls is null ? "http" : "https").Http);
+    }
 }

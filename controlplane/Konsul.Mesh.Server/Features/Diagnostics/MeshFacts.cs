@@ -69,6 +69,15 @@ internal sealed class MeshFacts(
     public List<ServiceInstance> ReceiversOf(string service) =>
         [.. ProxiesOf(service), .. GatewayLink.TerminatingInstances(view, service)];
 
+    /// <summary>Whether the gateway belongs to a Gateway resource.</summary>
+    public bool HasAttachedListeners(string gateway) => view.Config.OfKind(AttachedListeners.KindWord).Cast<AttachedListeners>()
+        .Any(entry => entry.Parent?.Service == gateway && entry.Parent.Datacenter == Datacenter);
+
+    /// <summary>The Kubernetes resource behind an attached route, if the token may read that entry.</summary>
+    public string ResourceOf(string route) => sees.Service(route)
+        ? view.Config.Find(AttachedRoute.KindWord, route)!.Meta.GetValueOrDefault(KubernetesCatalog.ResourceKey, route)
+        : "The route";
+
     public StreamStatus? StreamOf(ServiceInstance proxy) => _streams[KeyOf(view, proxy.Node, proxy.Id)].LastOrDefault();
 
     /// <summary>Null unless it reports traffic.</summary>

@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <summary>Findings on the path between an upstream and its destination. Both check and explain report these.</summary>
 internal sealed class PathFindings(MeshFacts facts)
 {
-    private readonly Dictionary<(string, string), (int Healthy, string Reason)> _health = [];
+    private readonly Dictionary<(string, string, bool), (int Healthy, string Reason)> _health = [];
 
     public static string Percent(RouteShare share) =>
         (100.0 * share.Parts / RouteShare.Whole).ToString("0.####", CultureInfo.InvariantCulture) + "%";
@@ -82,9 +82,9 @@ internal sealed class PathFindings(MeshFacts facts)
     ];
 
     private (int Healthy, string Reason) Health(ClusterTarget target) =>
-        _health.TryGetValue((target.Name, target.MeshGateway), out var known)
+        _health.TryGetValue((target.Name, target.MeshGateway, target.Backend is null), out var known)
             ? known
-            : _health[(target.Name, target.MeshGateway)] = facts.Resolver.Health(target, facts.Remote);
+            : _health[(target.Name, target.MeshGateway, target.Backend is null)] = facts.Resolver.Health(target, facts.Remote);
 
     /// <summary>The servers cannot tell a dead instance from one that is cut off, but its callers' reports can.</summary>
     private Finding? ServedBySilent(List<ClusterTarget> targets, IEnumerable<ServiceInstance> callers)

@@ -92,6 +92,16 @@ internal sealed class ProxyFindings(MeshFacts facts)
         }
     }
 
+    public IEnumerable<Finding> Ignoring(RouteRule rule, IReadOnlyList<ServiceInstance> proxies)
+    {
+        var old = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.ExtendedRoutes) == true).ToList();
+        if (old.Count > 0 && rule.IsExtended())
+        {
+            yield return Finding.Warning(
+                $"{facts.Names(old)} ignores CORS, PathRewrite, RetryBackoff and the ResponseHeaders of a redirect.", "Upgrade that proxy.");
+        }
+    }
+
     public IEnumerable<Finding> UnreachableRedis(IReadOnlyList<ServiceInstance> proxies) =>
         from proxy in proxies
         let redis = facts.ReportOf(proxy)?.Status.Redis

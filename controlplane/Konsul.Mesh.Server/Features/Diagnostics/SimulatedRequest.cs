@@ -55,7 +55,8 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
     public SimulatedRequest Forward(RouteRule rule, RouteShare share)
     {
         var matched = rule.Match?.PathExact is { Length: > 0 } exact ? exact : rule.Match?.PathPrefix ?? "";
-        var path = rule.PrefixRewrite.Length > 0 ? RequestPath.Rewrite(Http.Path, matched, rule.PrefixRewrite) : Http.Path;
+        var path = rule.PathRewrite.Length > 0 ? rule.PathRewrite
+            : rule.PrefixRewrite.Length > 0 ? RequestPath.Rewrite(Http.Path, matched, rule.PrefixRewrite) : Http.Path;
         var sent = Http with { Target = path + Http.Target[Http.Path.Length..], Scheme = "http" };
         return (this with { Http = sent }).Edit(share.RequestHeaders);
     }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 
 /// <summary>One rule of a router.</summary>
@@ -20,4 +22,8 @@ public sealed record ServiceRoute
 
     /// <summary>Delays or aborts a percentage of requests. Konsul extension.</summary>
     public ServiceRouteFault? Fault { get; init; }
+
+    /// <summary>Responds to preflight requests and sets the CORS headers of other responses. Konsul extension.</summary>
+    [JsonPropertyName("CORS")]
+    public CorsPolicy? Cors { get; init; }
 }

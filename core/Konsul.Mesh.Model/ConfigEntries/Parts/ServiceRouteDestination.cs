@@ -38,4 +38,10 @@ public sealed record ServiceRouteDestination
     public HeaderModifiers? RequestHeaders { get; init; }
 
     public HeaderModifiers? ResponseHeaders { get; init; }
+
+    /// <summary>Replaces the whole path. Konsul extension.</summary>
+    public string PathRewrite { get; init => field = value ?? ""; } = "";
+
+    /// <summary>The minimum delay before a retry; zero for the proxy's default. Konsul extension.</summary>
+    public TimeSpan RetryBackoff { get; init; }
 }

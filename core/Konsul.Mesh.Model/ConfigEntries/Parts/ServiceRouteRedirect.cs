@@ -19,4 +19,6 @@ public sealed record ServiceRouteRedirect
 
     /// <summary>301, 302, 303, 307 or 308; 0 for 302.</summary>
     public int StatusCode { get; init; }
+
+    public HeaderModifiers? ResponseHeaders { get; init; }
 }

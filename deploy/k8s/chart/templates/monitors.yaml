@@ -56,6 +56,20 @@ spec:
   podMetricsEndpoints:
     - {port: konsul-health, interval: {{ $monitor.interval }}, relabelings: {{ $relabelings }}}
 {{- end }}
+{{- if include "konsul.gatewayAPI" . }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- set $metadata "name" "konsul-gateway-api" | toYaml | nindent 2 }}
+spec:
+  namespaceSelector: {any: true}
+  selector:
+    matchExpressions:
+      - {key: konsul.io/gateway, operator: Exists}
+  podMetricsEndpoints:
+    - {port: metrics, interval: {{ $monitor.interval }}, relabelings: {{ $relabelings }}}
+{{- end }}
 {{- if .Values.agent.enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1

@@ -7,6 +7,8 @@ namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 /// <summary>The connection settings of one endpoint. Only equal targets may share runtime state.</summary>
 internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identity, TimeSpan ConnectTimeout, OutsideRules? Outside = null)
 {
+    private static readonly OutsideRules Plaintext = new() { KeepHost = true };
+
     /// <summary>Without its port.</summary>
     public string Host => Address is DnsEndPoint dns ? dns.Host : ((IPEndPoint)Address).Address.ToString();
 
@@ -29,7 +31,7 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
             : cluster.Sni,
         cluster.Identity,
         cluster.ConnectTimeout,
-        cluster.Outside)
+        endpoint.IsPlaintext ? Plaintext : cluster.Outside)
     {
         Identities = endpoint.Identities,
         Gateways = endpoint.Gateways,

@@ -31,6 +31,8 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     /// <summary>A client that may half-close can still read why its truncated body was rejected.</summary>
     private bool IsMalformed => Upload?.ClientFailure is { } failure && (failure is HttpIOException || request.Plain.Head.Closes);
 
+    private bool IsFromPeer => request.Cluster is not null && request.Attempts.Endpoint.Target.Outside is null;
+
     /// <summary>Only browsers get early hints: other clients may mistake a 103 for the final response.</summary>
     private ResponseWriter? Hints => request.Plain is { Head.Navigates: true, Method: "GET", HasBody: false } ? writer : null;
 
@@ -155,7 +157,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         if (!isPlain.Value)
         {
             var parsed = await exchange.ParseHeadAsync(request.Method == "HEAD");
-            exchange.Response = parsed.CopyTo(to, isFromPeer: request.Cluster is not null);
+            exchange.Response = parsed.CopyTo(to, IsFromPeer);
         }
 
         while (exchange.Response.WaitsForBody && !exchange.HasBodyBegun)
@@ -238,7 +240,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         var bytes = exchange.Received(received);
         var limit = Math.Min(request.Services.Options.MaxResponseHeadBytes, PlainResponse.MaxHeadBytes);
         var isPlain = PlainResponse.TryCopy(
-            bytes[..Math.Min(bytes.Length, limit)], request.Method == "HEAD", exchange.IsHttp2, isFromPeer: request.Cluster is not null,
+            bytes[..Math.Min(bytes.Length, limit)], request.Method == "HEAD", exchange.IsHttp2, IsFromPeer,
             to, out exchange.Response);
         if (isPlain is not true)
         {

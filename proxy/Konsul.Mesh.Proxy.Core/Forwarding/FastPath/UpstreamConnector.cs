@@ -18,7 +18,7 @@ internal readonly struct UpstreamConnector(
     /// <summary>Takes either an app's pool or a peer's link.</summary>
     /// <exception cref="DialException">The upstream cannot be reached, or too many requests are waiting for it.</exception>
     public ValueTask<IUpstreamExchange> BeginAsync(HttpMessageHandler? pool, PeerLink? link) =>
-        TryBegin(pool ?? link!.Direct) is { } exchange ? new(exchange) : ConnectAsync(pool, link);
+        TryBegin(pool ?? link!.KnownPool(request.IsGrpc)) is { } exchange ? new(exchange) : ConnectAsync(pool, link);
 
     private IUpstreamExchange? TryBegin(HttpMessageHandler? pool) => pool switch
     {

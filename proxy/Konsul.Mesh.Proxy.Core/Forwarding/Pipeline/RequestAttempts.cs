@@ -178,6 +178,15 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             return false;
         }
 
+        // The client gets this attempt's result if the request would time out during the backoff.
+        var backoff = Policy.Retry.Backoff is { Ticks: > 0 } minimum ? BackOff.AtLeast(minimum, _tried.Count, random.NextDouble()) : default;
+        var isTooLate = backoff > TimeSpan.Zero && Policy.RequestTimeout > TimeSpan.Zero
+            && time.GetElapsedTime(request.Started) + backoff >= Policy.RequestTimeout;
+        if (isTooLate && !nothingDone)
+        {
+            return false;
+        }
+
         // An unreachable endpoint's requests all break at once. Retrying them moves their load and adds none.
         var name = _cluster!.Model.Config.Name;
         if (!nothingDone && !Endpoint.Load.IsUnreachable && !(_holdsRetrySlot = _cluster.Circuit.TryRetry()))
@@ -189,14 +198,16 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         var retry = _tried.Count;
         var isPicked = isExtra
             ? TryUse(_cluster.PickExtra(_hash, CollectionsMarshal.AsSpan(_tried)))
-            : TryPick(allowRepeat: outcome != AttemptOutcome.Unsent);
+            : TryPick(allowRepeat: outcome != AttemptOutcome.Unsent && !isTooLate);
         if (!isPicked)
         {
             return false;
         }
 
         metrics.Made(name).Inc();
-        Pause = nothingDone && _isFirstTurn ? TimeSpan.Zero : BackOff.Before(retry, random.NextDouble());
+        Pause = nothingDone && _isFirstTurn ? TimeSpan.Zero
+            : backoff > TimeSpan.Zero ? backoff
+            : BackOff.Before(retry, random.NextDouble());
         return true;
     }
 

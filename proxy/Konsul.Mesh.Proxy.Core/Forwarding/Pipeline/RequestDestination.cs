@@ -9,7 +9,7 @@ internal readonly struct RequestDestination(RoutedCluster? cluster, IngressServi
     /// <summary>Null when there is no route, and for a request to the local app.</summary>
     public RoutedCluster? Cluster { get; } = cluster;
 
-    public RouteTableModel? Routes { get; } = cluster?.Routes;
+    public RouteTableModel? Routes { get; } = ingress?.Routes ?? cluster?.Routes;
 
-    public IngressService? Ingress => ingress;
+    public IngressService? Ingress { get; } = ingress;
 }

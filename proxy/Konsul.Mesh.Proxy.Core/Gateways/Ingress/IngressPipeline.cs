@@ -48,6 +48,13 @@ internal sealed class IngressPipeline(
                 StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)")));
         }
 
+        // A preflight request has no credentials, and a script can read a rejection only with the CORS headers.
+        if (request.Destination.Routes is { HasCors: true } routes && OutboundPipeline.ApplyCors(request, routes.Match(request)))
+        {
+            AddResponseHeaders(request);
+            return default;
+        }
+
         if (service.Permissions is { } permissions && !request.Authorize(permissions))
         {
             request.Cluster = service.Cluster;
@@ -92,6 +99,7 @@ internal sealed class IngressPipeline(
     private static bool IsMisdirected(ProxyRequest request, IngressModel port) =>
         request.Connection.ServerName is { Length: > 0 } sni && (string?)request.Header("Host") is var host && host != sni
         && port.Find(host, sni) is var named && !ReferenceEquals(named, request.Destination.Ingress)
+        && !(named?.Listener is { } listener && listener.Name == request.Destination.Ingress!.Listener?.Name)
 
         // The configuration may have changed since the request was resolved.
         && !(named is not null && ReferenceEquals(named, port.Find(host)));

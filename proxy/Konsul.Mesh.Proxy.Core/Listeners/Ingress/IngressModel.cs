@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Authentication;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Proxy.Core.Identity;
 
@@ -11,19 +12,28 @@ internal sealed record IngressModel(HostTable<IngressService> Hosts, IngressTls?
     /// <summary>Per-host certificates.</summary>
     public IReadOnlyList<(string Host, FileSecret<SslStreamCertificateContext> Certificate)> Certificates { get; init; } = [];
 
+    /// <summary>Empty unless the port is a Gateway's.</summary>
+    public IReadOnlyList<GatewayListenerModel> Listeners { get; init; } = [];
+
     /// <param name="authority">The Host header. Without a port, it has the scheme's.</param>
     /// <param name="name">Replaces the authority's host name.</param>
     public IngressService? Find(string? authority, string? name = null) =>
         Hosts.Find(HostName.Of(name ?? authority), HostName.PortOf(authority, Tls is not null));
 
     /// <param name="name">The client's SNI, or empty.</param>
-    public SslStreamCertificateContext? CertificateOf(string name) =>
-        Certificates.Count == 0 || name.Length == 0 ? null : Hosts.Find(HostName.Of(name))?.Certificate?.Current;
+    public SslStreamCertificateContext? CertificateOf(string name) => Listeners.Count > 0
+        ? Hosts.Find(HostName.Of(name))?.Listener!.CertificateOf(name)
+            ?? throw new AuthenticationException("No listener has a certificate for the server name.")
+        : Certificates.Count == 0 || name.Length == 0 ? null : Hosts.Find(HostName.Of(name))?.Certificate?.Current;
 
     /// <param name="own">The gateway's mesh certificate.</param>
-    public IEnumerable<ServedCertificate> Served(string listener, SslStreamCertificateContext own) => Tls is null ? []
+    public IEnumerable<ServedCertificate> Served(string listener, SslStreamCertificateContext own) => Tls is null
+        ? []
+        : Listeners.Count > 0
+        ? Listeners.SelectMany(l => l.Loaded, (l, chain) => new ServedCertificate(listener, l.Hostname is "" ? "*" : l.Hostname, chain))
         : Certificates.Select(c => new ServedCertificate(listener, c.Host, c.Certificate.Current)).Append(new ServedCertificate(listener, "*", Tls.Certificate?.Current ?? own));
 
     /// <summary>The distinct certificates loaded from files.</summary>
-    public IEnumerable<IFileSecret> Secrets => Certificates.Select(c => c.Certificate).Append(Tls?.Certificate).OfType<IFileSecret>().Distinct();
+    public IEnumerable<IFileSecret> Secrets => Certificates.Select(c => c.Certificate).Append(Tls?.Certificate)
+        .Concat(Listeners.SelectMany(l => l.Certificates)).OfType<IFileSecret>().Distinct();
 }

@@ -12,4 +12,10 @@ internal sealed record IngressService(
 {
     /// <summary>Null allows all requests.</summary>
     public RequestPermissions? Permissions { get; init; }
+
+    /// <summary>Set for a host of a Gateway, whose <see cref="Cluster"/> is the gateway's own.</summary>
+    public GatewayListenerModel? Listener { get; init; }
+
+    /// <summary>Replaces the cluster's routes.</summary>
+    public RouteTableModel? Routes { get; init; }
 }

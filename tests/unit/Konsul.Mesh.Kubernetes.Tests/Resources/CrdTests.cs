@@ -8,7 +8,7 @@ public sealed class CrdTests
 {
     [Fact]
     public void Kinds_CoverEveryKindOfConfigEntry() =>
-        Assert.Equal(ConfigEntryReader.Kinds, ResourceKind.Entries.Select(k => k.EntryKind).Order());
+        Assert.Equal(ConfigEntryReader.AuthoredKinds, ResourceKind.Entries.Select(k => k.EntryKind).Order());
 
     [Fact]
     public void Definitions_MatchTheModel() => Assert.All(ResourceKind.Entries, kind =>

@@ -44,6 +44,9 @@ spec:
             {{- end }}
             - --namespace={{ .Release.Namespace }}
             - --injector-config=/etc/konsul/config.json
+            {{- if include "konsul.gatewayAPI" . }}
+            - --gateway-api
+            {{- end }}
             - --health-addr=0.0.0.0:8080
             - --webhook-addr=0.0.0.0:9443
             - --log-level={{ $v.logLevel }}

@@ -35,6 +35,17 @@ rules:
   - {apiGroups: [konsul.io], resources: [{{ replace "," "/status," $entries }}/status, konsulclusters/status], verbs: [update, patch]}
   - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, grpcroutes, referencegrants], verbs: [get, list, watch]}
   - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes/status, grpcroutes/status], verbs: [update, patch]}
+  {{- if include "konsul.gatewayAPI" . }}
+  # Gateways, their certificates and parameters, and the objects that run them.
+  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses, gateways], verbs: [list, watch]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses/status, gateways/status], verbs: [patch]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list, watch]}
+  - {apiGroups: [""], resources: [secrets, services, serviceaccounts], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [apps], resources: [deployments], verbs: [get, list, watch, create, patch, delete]}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, create, patch, delete]}
+  # Annotating a pod makes the kubelet update its certificates.
+  - {apiGroups: [""], resources: [pods], verbs: [patch]}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+
+namespace Konsul.Mesh.Kubernetes.GatewayApi;
+
+/// <summary>Translates a route to an entry of its own, so that changing it rewrites no other route.</summary>
+internal static class AttachedTranslator
+{
+    public static AttachedRoute ForGateway(ResolvedRoute route, IEnumerable<string> listeners)
+    {
+        var entry = new AttachedRoute { Listeners = [.. listeners], Hostnames = [.. route.Spec.Hostnames], Rules = RulesOf(route, null) };
+        var backends =
+            from port in route.Backends.Values.IntersectBy(entry.Services(), port => port.Service)
+            where port is { Protocol: "http2" or "grpc" } or { Addresses: not "" }
+            select new RouteBackend
+            {
+                Service = port.Service,
+                Http2 = port.Protocol is "http2" or "grpc",
+                Addresses = [.. port.Addresses.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
+            };
+        return entry with { Backends = [.. backends] };
+    }
+
+    public static AttachedRoute ForConsumer(ResolvedRoute route, ServicePort parent) => new() { Rules = RulesOf(route, parent.Port) };
+
+    private static ImmutableArray<AttachedRule> RulesOf(ResolvedRoute route, int? servicePort) =>
+    [
+        .. from rule in route.Spec.Rules
+           let translated = RuleTranslator.Translate(route, rule, servicePort)
+           from match in rule.Matches
+           from expanded in RuleTranslator.Expand(route.Spec.IsGrpc ? OnlyGrpc(match.Http) : match.Http, rule.Filters, translated.Action)
+           select new AttachedRule { Precedence = PrecedenceOf(route.Spec, match), Route = expanded, Splits = translated.Splits },
+    ];
+
+    /// <summary>Where both kinds of route share a host, a GRPCRoute comes first, and must leave other requests alone.</summary>
+    private static ServiceRouteHttpMatch OnlyGrpc(ServiceRouteHttpMatch match) => match is { PathExact: "", PathPrefix: "" }
+        ? match with { Header = match.Header.Add(new() { Name = "content-type", Prefix = "application/grpc" }) }
+        : match;
+
+    /// <summary>Two lengths of up to 1024 and three counts of up to 16, as decimal digits.</summary>
+    private static long PrecedenceOf(RouteSpec spec, RouteSpec.Match match)
+    {
+        var (a, b, c, d, e) = match.Precedence;
+        (int Value, int Radix)[] digits = [(a, 10_000), (b, 10_000), (c, 100), (d, 100), (e, 100)];
+        return digits.Aggregate(spec.IsGrpc ? 1L : 0, (sum, digit) => (sum * digit.Radix) + Math.Min(digit.Value, digit.Radix - 1));
+    }
+}

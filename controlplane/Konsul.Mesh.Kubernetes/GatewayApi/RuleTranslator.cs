@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+
+namespace Konsul.Mesh.Kubernetes.GatewayApi;
+
+/// <summary>Translates one rule of a route, for a router or an attached route.</summary>
+internal static class RuleTranslator
+{
+    /// <param name="servicePort">That of the parent Service; null on a Gateway, whose listener supplies a redirect's port.</param>
+    /// <returns>The rule without its matches and services, and its valid backends.</returns>
+    public static (ServiceRoute Action, ImmutableArray<ServiceSplit> Splits) Translate(
+        ResolvedRoute route, RouteSpec.Rule rule, int? servicePort)
+    {
+        var filters = rule.Filters;
+        if (filters.Redirect is { } redirect)
+        {
+            redirect = servicePort is { } number ? WithPort(redirect, filters, number) : redirect;
+            return (new() { Redirect = redirect with { ResponseHeaders = filters.ResponseHeaders }, Cors = filters.Cors }, []);
+        }
+
+        // gRPC clients read 503 as UNAVAILABLE.
+        var invalidStatus = route.Spec.IsGrpc ? 503 : 500;
+        var valid = rule.Backends.Where(b => route.Backends.ContainsKey(b.Target)).ToList();
+        var (weight, total) = (valid.Sum(b => (long)b.Weight), rule.Backends.Sum(b => (long)b.Weight));
+        if (weight == 0)
+            return (Respond(invalidStatus, "the route has no valid backend") with { Cors = filters.Cors }, []);
+
+        // Backends without weight stay in the splitter: proxies then have their endpoints before they get traffic.
+        var splits = ImmutableArray.CreateBuilder<ServiceSplit>();
+        var (sum, given) = (0L, 0L);
+        foreach (var backend in valid)
+        {
+            // Rounding the running total keeps the sum at exactly 100.
+            sum += backend.Weight;
+            var hundredths = (long)Math.Round(10_000.0 * sum / weight) - given;
+            given += hundredths;
+            splits.Add(new ServiceSplit
+            {
+                Service = route.Backends[backend.Target].Service,
+                Weight = hundredths / 100.0,
+                RequestHeaders = backend.Filters.RequestHeaders,
+                ResponseHeaders = backend.Filters.ResponseHeaders,
+            });
+        }
+
+        var action = new ServiceRoute
+        {
+            Destination = rule.Policy with { RequestHeaders = filters.RequestHeaders, ResponseHeaders = filters.ResponseHeaders },
+            Mirror = filters.Mirror is { } mirror && route.Backends.TryGetValue(mirror, out var port)
+                ? new() { Service = port.Service, Percent = filters.MirrorPercent }
+                : null,
+            Fault = weight == total ? null : new() { AbortPercent = 100.0 * (total - weight) / total, AbortStatus = invalidStatus },
+            Cors = filters.Cors,
+        };
+        return (action, splits.ToImmutable());
+    }
+
+    /// <summary>A prefix matches whole path elements: /a is the exact path /a and the prefix /a/.</summary>
+    public static IEnumerable<ServiceRoute> Expand(ServiceRouteHttpMatch match, RouteSpec.Filters filters, ServiceRoute action)
+    {
+        if (match.PathPrefix is [.. { Length: > 0 } exact, '/'])
+            yield return Route(match with { PathExact = exact, PathPrefix = "" }, filters.Prefix is "" ? "/" : filters.Prefix);
+        yield return Route(match, filters.Prefix is null ? null : filters.Prefix + "/");
+
+        ServiceRoute Route(ServiceRouteHttpMatch http, string? prefix) => action with
+        {
+            Match = new() { Http = http },
+            Redirect = action.Redirect is null ? null : action.Redirect with { Path = filters.FullPath ?? "", PathPrefix = prefix ?? "" },
+
+            // Older proxies know only PrefixRewrite, which replaces all of an exact match.
+            Destination = action.Destination is null ? null
+                : filters.FullPath is { } path && http.PathExact.Length == 0 ? action.Destination with { PathRewrite = path }
+                : action.Destination with { PrefixRewrite = filters.FullPath ?? prefix ?? "" },
+        };
+    }
+
+    public static ServiceRoute Respond(int status, string text) => new() { Response = new() { StatusCode = status, Body = text + "\n" } };
+
+    /// <summary>Without a scheme the port defaults to the Service's, and a scheme's own port is left out of the location.</summary>
+    private static ServiceRouteRedirect WithPort(ServiceRouteRedirect redirect, RouteSpec.Filters filters, int servicePort)
+    {
+        // A redirect that changes only the path is relative.
+        var changesPath = (filters.FullPath ?? filters.Prefix) is not null;
+        var port = redirect is { Port: 0, Scheme: "" } && (redirect.Host.Length > 0 || !changesPath) ? servicePort : redirect.Port;
+        return (redirect.Scheme, port) switch
+        {
+            ("" or "http", 80) => redirect with { Scheme = "http", Port = 0 },
+            ("https", 443) => redirect with { Port = 0 },
+            _ => redirect with { Port = port },
+        };
+    }
+}

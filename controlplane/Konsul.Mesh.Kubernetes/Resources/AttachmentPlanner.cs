@@ -1,0 +1,177 @@
+using System.Globalization;
+using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Kubernetes.GatewayApi;
+using Konsul.Mesh.Kubernetes.Gateways;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigFiles;
+using Konsul.Mesh.Model.Text;
+
+namespace Konsul.Mesh.Kubernetes.Resources;
+
+/// <summary>Adds Gateways' listeners, their routes and consumer routes to a plan. Call it for the oldest route first.</summary>
+internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolver, EntryStore store)
+{
+    /// <summary>The servers' limit for one entry.</summary>
+    private const int MaxEntryBytes = 512 * 1024;
+
+    private readonly PassCache<(ParsedResource Route, string Inputs), (ManagedEntry Entry, Problem? Problem)> _entries = new();
+
+    public void BeginPass(EntryPlan plan, IEnumerable<GatewayState> gateways)
+    {
+        _entries.NextPass();
+        foreach (var gateway in gateways)
+        {
+            plan.Gateways[(gateway.Namespace, gateway.Resource.Metadata.Name)] = gateway;
+            var entry = ManagedEntry.Owned(gateway.ToEntry(store.Datacenter), store.Datacenter);
+            if (gateway.IsPending)
+                plan.Kept.Add(entry.Key);
+            else
+                plan.Desired[entry.Key] = entry;
+        }
+    }
+
+    /// <returns>An outcome for each parent that is one of this controller's Gateways.</returns>
+    public List<Outcome> AttachToGateways(EntryPlan plan, ParsedResource route)
+    {
+        List<Outcome> all = [];
+        foreach (var parents in route.GatewayParents.GroupBy(p => (p.Parent.Namespace, p.Parent.Name)))
+        {
+            if (!plan.Gateways.TryGetValue(parents.Key, out var gateway))
+                continue;
+            var (spec, invalid) = route.ForGateway();
+            var outcomes = parents.Select(p => new Outcome { Parent = p.Json, Route = spec, Problem = invalid }).ToList();
+            all.AddRange(outcomes);
+            if (spec is null)
+                continue;
+
+            var (resolved, unresolved) = Resolve(plan, route, spec, producer: null);
+            outcomes.ForEach(outcome => outcome.Warning = unresolved);
+            var listeners = parents.Zip(outcomes).SelectMany(p => Select(gateway, route, p.First.Parent, p.Second)).Distinct().ToList();
+            var names = listeners.ConvertAll(l => l.Name);
+            var parent = new Target(gateway.Namespace, gateway.Service, string.Join(' ', names));
+            if (names.Count > 0 && Add(plan, route, resolved, parent, outcomes, () => AttachedTranslator.ForGateway(resolved, names)))
+                listeners.ForEach(l => l.Routes[route.Id.Kind.Name][route.Name] = HostsOf(spec, l));
+        }
+
+        return all;
+    }
+
+    /// <summary>For a parent Service in another namespace. Nothing is written there, so its other callers notice nothing.</summary>
+    public void AttachAsConsumer(EntryPlan plan, ParsedResource route, ServicePort parent, Outcome outcome, BackendChecker checker)
+    {
+        var (resolved, unresolved) = Resolve(plan, route, route.Route!, QualifiedName.NamespaceOf(parent.Service));
+        outcome.Warning = unresolved
+            ?? resolved.Backends.Values.Prepend(parent).Select(port => checker.Check(port.Service)).FirstOrDefault(p => p is not null);
+        if (store.Find(EntryKey.Defaults(parent.Service))?.Entry is ServiceDefaults { Protocol: "tcp" })
+        {
+            outcome.Problem ??= new("UnsupportedProtocol", $"service {parent.Service} has protocol tcp");
+            return;
+        }
+
+        var target = new Target(route.Id.Namespace, parent.Service, $"{parent}");
+        Add(plan, route, resolved, target, [outcome], () => AttachedTranslator.ForConsumer(resolved, parent));
+    }
+
+    private static string[] HostsOf(RouteSpec route, ListenerState listener) =>
+        [.. route.Hostnames.Select(host => HostPatterns.Intersect(host, listener.Hostname)).OfType<string>()];
+
+    /// <summary>An entry that the servers refuse would leave its previous form in force, with backends that may have lost their grant.</summary>
+    private static Problem? Validate(ConfigEntry entry)
+    {
+        try
+        {
+            var json = EntryContent.Of(entry);
+            ConfigEntryReader.ReadNew(json);
+            return json.Length > MaxEntryBytes ? new("UnsupportedValue", "spec.rules: too large; divide them among several routes") : null;
+        }
+        catch (ConfigEntryException e)
+        {
+            return new("UnsupportedValue", $"spec.rules: {e.Message}");
+        }
+    }
+
+    /// <summary>The listeners that take a route. If there is none, the outcome says why.</summary>
+    private List<ListenerState> Select(GatewayState gateway, ParsedResource route, RouteSpec.Parent parent, Outcome outcome)
+    {
+        var (spec, kind, ns, listeners) = (outcome.Route!, route.Id.Kind.Name, route.Id.Namespace, gateway.Listeners);
+        var other = (spec.IsGrpc ? ResourceKind.HttpRoute : ResourceKind.GrpcRoute).Name;
+        Keep(
+            l => (parent.SectionName ?? l.Name) == l.Name && (parent.Port ?? l.Port) == l.Port,
+            "NoMatchingParent", $"{parent.Field}: no listener has this sectionName and port");
+        Keep(
+            l => l.Allows(kind, ns, cache.Namespaces.Get("", ns)),
+            "NotAllowedByListeners", $"{parent.Field}: the allowedRoutes of no listener admit {kind}s from namespace {ns}");
+        Keep(
+            l => spec.Hostnames.Count == 0 || HostsOf(spec, l).Length > 0,
+            "NoMatchingListenerHostname", "spec.hostnames: none matches the hostname of a listener");
+        Keep(
+            l => !HostsOf(spec, l).Any(a => l.Routes[other].Values.Any(hosts => hosts.Any(b => HostPatterns.Intersect(a, b) is not null))),
+            "Conflicted", $"spec.hostnames: an older {other} has one of them on the same listener");
+        return listeners;
+
+        void Keep(Predicate<ListenerState> condition, string reason, string message)
+        {
+            listeners = listeners.FindAll(condition);
+            outcome.Problem ??= listeners.Count == 0 ? new(reason, message) : null;
+        }
+    }
+
+    /// <param name="producer">
+    /// For a consumer route, its parent's namespace. Backends there need no grant, because the callers reach them under their own names.
+    /// </param>
+    private (ResolvedRoute Route, Problem? Unresolved) Resolve(EntryPlan plan, ParsedResource route, RouteSpec spec, string? producer)
+    {
+        var backends = new Dictionary<RouteSpec.Reference, ServicePort>(ReferenceEqualityComparer.Instance);
+        Problem? unresolved = null;
+        foreach (var target in spec.References)
+        {
+            plan.Services.Add((target.Namespace, target.Name));
+            var (port, problem) = resolver.Backend(route.Id.Kind.Name, target.Namespace == producer ? producer : route.Id.Namespace, target);
+            if (port is not null)
+                backends[target] = producer is null ? resolver.WithAddresses(port, target) : port;
+            unresolved ??= problem;
+        }
+
+        return (new ResolvedRoute(route.Name, spec, backends), unresolved);
+    }
+
+    /// <returns>Whether the route is accepted.</returns>
+    private bool Add(
+        EntryPlan plan, ParsedResource route, ResolvedRoute resolved, Target target, List<Outcome> outcomes, Func<AttachedRoute> translate)
+    {
+        if (resolved.Spec.Rules.Count == 0)
+            return true;
+
+        var (ns, parent, inputs) = target;
+        var backends = string.Join(',', resolved.Spec.References.Select(resolved.Backends.GetValueOrDefault));
+        var (entry, problem) = _entries.Get((route, $"{parent} {inputs} {backends}"), () =>
+        {
+            var (name, digest) = (QualifiedName.NameOf(parent), GatewayCache.Digest($"{store.Datacenter} {parent} {route.Name}"));
+            var translated = translate() with
+            {
+                Name = QualifiedName.Of(ns, $"{name[..Math.Min(name.Length, 100)]}.route-{digest}"),
+                Parent = new() { Service = parent, Datacenter = store.Datacenter },
+                Order = $"{route.Created.ToString("s", CultureInfo.InvariantCulture)} {route.Id.Namespace}/{route.Id.Name}",
+            };
+            var owned = ManagedEntry.Owned(translated, store.Datacenter, route);
+            return (owned, Validate(owned.Entry));
+        });
+
+        problem ??= store.Conflict(entry.Key, "Conflicted");
+        foreach (var outcome in outcomes)
+        {
+            outcome.Problem ??= problem;
+            outcome.Entries.Add(entry.Key);
+        }
+
+        if (problem is null)
+            plan.Desired[entry.Key] = entry;
+        return problem is null;
+    }
+
+    /// <param name="Namespace">The entry's.</param>
+    /// <param name="Inputs">What the translation depends on besides the route and its backends.</param>
+    private sealed record Target(string Namespace, string Parent, string Inputs);
+}

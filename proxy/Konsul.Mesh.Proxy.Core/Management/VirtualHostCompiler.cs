@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
+using Konsul.Mesh.Proxy.Core.Routing;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>
+/// Compiles a Gateway's ports and the routes attached to them. Unchanged routes are reused, along with their split counters.
+/// </summary>
+internal sealed class VirtualHostCompiler(FileSecrets files)
+{
+    private readonly Dictionary<string, CompiledTable> _tables = [];
+    private readonly Dictionary<int, IngressModel> _ports = [];
+    private ProxySnapshot _snapshot = ProxySnapshot.Empty;
+    private ImmutableDictionary<string, RoutedCluster> _clusters = [];
+
+    /// <summary>Starts on a snapshot. One in which only endpoints have changed compiles nothing.</summary>
+    public void Use(ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters)
+    {
+        if (!ReferenceEquals(snapshot.Gateway, _snapshot.Gateway) || snapshot.RouteTables != _snapshot.RouteTables || clusters != _clusters)
+        {
+            _ports.Clear();
+            foreach (var (name, known) in _tables)
+            {
+                if (!ReferenceEquals(snapshot.RouteTables.GetValueOrDefault(name), known.Source)
+                    || !Array.TrueForAll(known.Clusters, c => clusters.GetValueOrDefault(c.Model.Config.Name) == c))
+                    _tables.Remove(name);
+            }
+        }
+
+        (_snapshot, _clusters) = (snapshot, clusters);
+    }
+
+    /// <exception cref="NotSupportedException">The snapshot lacks a cluster, or the table for unmatched requests.</exception>
+    public IngressModel Compile(IngressPort port) => _ports[port.Port] = _ports.GetValueOrDefault(port.Port) ?? CompileNew(port);
+
+    private IngressModel CompileNew(IngressPort port)
+    {
+        var (any, own) = (port.Hosts[0], _clusters[port.Hosts[0].Cluster]);
+        var unmatched = new RouteTableModel(
+            RulesOf(_snapshot.RouteTables.GetValueOrDefault(any.Cluster) ?? throw Missing($"route table {any.Cluster}"), own));
+        var listeners = port.Listeners.DistinctBy(l => l.Hostname).ToDictionary(l => l.Hostname, l => new GatewayListenerModel(
+            l.Name, port.Port, l.Hostname, [.. l.CertFiles.Select(path => files.Certificate(path, path, mayWait: true))]));
+        var services = new Dictionary<string, IngressService>(StringComparer.Ordinal);
+        foreach (var host in VirtualHost.Of(port, _snapshot.RouteTables.Values))
+            ServiceOf(host);
+        return new IngressModel(new HostTable<IngressService>(services), port.Tls is null ? null : IngressTls.Of(port.Tls, null))
+        {
+            Listeners = [.. listeners.Values],
+        };
+
+        IngressService ServiceOf(VirtualHost host) =>
+            services[host.Pattern] = services.GetValueOrDefault(host.Pattern) ?? new(own, null, null, null)
+            {
+                Permissions = any.Permission is { } permission ? RequestPermissions.Of(permission) : null,
+                Listener = listeners[host.Listener.Hostname],
+                Routes = new(
+                    [.. host.Rules.Select(rule => RulesOf(rule.Table, own)[rule.Index])],
+                    host.Fallback is { } wider ? ServiceOf(wider).Routes : unmatched),
+            };
+    }
+
+    private RuleModel[] RulesOf(RouteTable table, RoutedCluster own)
+    {
+        if (!_tables.TryGetValue(table.Cluster, out var known))
+        {
+            RoutedCluster[] used = [own, .. table.Clusters.Select(c => _clusters.GetValueOrDefault(c) ?? throw Missing($"cluster {c}"))];
+            _tables[table.Cluster] = known = new(table, used, RouteTableCompiler.Compile(table, own, _clusters));
+        }
+
+        return known.Rules;
+    }
+
+    private static NotSupportedException Missing(string resource) => new($"The {resource} is unknown.");
+
+    private sealed record CompiledTable(RouteTable Source, RoutedCluster[] Clusters, RuleModel[] Rules);
+}
