@@ -13,7 +13,7 @@ internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Pla
 
     public CorsStep? Cors { get; init; }
 
-    public bool IsFast { get; } =  Array.TrueForAll(shares, static s => s.Plan.IsFast);
+    public bool IsFast { get; } = Array.TrueForAll(shares, static s => s.Plan.IsFast);
 
     public IEnumerable<ClusterState> Targets => shares.Where(s => s.Plan.Steps?.Response is null).Select(s => s.Plan.Cluster);
 

@@ -1,6 +1,5 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Wire.V1;
 
@@ -92,7 +91,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
         }
     }
 
-    public IEnumerable<Finding> Ignoring(RouteRule rule, IReadOnlyList<ServiceInstance> proxies)
+    public IEnumerable<Finding> Ignoring(Model.Snapshots.RouteRule rule, IReadOnlyList<ServiceInstance> proxies)
     {
         var old = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.ExtendedRoutes) == true).ToList();
         if (old.Count > 0 && rule.IsExtended())
