@@ -85,6 +85,12 @@ internal static class ChartValues
             ("crds.keep=false", "CustomResourceDefinition/konsulclusters.konsul.io", "metadata:{labels:"),
             .. Gateway("meshGateway", "konsul-mesh-gateway"), .. Gateway("ingressGateway", "konsul-ingress-gateway"),
         ],
+        ["gateway api"] =
+        [
+            ("gatewayAPI.enabled=true", "Deployment/konsul-controller", "--gateway-api"),
+            ("gatewayAPI.className=edge", "GatewayClass/edge", "controllerName:konsul.io/mesh-controller"),
+            ("gatewayAPI.parameters.service.type=NodePort", "ConfigMap/konsul-gateway-parameters", "service:type: NodePort"),
+        ],
         ["agent"] =
         [
             ("agent.enabled=true", Agent, "hostNetwork:true"),

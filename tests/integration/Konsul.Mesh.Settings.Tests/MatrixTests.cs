@@ -23,7 +23,7 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
     private static readonly Row[] All =
     [
         .. DefaultsRows.All(), .. UpstreamRows.All(), .. RouterRows.All(), .. ResolverRows.All(), .. SecurityRows.All(),
-        .. RateLimitRows.All(), .. GatewayRows.All(),
+        .. RateLimitRows.All(), .. GatewayRows.All(), .. AttachedRows.All(),
     ];
 
     /// <summary>Fields that describe an entry, and ask nothing of a proxy.</summary>

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Wire.V1;
 

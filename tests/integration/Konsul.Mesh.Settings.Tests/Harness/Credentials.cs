@@ -18,6 +18,7 @@ internal sealed class Credentials : IDisposable
         Add("ca", Certs.Root.ExportCertificatePem());
         Add("cert", Site.ExportCertificatePem());
         Add("key", key.ExportPkcs8PrivateKeyPem());
+        Add("bundle", $"{Variables["cert"]}\n{Variables["key"]}");
         Add("jwks", jwt.KeySet);
         foreach (var (name, who, hours) in new[] { ("admin", "admin", 1), ("guest", "guest", 1), ("expired", "admin", -1) })
         {

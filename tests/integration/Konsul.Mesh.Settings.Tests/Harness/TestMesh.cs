@@ -73,7 +73,9 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IAsyncDi
     /// <summary>The row's entries on top of those that make the cell. An ingress gateway reaches dc2 by failover.</summary>
     public EntryText Entries() => new(
         "proxy-defaults global Config.protocol: $protocol, MeshGateway.Mode: local;"
-        + (Is(Cell.Ingress) ? "ingress-gateway web Listeners: [{Port: $port, Protocol: $protocol, Services: [{Name: api}]}];" : "")
+        + (Is(Cell.Ingress) && !row.Entries.Contains("attached-listeners", StringComparison.Ordinal)
+            ? "ingress-gateway web Listeners: [{Port: $port, Protocol: $protocol, Services: [{Name: api}]}];"
+            : "")
         + (Is(Cell.AnyExternal) ? "terminating-gateway egress Services: [{Name: api}, {Name: alt}];" : "")
         + string.Concat(
             from service in (string[])["api", "alt"]

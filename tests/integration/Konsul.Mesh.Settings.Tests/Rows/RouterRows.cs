@@ -13,7 +13,7 @@ internal static class RouterRows
     [
         .. In("service-router api Routes: [{Match.HTTP: {...}, Destination.Service: alt}]",
             Match().Select(r => r with { Instances = "az" })),
-        .. In(AltSubset + RoundRobin + "service-router api Routes: [{Match.HTTP.PathPrefix: /, Destination: {...}}]", Destination()),
+        .. In(AltSubset + RoundRobin + "service-router api Routes: [{Match.HTTP.PathPrefix: /, Destination: {...}}]", [ToSubset(), .. Destination()]),
         .. In(AltSubset + "service-router api Routes: [{Match.HTTP.PathPrefix: /, ...}]", Actions()),
         Warns("service-router api Routes: [{}, {+Destination.Service: alt}]"),
         .. In(AltSubset + "service-splitter api Splits: [{Weight: 100, ...}]", [ToSubset(), .. HeaderEdits()]),
@@ -22,7 +22,7 @@ internal static class RouterRows
 
     private static Row ToSubset() => L7("+Service: alt, +ServiceSubset: z", "*4", "zzzz") with { Instances = "awz" };
 
-    private static IEnumerable<Row> Match() =>
+    public static IEnumerable<Row> Match() =>
     [
         .. Matches("z a"),
         L7("PathExact: /p, +CaseInsensitive: true", "/P; /q", "z a"),
@@ -32,11 +32,13 @@ internal static class RouterRows
         Warns("+CaseInsensitive: true"),
     ];
 
-    private static IEnumerable<Row> Destination() =>
+    public static IEnumerable<Row> Destination() =>
     [
-        ToSubset(),
         .. HeaderEdits(),
         L7("+PrefixRewrite: /new/", "/p <path", "a /new/p"),
+        L7("+PathRewrite: /new", "/p/q?k=v <path", "a /new.k=v"),
+        L7("RetryOn: [5xx, unavailable], RequestTimeout: 1h, +RetryBackoff: 1m", "impatient idempotency-key=1 fail=a", "pending"),
+        L7("RetryOn: [5xx, unavailable], RequestTimeout: 1m, +RetryBackoff: 1m", "idempotency-key=1 fail=a; visits", "503 a"),
         L7("+RequestTimeout: 20ms", "hang=a", "504"),
         L7("+IdleTimeout: 20ms", "hang=a", "504"),
         L7("+PerTryTimeout: 20ms", "POST hang=a", "504"),
@@ -50,10 +52,12 @@ internal static class RouterRows
         Warns("+RequestTimeout: 30"),
     ];
 
-    private static IEnumerable<Row> Actions() =>
+    public static IEnumerable<Row> Actions() =>
     [
         L7("Redirect: {+Scheme: https, +Host: h.test, +Port: 7, +Path: /q, +StatusCode: 308}", "/p >location", "308 https://h.test:7/q"),
         L7("Redirect: {+PathPrefix: /q/}", "/p >location", "302 .*/q/p"),
+        L7("Redirect: {Path: /q, ResponseHeaders: {+Add.p: v, +Set.q: w, +Remove: [location]}}", ">p >q >location", "302 v w none"),
+        .. In("CORS: {...}", Cors()),
         L7("Response: {+StatusCode: 404, +Body: text, +Headers.k: v}", ">body >k", "404 text v"),
         L7("Fault: {+AbortPercent: 50, +AbortStatus: 403}", "*8", "a*(403a*){3,5}"),
         L7("Fault: {+DelayPercent: 100, +Delay: 1m}", "impatient; visits", "pending "),
@@ -66,5 +70,24 @@ internal static class RouterRows
         ]),
     ];
 
-    private static RouteRule Route(TestMesh mesh) => mesh.Snapshot("web").RouteTables.Single().Value.Rules[0];
+    private static IEnumerable<Row> Cors()
+    {
+        const string Origin = ">access-control-allow-origin";
+        const string Preflight = "OPTIONS access-control-request-method=PUT access-control-request-headers=k origin=https://a.test "
+            + ">access-control-allow-methods >access-control-allow-headers >access-control-max-age";
+        return
+        [
+            L7("+AllowOrigins: ['https://*.a.test']",
+                $"origin=https://b.c.a.test {Origin} >vary; origin=https://a.test {Origin}; origin=http://b.a.test {Origin}; "
+                + $"origin=https://b.a.test:8443 {Origin}; origin=https://ba.test {Origin}; origin=null {Origin}",
+                "a https://b.c.a.test Origin( a none){5}"),
+            L7("AllowOrigins: [*], +AllowMethods: [PUT, GET], +AllowHeaders: [q], +MaxAge: 9", $"{Preflight}; visits", "204 PUT, GET q 9 "),
+            L7("AllowOrigins: [*], +AllowMethods: [*], +AllowHeaders: [*]", $"{Preflight}; OPTIONS", "204 PUT k 5 a"),
+            L7("AllowOrigins: [*], +ExposeHeaders: [k], +AllowCredentials: true",
+                $"origin=https://a.test {Origin} >access-control-expose-headers >access-control-allow-credentials", "a https://a.test k true"),
+            Warns("+AllowMethods: [PUT]"),
+        ];
+    }
+
+    private static RouteRule Route(TestMesh mesh) => mesh.Snapshot("web").RouteTables.Values.MaxBy(t => t.Attachment is not null)!.Rules[0];
 }

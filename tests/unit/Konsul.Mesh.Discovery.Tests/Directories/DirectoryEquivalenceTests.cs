@@ -48,7 +48,7 @@ public sealed class DirectoryEquivalenceTests
         var (ns, name, pod) = (Pick(Namespaces), $"s{random.Next(3)}", random.Next(3));
         var (service, entry) = (QualifiedName.Of(ns, name), $"'Namespace':'{ns}','Name':'{name}'");
         var (node, caller) = Pick(Callers);
-        switch (random.Next(14))
+        switch (random.Next(17))
         {
             case 0 or 1 or 2:
                 var destination = Pick(service, service, QualifiedName.Of(ns, "i0"), QualifiedName.Of(ns, "*"));
@@ -84,6 +84,16 @@ public sealed class DirectoryEquivalenceTests
                 break;
             case 10:
                 mesh.Remote.Say("dc2", service, new Endpoint($"far/{name}", $"10.2.0.{pod}", 21000, 1));
+                break;
+            case 11 or 12:
+                var backend = $"'Namespace':'{Pick(Namespaces)}','Service':'s{pod}'";
+                mesh.Configure($$"""
+                    'Kind':'attached-route','Namespace':'{{Pick(Namespaces)}}','Name':'r','Rules':[{'Splits':[{ {{backend}},'Weight':100}]}],
+                    'Parent':{'Namespace':'{{ns}}','Service':'{{name}}','Datacenter':'dc1'}
+                    """);
+                break;
+            case 13:
+                mesh.Mesh.Apply(new DeleteConfigEntry { Kind = "attached-route", Name = QualifiedName.Of(ns, "r") });
                 break;
             default:
                 (string, int)[] ports = pod == 2 ? [("i0", 0), (name, 80)] : [(name, 80)];

@@ -251,22 +251,47 @@ public sealed class RouteTests
     }
 
     [Fact]
-    public async Task InvalidUpdate_LeavesTheRouterInForce_AlsoAfterARestart()
+    public async Task InvalidUpdate_LeavesTheRouterInForce_UnlessThatHoldsUpAnotherRoute()
     {
         Route("r", Canary);
-        var sibling = Route("sibling", $"[{{matches: [{{method: PUT}}], {ToB}}}]");
         await _mesh.SettleAsync();
-        var route = Route("r", "[{filters: [{type: CORS}]}]");
+
+        var route = Route("r", "[{filters: [{type: ExtensionRef}]}]");
         _mesh.Restart();
 
         Assert.Empty(await _mesh.SettleAsync());
         Assert.StartsWith("UnsupportedValue: spec.rules[0].filters[0].type", Condition(route, "Accepted"));
-        Assert.Contains("wait until HTTPRoute prod/r is corrected", Condition(sibling, "Accepted"));
 
-        _mesh.Delete("HTTPRoute", "r");
-        Route("never-valid", "[{filters: [{type: CORS}]}]");
+        var sibling = Route("sibling", $"[{{matches: [{{method: PUT}}], {ToB}}}]");
         await _mesh.SettleAsync();
-        Assert.Equal(("404", "True"), (Trace("GET /"), Condition(sibling, "Accepted")));
+        Assert.Equal(("prod/b", "True"), (Trace("PUT /"), Condition(sibling, "Accepted")));
+    }
+
+    [Fact]
+    public async Task ExtendedFields_ReachTheRouter_AndHostnamesAreIgnored()
+    {
+        Route("r", """
+            [{retry: {backoff: 2s}, backendRefs: [{name: a, port: 80}],
+              filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplaceFullPath, replaceFullPath: /new}}},
+                        {type: CORS, cors: {allowOrigins: ['*'], maxAge: 7}}]},
+             {matches: [{method: PUT}], filters: [{type: RequestRedirect, requestRedirect: {scheme: https}},
+                        {type: ResponseHeaderModifier, responseHeaderModifier: {set: [{name: k, value: v}]}}]}], hostnames: [a.example]
+            """);
+        await _mesh.SettleAsync();
+
+        var route = Find("GET /x").Definition;
+        Assert.Equal(("/new", 2, 7), (route.Destination!.PathRewrite, route.Destination.RetryBackoff.Seconds, route.Cors!.MaxAge));
+        Assert.Equal("v", Find("PUT /").Definition.Redirect!.ResponseHeaders!.Set["k"]);
+    }
+
+    [Fact]
+    public async Task ConsumerRoute_WritesOnlyInItsOwnNamespace()
+    {
+        _mesh.AddService("db", "bank");
+        var route = Route("r", "[{backendRefs: [{name: db, namespace: bank, port: 80}]}]", parent: "name: db, namespace: bank");
+
+        Assert.StartsWith("PUT attached-route prod/db.route-", Assert.Single(await _mesh.SettleAsync()));
+        Assert.Equal(("True", "True"), (Condition(route, "Accepted"), Condition(route, "ResolvedRefs")));
     }
 
     [Theory]

@@ -26,10 +26,18 @@ internal sealed class ResourceHarness
     {
         Identities = new ServiceIdentities(Cache.Pods);
         Sidecars = new ServiceSidecars(Cache);
+        Gateways = new GatewayCache(Cache, isEnabled: true);
         Restart();
     }
 
     public ClusterCache Cache { get; } = new();
+
+    public GatewayCache Gateways { get; }
+
+    public FakeObjectSource Objects { get; } = new();
+
+    /// <summary>That of the last pass.</summary>
+    public EntryPlan Plan { get; private set; } = new();
 
     public FakeConfigServer Server { get; } = new();
 
@@ -46,7 +54,7 @@ internal sealed class ResourceHarness
     {
         var client = new ServerClient(Server, new Uri("http://127.0.0.1"), () => null, Time);
         _store = new EntryStore(client, "dc1", () => _changed = true, Time, NullLogger.Instance);
-        _planner = new EntryPlanner(Cache, _store, Identities, Sidecars, Release);
+        _planner = new EntryPlanner(Cache, _store, Identities, Sidecars, new GatewayResolver(Gateways, new(Cache), Objects), Release);
     }
 
     public CustomResource Apply(string kind, string name, string spec, string ns = "prod")
@@ -87,7 +95,7 @@ internal sealed class ResourceHarness
         {
             Assert.True(pass < 10, $"no convergence: {string.Join(", ", Server.Writes)}");
             _changed = false;
-            var plan = _planner.Plan();
+            var plan = Plan = _planner.Plan();
             await _store.ApplyAsync(plan, CancellationToken.None);
             foreach (var status in StatusTranslator.Translate(plan, _store))
             {
@@ -109,5 +117,11 @@ internal sealed class ResourceHarness
         return (string?)condition["status"] == "True" ? "True" : $"{condition["reason"]}: {condition["message"]}";
     }
 
-    private ResourceCache<CustomResource> CacheOf(string kind) => Cache.Watch(ResourceKind.All.Single(k => k.Name == kind).Type);
+    private ResourceCache<CustomResource> CacheOf(string kind) => kind switch
+    {
+        "Gateway" => Gateways.Gateways,
+        "GatewayClass" => Gateways.Classes,
+        "ReferenceGrant" => Cache.Watch(RouteResolver.ReferenceGrants),
+        _ => Cache.Watch(ResourceKind.All.Single(k => k.Name == kind).Type),
+    };
 }

@@ -17,7 +17,8 @@ public sealed class ResourceReconcilerTests
         var (mesh, api) = (new ResourceHarness(), new StatusRecorder());
         using var kubernetes = new k8s.Kubernetes(new KubernetesClientConfiguration { Host = "http://127.0.0.1" }, api);
         using var server = new ServerClient(mesh.Server, new Uri("http://127.0.0.1"), () => null, mesh.Time);
-        var reconciler = new ResourceReconciler(mesh.Cache, server, kubernetes, ResourceHarness.Release, mesh.Time, NullLogger.Instance);
+        var reconciler = new ResourceReconciler(
+            mesh.Cache, mesh.Gateways, server, kubernetes, () => new(), ResourceHarness.Release, mesh.Time, NullLogger.Instance);
         foreach (var name in (string[])["first", "second"])
         {
             using var term = new CancellationTokenSource(TimeSpan.FromMinutes(2));

@@ -31,18 +31,13 @@ public sealed class ResourceValidatorTests
     [InlineData("ProxyDefaults", "{}", "metadata.namespace: ProxyDefaults affects the whole mesh and must be in namespace konsul-system")]
     [InlineData("TerminatingGateway", "{}", "metadata.namespace: ")]
     [InlineData("HTTPRoute", "{parentRefs: [{kind: Service, name: api}]}", "spec.parentRefs[0].group: must be \"\"")]
-    [InlineData("HTTPRoute", "{parentRefs: [{name: gw}, {group: core, kind: Service, name: a, namespace: x}]}",
-        "spec.parentRefs[1].namespace: consumer")]
-    [InlineData("HTTPRoute", $"{{{Parent}, hostnames: [a.example]}}", "spec.hostnames: is not supported")]
     public async Task InvalidResource_IsDeniedWithItsField(string kind, string spec, string message) =>
         Assert.Contains(message, await DenialAsync(kind, spec));
 
     [Theory]
     [InlineData("{sessionPersistence: {type: Cookie}}", "sessionPersistence: is not supported")]
-    [InlineData("{retry: {backoff: 1s}}", "retry.backoff: is not supported")]
-    [InlineData("{filters: [{type: CORS, cors: {}}]}", "filters[0].type: \"CORS\" is not supported")]
-    [InlineData("{filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplaceFullPath, replaceFullPath: /a}}}]}",
-        "filters[0].urlRewrite.path.type: ")]
+    [InlineData("{retry: {backoff: soon}}", "retry.backoff: must be a duration")]
+    [InlineData("{filters: [{type: CORS, cors: {allowOrigins: [a.example]}}]}", "filters[0].cors: contains \"a.example")]
     [InlineData("{filters: [{type: RequestRedirect, requestRedirect: {port: 1}}], backendRefs: [{name: a, port: 1}]}",
         "backendRefs[0]: cannot be")]
     [InlineData("{filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: ['a b']}}]}",
@@ -95,6 +90,6 @@ public sealed class ResourceValidatorTests
         var group = ResourceKind.All.Single(k => k.Name == kind).Type.Group;
         var request = new AdmissionRequest(
             unchanged ? "UPDATE" : "CREATE", group, kind, ns, "api", resource, unchanged ? resource : null, false);
-        return new ResourceValidator(Release).ValidateAsync(request, CancellationToken.None);
+        return new ResourceValidator(Release, new(new(), isEnabled: true)).ValidateAsync(request, CancellationToken.None);
     }
 }

@@ -1,0 +1,54 @@
+namespace Konsul.Mesh.Server.Tests.Features.Diagnostics;
+
+public sealed class AttachedRouteTests
+{
+    private const string Parent = "'Parent':{'Service':'edge','Datacenter':'dc1'}";
+
+    private static readonly string[] Paths = ["/", "/a", "/a/", "/ab", "/a/b", "/a/b/", "/a/b/c", "/A/b", "/b/"];
+
+    /// <summary>The proxy looks rules up in an index, and explain scans them. Each rule responds with a status of its own.</summary>
+    [Fact]
+    public async Task Explain_GeneratedRoutes_NamesTheRuleThatTheGatewayPicks()
+    {
+        await using var mesh = await LiveMesh.StartAsync();
+        var (random, port, statuses) = (new Random(43), mesh.Ports["edge"], new HashSet<int>());
+        await mesh.ApplyAsync(
+            $$"""
+            {'Kind':'attached-listeners','Name':'l',{{Parent}},
+             'Listeners':[{'Name':'any','Port':{{port}} },{'Name':'sub','Port':{{port}},'Hostname':'*.a.test'}]}
+            """,
+            Route("api", "'any'", "'api.test'", "{'Precedence':9,'Splits':[{'Service':'api','Weight':100}]}"));
+        await mesh.Server.SendAsync("DELETE", "/v1/config/ingress-gateway/edge");
+        for (var round = 0; round < 6; round++)
+        {
+            await mesh.ApplyAsync(Enumerable.Range(0, 6).Select(i => Route(
+                $"r{i}", Pick("'any'", "'sub'", "'any','sub'"), Pick("", "'*.test'", "'b.a.test'", "'a.test','*.b.a.test'"),
+                string.Join(',', Enumerable.Range(500 + (10 * i), 10).Select(Rule)))));
+            for (var i = 0; i < 40; i++)
+            {
+                var call = new MeshCall("edge", Pick("GET", "PUT"), Pick(Paths), "Host:" + Pick("a.test", "b.a.test", "c.b.a.test", "other"));
+                var (status, _) = await mesh.SendAsync(call);
+                Assert.Contains($" {status}", (await mesh.ExplainAsync(call))["route"], StringComparison.Ordinal);
+                statuses.Add(status);
+            }
+        }
+
+        Assert.InRange(statuses.Count, 25, 61);
+        var toApi = new MeshCall("edge", "GET", "/", "Host:api.test");
+        Assert.Equal((200, "api /"), await mesh.SendAsync(toApi));
+        Assert.DoesNotContain((await mesh.ExplainAsync(toApi)).Values, step => step.StartsWith("error", StringComparison.Ordinal));
+        await mesh.ApplyAsync("{'Kind':'service-intentions','Name':'api','Sources':[{'Name':'web','Action':'allow'}]}");
+        Assert.Equal(403, (await mesh.SendAsync(toApi)).Status);
+        Assert.StartsWith("error", (await mesh.ExplainAsync(toApi))["intention"], StringComparison.Ordinal);
+
+        string Pick(params string[] choices) => choices[random.Next(choices.Length)];
+
+        string Rule(int status) => $$"""
+            {'Precedence':{{random.Next(3)}},'Route':{'Response':{'StatusCode':{{status}} },'Match':{'HTTP':{
+             '{{Pick("PathExact", "PathPrefix", "PathRegex")}}':'{{Pick(Paths)}}'{{Pick("", ",'Methods':['PUT']", ",'CaseInsensitive':true")}} } } } }
+            """;
+    }
+
+    private static string Route(string name, string listeners, string hosts, string rules) =>
+        $"{{'Kind':'attached-route','Name':'{name}',{Parent},'Listeners':[{listeners}],'Hostnames':[{hosts}],'Rules':[{rules}]}}";
+}
