@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Authorization;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
@@ -121,6 +122,10 @@ public sealed partial class ProxyEngine : IAsyncDisposable
 
         var (drain, pending, reporter) = (new DrainState(options.Buffers), new PendingConnections(), _reporter);
         var tcp = new TcpProxy(_identity, _rateLimiter, reporter, options.MaxAttempts, clock, log);
+        _gateways = new GatewayMonitor(GatewaysInUse, clock, rng, log);
+        var origination = new TlsOrigination(_files);
+        var dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, origination, _gateways) { Network = options.Network };
+        (_egress, _hosts) = (CreateEgressRouter(), CreateDestinationHosts(dialer, rng));
         _services = ForwarderServices();
         _app = new AppPool(options, _sockets, clock);
         _exposed = new AppPool(options, _sockets, clock);
@@ -128,23 +133,20 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         var forwarding = new ForwardingServices(options, _tokens, _tracer, reporter, metrics.Retries, drain, clock, rng);
         var mirrors = new RequestMirror(_identity, metrics.Mirrors, clock, log);
         var sessions = HasSessions ? new GatewaySessions(_redis!, options.SessionLifetime, metrics.Sessions) : null;
-        var outbound = new OutboundPipeline(forwarding, host => _model.Route(host), new RetryingSender(_identity, clock), mirrors);
+        var outbound = new OutboundPipeline(forwarding, host => _model.Route(host), new RetryingSender(_identity, clock), mirrors, _hosts);
         var inbound = new InboundPipeline(forwarding, _rateLimiter, _app, outbound, metrics.Authorization);
         var ingress = new IngressPipeline(forwarding, _rateLimiter, sessions, _responseCache, outbound);
         var yarp = new YarpSender(_services.GetRequiredService<IHttpForwarder>(), options, clock);
         _dispatcher = new RequestDispatcher(forwarding, yarp, inbound, outbound, ingress, new ExposedPathForwarder(_exposed));
 
-        var passthrough = new OriginalDestinationProxy(options.PassthroughConnectTimeout, clock, log);
-        _outbound = new OutboundHandler(_http, outbound, ingress, tcp, passthrough, _relays, options, metrics.Bounds, clock, log);
+        _outbound = new OutboundHandler(_http, outbound, ingress, tcp, _egress, _relays, options, metrics.Bounds, clock, log);
         _inboundTls = new InboundTls(_identity, outside, options, metrics.Bounds, clock, log);
         _inbound = new InboundHandler(
             _inboundTls, _authorizer, _rateLimiter, _identity, _http, inbound,
-            _app, tcp, new PermissiveInbound(_app, _relays, reporter, metrics), reporter, options, metrics, clock);
+            _app, tcp, new PermissiveInbound(_app, _relays, reporter, metrics), reporter, options, metrics, clock, _hosts);
         _ingress = new IngressHandler(_outbound, _identity, options, clock);
         _sniPassthrough = new SniPassthroughHandler(tcp, _relays, options.HandshakeTimeout, clock, log);
 
-        _gateways = new GatewayMonitor(GatewaysInUse, clock, rng, log);
-        var dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, new TlsOrigination(_files), _gateways);
         _renewals = new RenewalClient(dialer, clock, log);
         RoutedCluster Create(Cluster config, ProxySnapshot snapshot) => new(
             config, snapshot.Service, dialer, _identity, options, metrics, clock, rng, log, snapshot.Inbound is { IsPod: true });
@@ -169,7 +171,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
     /// <summary>Whether a peer still knows an open connection by an earlier certificate.</summary>
     internal bool HasUnannouncedRenewals => _renewals.HasUnannounced(_identity.Current);
 
-    private IEnumerable<RoutedCluster> AllClusters => _model.Clusters.Values.Concat(_direct.Clusters);
+    private IEnumerable<ClusterState> AllClusters => _model.Clusters.Values.Concat(_direct.Clusters).Concat(_hosts.Clusters);
 
     /// <summary>Starts Kestrel; ports are bound by snapshots.</summary>
     public Task StartAsync(CancellationToken cancellation = default) => _http.StartAsync(_dispatcher, cancellation);

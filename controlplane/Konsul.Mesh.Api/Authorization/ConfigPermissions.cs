@@ -39,6 +39,9 @@ internal static class ConfigPermissions
     public static void RequireWrite(RequestAccess access, ConfigEntry entry)
     {
         RequireWrite(access, entry.Kind, entry.Name);
+
+        // Every workload may write its own service-defaults, but must not open a way out of the mesh with them.
+        if (entry is ServiceDefaults { Destination: not null }) access.Require(AclResource.Intention, AclAccess.Write, entry.Name);
         RequireTargets(access, entry);
     }
 

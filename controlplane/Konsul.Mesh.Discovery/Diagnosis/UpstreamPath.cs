@@ -12,6 +12,9 @@ namespace Konsul.Mesh.Discovery.Diagnosis;
 /// <param name="Table">Null if every call goes to the upstream's own cluster.</param>
 public sealed record UpstreamPath(string Listener, ServiceProtocol Protocol, ImmutableArray<ClusterTarget> Clusters, RouteTable? Table)
 {
+    /// <summary>The <see cref="Listener"/> of captured traffic.</summary>
+    public const string Captured = "transparent proxy";
+
     public string Service => Clusters[0].Service;
 
     public string Datacenter => Clusters[0].Datacenter;

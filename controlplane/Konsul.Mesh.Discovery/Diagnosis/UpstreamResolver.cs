@@ -6,6 +6,7 @@ using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
@@ -46,6 +47,8 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
         if (SpecOf(proxy) is not { } spec || CaptureTranslator.Of(view.Config, spec.Service, proxy.Proxy!) is not { } capture)
             return null;
         var chain = OutboundTranslator.ChainOf(view, spec, UpstreamTarget.Of(destination, options.Datacenter), _domain, _cache);
+        if (Destinations.Contains(view, destination))
+            return DestinationsOf(spec.Service).Any(r => r.Service == destination) ? PathOf(UpstreamPath.Captured, chain) : null;
         var isMeshed = chain.Clusters.Any(c => !c.IsIn(options.Datacenter) || _cache.Facts(view, c.Service).IsMeshed);
         var isExcluded = spec.IsPod && chain is { Table: null, Clusters: [var only] }
             && Healthy(only) is [_, ..] pods && pods.TrueForAll(e => e.IsExcluded());
@@ -57,7 +60,7 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
             : spec.IsPod && IsPermissive(destination) && !_cache.Scope(view, spec, _domain).Services.Contains(destination)
                 ? Passthrough.Permissive
             : Passthrough.None;
-        return PathOf("transparent proxy", chain) with { Passthrough = passthrough, IsByAddress = isByAddress };
+        return PathOf(UpstreamPath.Captured, chain) with { Passthrough = passthrough, IsByAddress = isByAddress };
     }
 
     public GatewayPaths Routes(string gateway) =>
@@ -65,6 +68,13 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
 
     /// <summary>The healthy endpoints of a gateway's backend that have no sidecar.</summary>
     public int Plaintext(ClusterTarget target) => target.Backend is null ? 0 : Healthy(target).Count(e => e.IsPlaintext);
+
+    public bool IsTransparent(ServiceInstance proxy) =>
+        SpecOf(proxy) is { } spec && CaptureTranslator.Of(view.Config, spec.Service, proxy.Proxy!) is not null;
+
+    /// <inheritdoc cref="EgressPolicy.Routes"/>
+    public IReadOnlyList<DestinationRoute> DestinationsOf(string caller) =>
+        EgressPolicy.Routes(view, caller, options.Datacenter, name => _cache.Policy(view, name, options.DefaultAllow));
 
     /// <summary>The listeners of an ingress gateway, as it receives them.</summary>
     public IReadOnlyList<IngressPort> Listeners(ServiceInstance gateway) =>

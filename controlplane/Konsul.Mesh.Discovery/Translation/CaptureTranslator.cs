@@ -33,8 +33,7 @@ internal static class CaptureTranslator
 
         var port = new[] { registration.OutboundListenerPort, own?.TransparentProxy?.OutboundListenerPort ?? 0, common?.TransparentProxy?.OutboundListenerPort ?? 0 }
             .FirstOrDefault(p => p > 0);
-        var mesh = entries.Find(MeshConfig.KindWord, MeshConfig.KindWord) as MeshConfig;
-        return new TransparentProxyListener(port > 0 ? port : TransparentProxyListener.DefaultPort, mesh?.TransparentProxy?.MeshDestinationsOnly ?? false);
+        return new(port > 0 ? port : TransparentProxyListener.DefaultPort, EgressPolicy.DeniesPassthrough(entries, service));
     }
 
     /// <summary>Whether callers may name a single instance by its own address.</summary>

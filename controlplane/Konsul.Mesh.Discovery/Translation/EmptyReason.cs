@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
@@ -13,6 +14,7 @@ public static class EmptyReason
     public const string SidecarsDown = "its sidecars are down or cannot reach the servers";
     public const string Unhealthy = "every instance fails a health check";
     public const string EmptySubset = "no healthy instance is in this subset";
+    public const string NoGateway = "no healthy terminating gateway links this Destination";
     public const string NoPort = "no instance has an address, a port and a weight";
 
     /// <param name="target">In this datacenter, without a ready endpoint.</param>
@@ -21,6 +23,7 @@ public static class EmptyReason
     {
         var (catalog, isVisible) = (view.Catalog, sees ?? (static _ => true));
         var proxies = EndpointsTranslator.Instances(view, target.Service).Where(isVisible).ToList();
+        if ((sees is null || proxies.Count > 0) && Destinations.Contains(view, target.Service)) return NoGateway;
         if (proxies.Count == 0)
             return catalog.Instances(target.Service).Any(isVisible) ? NoSidecar : sees is null ? NotRegistered : Unreadable;
         if (proxies.TrueForAll(p => p.Kind == ServiceKind.TerminatingGateway)

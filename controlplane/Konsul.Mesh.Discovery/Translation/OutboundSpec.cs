@@ -14,6 +14,9 @@ namespace Konsul.Mesh.Discovery.Translation;
 internal sealed record OutboundSpec(
     string Service, bool IsPod, bool Captures, string GatewayMode, OutboundSpec.Declared[] Upstreams, DiscoveryOptions Options)
 {
+    /// <summary>Set for every transparent proxy, because Destinations are not in the directory.</summary>
+    public bool CapturesDestinations { get; init; }
+
     public static OutboundSpec Of(ProxyRegistration proxy, bool isPod, bool captures, DiscoveryOptions options)
     {
         var settings = ProxyConfigValues.Upstreams(proxy).ToList();
@@ -25,6 +28,7 @@ internal sealed record OutboundSpec(
 
     public bool Equals(OutboundSpec? other) =>
         other is not null && Upstreams.SequenceEqual(other.Upstreams) && Options == other.Options
+        && CapturesDestinations == other.CapturesDestinations
         && (Service, IsPod, Captures, GatewayMode) == (other.Service, other.IsPod, other.Captures, other.GatewayMode);
 
     public override int GetHashCode() => HashCode.Combine(Service, Upstreams.Length, Upstreams.FirstOrDefault()?.Port);

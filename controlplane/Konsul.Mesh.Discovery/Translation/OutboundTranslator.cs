@@ -44,8 +44,15 @@ internal static class OutboundTranslator
             Reach(target, ChainOf(view, spec, target, domain, cache), byHost: !spec.IsPod);
         }
 
+        var destinations = !spec.CapturesDestinations ? []
+            : EgressPolicy.Routes(view, service, options.Datacenter, name => cache.Policy(view, name, options.DefaultAllow), topics);
+        foreach (var target in destinations.Select(route => UpstreamTarget.Of(route.Service, options.Datacenter)))
+        {
+            Reach(target, ChainOf(view, spec, target, domain, cache), byHost: false);
+        }
+
         var translation = reached.Complete(resources, topics, view, domain, options, cache, remote);
-        translation = translation with { Spec = spec, PrefersNear = reached.PrefersNear(view) };
+        translation = translation with { Spec = spec, PrefersNear = reached.PrefersNear(view), Destinations = destinations };
         if (scope is null)
         {
             return translation;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Discovery.Translation;
@@ -41,4 +42,6 @@ public sealed record ProxyTranslation(string Service, ResourceSet Resources, IRe
 
     /// <summary>Whether a sidecar balances any upstream by locality.</summary>
     internal bool PrefersNear { get; init; }
+
+    internal ImmutableArray<DestinationRoute> Destinations { get; init; } = [];
 }

@@ -35,7 +35,7 @@ internal static class TerminatingTranslator
         if (view.Config.Find(TerminatingGateway.KindWord, gateway.Name) is TerminatingGateway entry
             && entry.Services.Any(s => Intention.IsWildcard(s.Name)))
         {
-            topics.Add(Topic.Services);
+            topics.UnionWith([Topic.Services, Topic.ConfigEntries(ServiceDefaults.KindWord)]);
         }
 
         List<EncodedResource> resources = [cache.TrustBundle(view, domain), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
@@ -63,6 +63,7 @@ internal static class TerminatingTranslator
             resources.Add(cache.Intentions(view, link.Service, options.DefaultAllow));
             resources.AddRange(RateLimitsTranslator.Translate(view, link.Service, () => view.Catalog.Instances(gateway.Name).Count()));
             topics.UnionWith(RateLimitsTranslator.Topics(view, link.Service));
+            topics.UnionWith(Destinations.DeclaredFor(view, link.Service).Select(Topic.Connect));
             topics.UnionWith([Topic.Service(link.Service), .. IntentionsTranslator.Topics(link.Service), .. ClusterRules.Topics(gateway.Name, link.Service)]);
         }
 
@@ -80,6 +81,7 @@ internal static class TerminatingTranslator
         Protocol = Enum.TryParse<ServiceProtocol>(view.Config.DeclaredProtocolOf(link.Service), ignoreCase: true, out var protocol) ? protocol : ServiceProtocol.Auto,
         ConnectTimeout =
             view.Config.Resolver(link.Service) is { ConnectTimeout.Ticks: > 0 } own ? own.ConnectTimeout : target.ConnectTimeout,
+        Destination = Destinations.Find(view, link.Service),
         Outside = new OutsideRules
         {
             CaFile = link.Outside!.CaFile,

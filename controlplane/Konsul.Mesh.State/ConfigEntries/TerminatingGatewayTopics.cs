@@ -14,8 +14,11 @@ internal static class TerminatingGatewayTopics
     {
         foreach (var name in (gateway as TerminatingGateway)?.Services.Select(s => s.Name) ?? [])
         {
-            draft.Topics.UnionWith(
-                Intention.IsWildcard(name) ? draft.Catalog.ServiceIndexes.Select(s => Topic.Connect(s.Key)) : [Topic.Connect(name)]);
+            draft.Topics.UnionWith(Intention.IsWildcard(name) ? Linkable(draft).Select(Topic.Connect) : [Topic.Connect(name)]);
         }
     }
+
+    private static IEnumerable<string> Linkable(StateDraft draft) => draft.Catalog.ServiceIndexes.Select(s => s.Key).Concat(
+        draft.Config.Entries.From(new(ServiceDefaults.KindWord, "")).Select(e => e.Value).TakeWhile(e => e is ServiceDefaults)
+            .Where(e => e is ServiceDefaults { Destination: not null }).Select(e => e.Name));
 }

@@ -41,7 +41,12 @@ public sealed record GatewayLink(string Gateway, string Kind, string Service)
             from service in view.Catalog.Services()
             where Intention.Covers(any.Service, service.Name)
             where !named.Contains((any.Port, service.Name)) && IsApplication(view, service.Name) && (any.Outside is null || IsOutside(view, service.Name))
-            select any with { Service = service.Name, FromWildcard = true });
+            select any with { Service = service.Name, FromWildcard = true }).Concat(
+            from any in links
+            where any.Outside is not null && Intention.IsWildcard(any.Service)
+            from service in Destinations.DeclaredFor(view, any.Service)
+            where !named.Contains((0, service)) && Destinations.Contains(view, service)
+            select any with { Service = service, FromWildcard = true });
     }
 
     /// <summary>The instances of ingress gateways that lead to a service.</summary>
@@ -61,11 +66,14 @@ public sealed record GatewayLink(string Gateway, string Kind, string Service)
 
     /// <summary>The index of the last possible change to <see cref="TerminatingInstances"/> or their health.</summary>
     public static ulong TerminatingInstancesIndex(StateView view, string service) =>
-        GatewaysTo(view, service).Select(view.Catalog.ServiceIndex).Append(view.Config.IndexOf(TerminatingGateway.KindWord)).Max();
+        GatewaysTo(view, service).Select(view.Catalog.ServiceIndex).Append(view.Config.IndexOf(TerminatingGateway.KindWord))
+            .Append(Destinations.IsRegistered(view, service) ? 0 : view.Config.IndexOf(ServiceDefaults.KindWord)).Max();
 
-    private static IEnumerable<string> GatewaysTo(StateView view, string service) =>
+    /// <summary>The terminating gateways that link a service.</summary>
+    public static IEnumerable<string> GatewaysTo(StateView view, string service) =>
         from gateway in view.Config.OfKind(TerminatingGateway.KindWord).OfType<TerminatingGateway>()
-        where gateway.Services.Any(s => s.Name == service || (Intention.Covers(s.Name, service) && IsApplication(view, service) && IsOutside(view, service)))
+        where gateway.Services.Any(s => s.Name == service || (Intention.Covers(s.Name, service)
+                && ((IsApplication(view, service) && IsOutside(view, service)) || Destinations.Contains(view, service))))
         select gateway.Name;
 
     /// <summary>Wildcards do not cover services that have their own sidecars.</summary>

@@ -9,11 +9,11 @@ public static class KnownServices
 {
     private const int MaxEdits = 2;
 
-    /// <summary>Whether it has an instance or a sidecar, or config entries that lead to other services.</summary>
+    /// <summary>Whether it has an instance or a sidecar, or config entries that lead to other services or hosts.</summary>
     public static bool Contains(StateView view, string service) =>
         view.Catalog.HasService(service) || view.Catalog.ConnectInstances(service).Any()
         || view.Config.Router(service) is not null || view.Config.Splitter(service) is not null
-        || view.Config.Resolver(service)?.Redirect is not null;
+        || view.Config.Resolver(service)?.Redirect is not null || Destinations.Contains(view, service);
 
     /// <summary>The registered service of the same namespace whose name is nearly the same; null if there is none.</summary>
     public static string? Nearest(StateView view, string service, Func<string, bool> isVisible)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
@@ -92,8 +93,10 @@ internal static class DefaultsRules
         foreach (var address in destination.Addresses)
         {
             Rule.Require(
-                IPAddress.TryParse(address, out _) || (Uri.CheckHostName(address) == UriHostNameType.Dns && !address.Contains('*')),
-                "Destination.Addresses", $"Destination.Addresses: \"{DisplayText.Of(address)}\" is neither an IP address nor a host name");
+                IPAddress.TryParse(address, out _) || (Uri.CheckHostName(address) == UriHostNameType.Dns && !address.Contains('*'))
+                    || DestinationModel.IsPattern(address),
+                "Destination.Addresses",
+                $"Destination.Addresses: \"{DisplayText.Of(address)}\" is not a host name, *.domain, IP address or CIDR range");
         }
 
         Rule.Require(

@@ -12,6 +12,8 @@ public static class EntryFeatures
         ServiceDefaults { Destination: not null } => ServerFeatures.Egress,
         IAttachedEntry => ServerFeatures.GatewayApi,
         ServiceRouter router when router.Routes.Any(HasExtendedFields) => ServerFeatures.GatewayApi,
+        MeshConfig { TransparentProxy: { MeshDestinationsOnlyNamespaces: [_, ..] } or { SharedDestinationNamespaces: [_, ..] } } =>
+            ServerFeatures.Egress,
         _ => null,
     };
 

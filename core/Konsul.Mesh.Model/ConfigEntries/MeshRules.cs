@@ -18,6 +18,8 @@ internal static class MeshRules
         Rule.OneOf(
             "HTTP.Incoming.RequestNormalization.HeadersWithUnderscoresAction", normalization?.HeadersWithUnderscoresAction ?? "",
             "ALLOW", "REJECT_REQUEST", "DROP_HEADER");
+        Namespaces("TransparentProxy.MeshDestinationsOnlyNamespaces", mesh.TransparentProxy?.MeshDestinationsOnlyNamespaces ?? []);
+        Namespaces("TransparentProxy.SharedDestinationNamespaces", mesh.TransparentProxy?.SharedDestinationNamespaces ?? []);
         return mesh;
     }
 
@@ -35,6 +37,14 @@ internal static class MeshRules
                 suite.StartsWith("TLS_", StringComparison.Ordinal) && suite.Length <= 64, $"{at}.CipherSuites",
                 $"{at}.CipherSuites: unknown cipher suite \"{DisplayText.Of(suite)}\"");
             Rule.Require(low < 3, $"{at}.CipherSuites", $"{at}: CipherSuites cannot be set when TLSMinVersion is TLSv1_3");
+        }
+    }
+
+    private static void Namespaces(string at, IEnumerable<string> names)
+    {
+        foreach (var (i, reason) in names.Select(Names.CheckName).Index())
+        {
+            Rule.Require(reason is null, $"{at}[{i}]", $"{at}[{i}] {reason}");
         }
     }
 

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
@@ -52,7 +53,9 @@ public static class SupportedSettings
     private static void Defaults(ServiceDefaults defaults)
     {
         Extensions(defaults.EnvoyExtensions);
-        Reject(defaults.Destination is not null, "Destination", "register the external service and link it to a terminating gateway");
+        Reject(
+            defaults.Destination?.Addresses.Any(a => ExternalHost.Normalize(a) is null && !DestinationModel.IsPattern(a)) == true,
+            "Destination.Addresses", "write an internationalized name in Punycode");
         Rule.Require(
             defaults.ExternalSni.Length == 0 || Names.IsHostName(defaults.ExternalSni), "ExternalSNI", "ExternalSNI must be a host name");
         Upstream("UpstreamConfig.Defaults", defaults.UpstreamConfig?.Defaults);

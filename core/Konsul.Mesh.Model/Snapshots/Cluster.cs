@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Identity;
 
 namespace Konsul.Mesh.Model.Snapshots;
@@ -32,6 +33,9 @@ public sealed record Cluster
 
     /// <summary>Connection settings for an external service without sidecars; unset otherwise.</summary>
     public OutsideRules? Outside { get; init; }
+
+    /// <summary>On a terminating gateway, the hosts that callers may ask for. Such a cluster has no endpoints.</summary>
+    public DestinationModel? Destination { get; init; }
 
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
 

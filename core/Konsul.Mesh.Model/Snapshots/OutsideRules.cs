@@ -16,4 +16,7 @@ public sealed record OutsideRules
 
     /// <summary>Preserves the caller's Host header.</summary>
     public bool KeepHost { get; init; }
+
+    /// <summary>Refuses loopback and link-local addresses. The gateway sets it for the hosts of a Destination.</summary>
+    public bool IsRemoteOnly { get; init; }
 }

@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using Konsul.Mesh.Model.Egress;
+
 namespace Konsul.Mesh.Model.Snapshots;
 
 /// <summary>The listener for the app's redirected outbound connections, which recovers their original destination.</summary>
@@ -6,4 +9,6 @@ namespace Konsul.Mesh.Model.Snapshots;
 public sealed record TransparentProxyListener(int Port, bool MeshOnly)
 {
     public const int DefaultPort = 15001;
+
+    public ImmutableArray<DestinationRoute> Destinations { get; init => field = value.IsDefaultOrEmpty ? [] : value; } = [];
 }

@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Model.Versioning;
 /// <summary>The features that proxies announce on their discovery stream.</summary>
 public static class ProxyFeatures
 {
+    /// <summary>Routes or serves Destinations, and reports passthrough traffic.</summary>
+    public const string Egress = "egress";
+
     /// <summary>Accepts callers from namespaces other than <c>default</c>.</summary>
     public const string Namespaces = "namespaces";
 
@@ -14,7 +17,7 @@ public static class ProxyFeatures
     public const string TrafficReports = "traffic_reports";
 
     /// <summary>The features of this build.</summary>
-    public static ImmutableArray<string> Current { get; } = [ExtendedRoutes, Namespaces, TrafficReports];
+    public static ImmutableArray<string> Current { get; } = [Egress, ExtendedRoutes, Namespaces, TrafficReports];
 
     /// <summary>The features of a proxy that this build knows.</summary>
     /// <param name="announced">Empty from 0.1.0.</param>

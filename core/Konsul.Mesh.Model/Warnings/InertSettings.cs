@@ -51,6 +51,9 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
         (ServiceDefaults { ExternalSni.Length: > 0 }, "MeshGateway") => "mesh gateways cannot route an ExternalSNI",
         (TransparentProxyConfig, "OutboundListenerPort") when entry is ServiceDefaults { Mode: "direct" } => "Mode is direct",
         (ServiceDefaults { Mode: "direct", MutualTlsMode: "permissive" }, "MutualTLSMode") => "Mode is direct",
+        (MeshTransparentProxy { MeshDestinationsOnly: true }, "MeshDestinationsOnlyNamespaces") =>
+            "MeshDestinationsOnly applies to every namespace",
+        (ServiceResolver, "Subsets") when entries.Defaults(entry.Name)?.Destination is not null => "a Destination has no instances",
         (InstanceRateLimit { RequestsPerSecond: 0 }, "RequestsMaxBurst") => "RequestsPerSecond is not set",
         (UpstreamHealthCheck { Type: not "grpc" }, "Service") => "Type is not grpc",
         (UpstreamHealthCheck { Type: not "http" }, "Path") => "Type is not http",

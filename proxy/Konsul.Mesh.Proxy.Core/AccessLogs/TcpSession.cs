@@ -32,10 +32,13 @@ internal sealed class TcpSession
     /// <summary>Set for peers and ingress clients.</summary>
     public ConnectionState? Connection { get; init; }
 
-    /// <summary>The SNI by which a mesh gateway routed the connection.</summary>
+    /// <summary>The SNI by which a mesh gateway routed the connection, or its host outside the mesh.</summary>
     public string? ServerName { get; init; }
 
     public ClusterState? Cluster { get; init; }
+
+    /// <summary>Names one host of a Destination to the endpoints of <see cref="Cluster"/>.</summary>
+    public string? UpstreamSni { get; init; }
 
     public EndpointState? Endpoint { get; set; }
 

@@ -62,7 +62,10 @@ internal partial class ClusterState
 
     public TrafficRecorders Traffic { get; }
 
-    public CircuitBreaker Circuit => _circuit ?? Activate();
+    public CircuitBreaker Circuit => _circuit ?? Parent?.Circuit ?? Activate();
+
+    /// <summary>For one host of a Destination, the cluster whose limits and metrics it shares.</summary>
+    public ClusterState? Parent { get; init; }
 
     /// <summary>Null until the first use of a cluster whose metrics are deferred.</summary>
     public CircuitBreaker? ActiveCircuit => _circuit;
@@ -185,7 +188,7 @@ internal partial class ClusterState
             series.Total.Set(total);
             series.Healthy.Set(total - _excluded.Count(e => !e.Endpoint.IsSilent));
             series.Ejected.Set(_excluded.Count);
-            series.Redirected.Set(_isRedirected ? 1 : 0);
+            series.Redirected.Set(_isRedirected || _model.Config.Destination is not null ? 1 : 0);
         }
     }
 

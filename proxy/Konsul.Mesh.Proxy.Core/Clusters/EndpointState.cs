@@ -158,7 +158,7 @@ internal sealed class EndpointState(
     public async Task<Stream> DialAsync(
         PeerCredentials credentials, SslApplicationProtocol protocol, CancellationToken cancellation, SslApplicationProtocol? preferred =
         null,
-        bool sendsFirst = false)
+        bool sendsFirst = false, string? sni = null)
     {
         var start = time.GetTimestamp();
         if (Reachability.IsAbandoned)
@@ -170,7 +170,8 @@ internal sealed class EndpointState(
 
         try
         {
-            var stream = await dialer.DialAsync(target, credentials, protocol, preferred, cancellation, sendsFirst);
+            var named = sni is null ? target : target with { Sni = sni };
+            var stream = await dialer.DialAsync(named, credentials, protocol, preferred, cancellation, sendsFirst);
             load.ConnectSucceeded();
             Reachability.DialSucceeded(stream is PeerStream { IsMultiplexed: true } shared ? shared : null);
             _lastDialError = "";

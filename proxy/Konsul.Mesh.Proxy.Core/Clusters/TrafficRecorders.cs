@@ -22,6 +22,9 @@ internal sealed class TrafficRecorders(MeshMetrics metrics, TrafficLabels labels
     /// <summary>From the peer's certificate, on the destination.</summary>
     public string SourceDatacenter { get; init; } = "";
 
+    /// <summary>For passthrough traffic, the HOST:PORT of its edge. The metrics do not name it.</summary>
+    public string? Authority { get; init; }
+
     public TcpRecorder Tcp => _tcp.Value;
 
     public RequestRecorder Http(bool isGrpc) => isGrpc ? _grpc.Value : _http.Value;
@@ -62,8 +65,10 @@ internal sealed class TrafficRecorders(MeshMetrics metrics, TrafficLabels labels
         var isInbound = labels.Reporter == Reporter.Destination;
         var key = new EdgeKey(
             isInbound,
-            labels is { MutualTls: true, SourceService.Length: > 0 } ? QualifiedName.Of(labels.SourceNamespace, labels.SourceService) : "",
-            QualifiedName.Of(labels.DestinationNamespace, labels.DestinationService),
+            (labels.MutualTls || !isInbound) && labels.SourceService.Length > 0
+                ? QualifiedName.Of(labels.SourceNamespace, labels.SourceService)
+                : "",
+            Authority ?? QualifiedName.Of(labels.DestinationNamespace, labels.DestinationService),
             isInbound ? SourceDatacenter : labels.DestinationDatacenter,
             labels.DestinationSubset,
             protocol);

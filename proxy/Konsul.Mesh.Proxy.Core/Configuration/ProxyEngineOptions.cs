@@ -177,6 +177,8 @@ public sealed record ProxyEngineOptions
 
     public PeakEwmaOptions Balancing { get; init; } = new();
 
+    internal HostNetwork Network { get; init; } = new();
+
     internal HttpPoolOptions ToPoolOptions() => new()
     {
         MaxConnections = MaxLocalConnections,

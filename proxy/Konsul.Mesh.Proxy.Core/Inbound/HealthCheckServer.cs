@@ -14,7 +14,9 @@ internal static class HealthCheckServer
             return;
         }
 
-        var probe = peer.ExternalService is { } service ? tcp.CanConnectAsync(service) : CanConnectAsync(peer, app);
+        // A Destination has no one host to check.
+        var probe = peer.ExternalService is { Model.Config.Destination: not null } ? Task.FromResult(true)
+            : peer.ExternalService is { } service ? tcp.CanConnectAsync(service) : CanConnectAsync(peer, app);
         var reply = await probe ? ConnectReply.Connected : ConnectReply.Failed;
         await ConnectReply.SendAsync(connection, reply);
     }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Security;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
@@ -28,7 +29,8 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 internal sealed class InboundHandler(
     InboundTls handshakes, ConnectionAuthorizer authorizer, RateLimiter rateLimiter, IdentityState identity,
     KestrelHost http, InboundPipeline pipeline, AppPool app, TcpProxy tcp, PermissiveInbound permissive,
-    RequestReporter reporter, ProxyEngineOptions options, MeshMetrics metrics, TimeProvider time) : IConnectionHandler
+    RequestReporter reporter, ProxyEngineOptions options, MeshMetrics metrics, TimeProvider time, DestinationHosts hosts)
+    : IConnectionHandler
 {
     private readonly ConcurrentDictionary<(SpiffeId Peer, string Service, ServiceProtocol Protocol), TrafficRecorders> _traffic = new();
     private readonly RenewalServer _renewals = new(identity, options.HandshakeTimeout, time);
@@ -164,7 +166,20 @@ internal sealed class InboundHandler(
     {
         Count(state);
         var replyTo = peer.ExpectsReply ? connection : null;
-        return state is { ExternalService: { } outside, Denied: false }
+        ClusterState? outside = state.Denied ? null : state.ExternalService;
+        if (outside?.Model.Config.Destination is { } destination)
+        {
+            var host = peer.Sni ?? destination.OnlyHost;
+            outside = hosts.Find(outside, host);
+            state.DestinationHost ??= outside;
+            if (!ExternalHost.IsAddress(host))
+            {
+                sniffer ??= new HttpSniffer(connection, time) { IsOpaque = true };
+                sniffer.AllowedHosts = destination;
+            }
+        }
+
+        return outside is not null
             ? tcp.RelayAsync(state.Listener, outside, connection, state.Remote, state, sniffer: sniffer, replyTo: replyTo)
             : RelayAsync(state, connection, sniffer, replyTo);
     }

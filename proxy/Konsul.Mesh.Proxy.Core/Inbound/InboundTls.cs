@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
@@ -52,7 +53,13 @@ internal sealed class InboundTls(
                 await tls.AuthenticateAsServerAsync(
                     async (_, hello, _, cancellation) =>
                     {
-                        outside = services.Find(hello.ServerName)
+                        if (DestinationSni.Split(hello.ServerName ?? "") is var (host, rest)
+                            && services.Find(rest) is { Model.Config.Destination: not null } destination)
+                        {
+                            (outside, sni) = (destination, host);
+                        }
+
+                        outside ??= services.Find(hello.ServerName ?? "")
                             ?? throw new AuthenticationException($"No linked service matches SNI \"{hello.ServerName}\".");
                         var service = outside.Model.Config;
                         var serviceIdentity = await identities!.GetAsync(service.Service, cancellation);

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
@@ -9,6 +10,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
@@ -20,7 +22,7 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>Handles connections from the local app: detects the protocol and serves them as HTTP or TCP.</summary>
 internal sealed class OutboundHandler(
-    KestrelHost http, OutboundPipeline outbound, RequestPipeline ingress, TcpProxy tcp, OriginalDestinationProxy passthrough,
+    KestrelHost http, OutboundPipeline outbound, RequestPipeline ingress, TcpProxy tcp, EgressRouter egress,
     OpenTcpConnections relays, ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time, ILogger log) : IConnectionHandler
 {
     private long _lastId;
@@ -30,7 +32,7 @@ internal sealed class OutboundHandler(
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         var model = listener.Model;
-        var destination = model.Capture is null ? null : OriginalDestination.Of(client);
+        var destination = model.Capture is null ? null : options.Network.OriginalDestinationOf(client);
 
         // The source address of a connection to a local address is that address. Traffic within a pod needs no intention.
         var isOwnPod = destination is not null && model.Capture!.IsPod
@@ -52,7 +54,14 @@ internal sealed class OutboundHandler(
         {
             pending.Dispose();
             await LoopAffinity.Spread(client);
-            await PassThroughAsync(model.Capture!.MeshOnly && !isOwnPod, client, destination);
+            EgressRouter.Match? match = null;
+            using (relays.Enter(client))
+            {
+                if (isOwnPod) await egress.RelayWithinPodAsync(client, destination);
+                else match = await egress.RouteAsync(listener, model.Capture!, client, destination);
+            }
+
+            if (match is not null) await ServeDestinationAsync(listener, client, destination, match, pending);
             return;
         }
 
@@ -124,17 +133,34 @@ internal sealed class OutboundHandler(
         await tcp.RelayAsync(listener, cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer);
     }
 
-    private async Task PassThroughAsync(bool meshOnly, SocketStream client, IPEndPoint destination)
+    private async Task ServeDestinationAsync(
+        ListenerState listener, SocketStream client, IPEndPoint destination, EgressRouter.Match match, PendingConnections.Entry pending)
     {
-        if (meshOnly)
+        var sniffer = new HttpSniffer(LoopAffinity.Stay(client), time);
+        if (match.Route is { } route)
         {
-            log.LogDebug("Rejected a connection to {Destination}: not a mesh destination.", destination);
-            client.Reset();
-            return;
+            if (listener.Model.Capture?.ClusterOf(route) is not { Model.Config: var config } cluster
+                || DestinationSni.For(match.Host, config.Sni) is not { } sni)
+            {
+                log.LogDebug("Rejected a connection to {Host}: its cluster is missing, or the name is too long.", match.Host);
+                client.Reset();
+                return;
+            }
+
+            if (config.Protocol == ServiceProtocol.Tcp
+                || (config.Protocol == ServiceProtocol.Auto && ClientPreface.Peek(client).Protocol == DetectedProtocol.Unknown))
+            {
+                var routed = cluster.Routes?.Connection() ?? cluster;
+                using var entry = relays.Enter(client);
+                await tcp.RelayAsync(
+                    listener, routed, client, client.RemoteEndPoint, sniffer: config.Protocol == ServiceProtocol.Tcp ? null : sniffer,
+                    serverName: match.Host, sni: routed == cluster ? sni : null);
+                if (!sniffer.IsHttp) return;
+            }
         }
 
-        using var entry = relays.Enter(client);
-        await passthrough.RelayAsync(client, destination);
+        var isHttp2 = await sniffer.IsHttp2Async(options.ClientKeepAlive);
+        await ServeHttpAsync(listener, client, client, isHttp2, destination, pending, sniffer.Input, isEgress: true);
     }
 
     private async ValueTask<DetectedProtocol> ProtocolOfAsync(ServiceProtocol declared, SocketStream client)
@@ -153,7 +179,7 @@ internal sealed class OutboundHandler(
     }
 
     private Task ServeHttpAsync(ListenerState listener, SocketStream client, Stream stream, bool isHttp2, IPEndPoint? destination,
-        PendingConnections.Entry pending, Stream? input = null)
+        PendingConnections.Entry pending, Stream? input = null, bool isEgress = false)
     {
         var isFromOutside = listener.Model.Ingress is not null;
         var guarded = isHttp2 && isFromOutside
@@ -174,6 +200,7 @@ internal sealed class OutboundHandler(
         {
             Pending = pending,
             Destination = destination,
+            IsEgress = isEgress,
             ServerName = (stream as SslStream)?.TargetHostName,
         };
     }

@@ -1,6 +1,8 @@
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
@@ -12,7 +14,8 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 /// <summary>Requests to a service: route, inject faults, edit, then send with retries. Gateways end with these stages too.</summary>
 /// <param name="byHost">The cluster of a normalized host.</param>
 internal sealed class OutboundPipeline(
-    ForwardingServices services, Func<string, RoutedCluster?> byHost, RetryingSender sender, RequestMirror mirrors)
+    ForwardingServices services, Func<string, RoutedCluster?> byHost, RetryingSender sender, RequestMirror mirrors,
+    DestinationHosts hosts)
     : RequestPipeline(services)
 {
     private readonly RoutePolicy _defaultPolicy =
@@ -22,7 +25,8 @@ internal sealed class OutboundPipeline(
     public override RequestDestination Resolve(ProxyRequest request)
     {
         var listener = request.Connection.Listener.Model;
-        return new(request.Connection.Destination is { } address
+        return new(request.Connection.IsEgress ? EgressRequests.FindDestination(request)
+            : request.Connection.Destination is { } address
             ? listener.Capture?.Find(address)
             : listener.Cluster ?? byHost(HostName.Of(request.Header("Host"))));
     }
@@ -50,6 +54,16 @@ internal sealed class OutboundPipeline(
         if (request.Destination.Cluster is not { } cluster)
         {
             return new(Unroutable(request));
+        }
+
+        if (request.Connection.IsEgress)
+        {
+            EgressRequests.AddOriginalAddress(request);
+        }
+        else if (cluster.Model.Config.Destination is not null)
+        {
+            request.Cluster = EgressRequests.FindHost(request, cluster, hosts);
+            return request.Cluster is null ? new(EgressRequests.Misdirected) : sender.SendAsync(request, _defaultPolicy);
         }
 
         var rule = request.Destination.Routes?.Match(request);
@@ -145,5 +159,6 @@ internal sealed class OutboundPipeline(
     /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one pass through.</summary>
     private static LocalReply Unroutable(ProxyRequest request) => request.Connection.Destination is null
         ? LocalReply.NoRoute
+        : request.Connection.IsEgress ? EgressRequests.Misdirected with { ClosesConnection = true }
         : LocalReply.Unavailable(ResponseFlag.UH, "no healthy upstream") with { ClosesConnection = true };
 }

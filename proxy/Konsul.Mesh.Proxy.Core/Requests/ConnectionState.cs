@@ -51,10 +51,17 @@ internal sealed class ConnectionState
     /// <summary>On a terminating gateway, the external service that the peer requested.</summary>
     public RoutedCluster? ExternalService { get; init; }
 
+    /// <summary>On a terminating gateway, the host of a Destination that a TCP connection is relayed to.</summary>
+    public ClusterState? DestinationHost { get; set; }
+
+    /// <summary>Whether a captured connection leaves the mesh, so that each request's Host selects a Destination.</summary>
+    public bool IsEgress { get; init; }
+
     /// <summary>The destination service.</summary>
     public string Service => ExternalService?.Model.Config.Service ?? Listener.Model.Service;
 
     /// <summary>The SNI of the client's handshake, on ingress ports and in pods; null or empty if it sent none.</summary>
+    /// <remarks>On a terminating gateway, only the host of a Destination that it names.</remarks>
     public string? ServerName { get; init; }
 
     /// <summary>Where a peer's traffic goes; null if nothing here serves it any more. Looked up once per configuration.</summary>

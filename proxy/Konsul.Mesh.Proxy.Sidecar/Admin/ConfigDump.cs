@@ -29,7 +29,7 @@ internal static class ConfigDump
                 .Select(r => new JsonObject { ["host"] = r.Host, ["cluster"] = r.Cluster }),
             new JsonObject(tables.OrderBy(t => t.Cluster, StringComparer.Ordinal).Select(t => KeyValuePair.Create(
                 t.Cluster, Redacted(JsonNode.Parse(JsonFormatter.Default.Format(RouteTableMapping.ToWire(t))))))),
-            clusters.Select(c => Of(c.Cluster, snapshot.Clusters.ContainsKey(c.Cluster.Name))),
+            clusters.Select(c => Of(c.Cluster, snapshot)),
             clusters.SelectMany(c => c.Endpoints.Select(endpoint => Of(c.Cluster.Name, endpoint))),
             discovery.Intentions?.Intentions.Select(Of) ?? [],
             discovery.Intentions is { } intentions ? Lower(intentions.Default) : "deny",
@@ -39,7 +39,7 @@ internal static class ConfigDump
             (cluster.Name, () => new(cluster, snapshot.Endpoints.GetValueOrDefault(cluster.Name, []), null));
     }
 
-    private static JsonObject Of(Cluster c, bool isLoaded) => new()
+    private static JsonObject Of(Cluster c, ProxySnapshot snapshot) => new()
     {
         ["name"] = c.Name,
         ["service"] = c.Service,
@@ -62,7 +62,11 @@ internal static class ConfigDump
             }
             : null,
         ["failover"] = new JsonArray([.. c.Failover.Select(f => (JsonNode)f)]),
-        ["loaded"] = isLoaded,
+        ["loaded"] = snapshot.Clusters.ContainsKey(c.Name),
+        ["destination"] =
+            (c.Destination ?? snapshot.Inbound?.Capture?.Destinations.FirstOrDefault(r => r.Cluster == c.Name)?.Destination) is { } hosts
+                ? new JsonObject { ["addresses"] = new JsonArray([.. hosts.Addresses.Select(a => (JsonNode)a)]), ["port"] = hosts.Port }
+                : null,
     };
 
     private static JsonObject Of(string cluster, Endpoint i) => new()

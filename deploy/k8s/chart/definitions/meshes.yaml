@@ -34,6 +34,8 @@ spec:
                   type: object
                   properties:
                     meshDestinationsOnly: {type: boolean}
+                    meshDestinationsOnlyNamespaces: {type: array, items: {type: string}}
+                    sharedDestinationNamespaces: {type: array, items: {type: string}}
                 allowEnablingPermissiveMutualTLS:
                   description: Allows mutualTLSMode permissive in ServiceDefaults and ProxyDefaults.
                   type: boolean

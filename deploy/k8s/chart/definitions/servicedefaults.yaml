@@ -172,7 +172,7 @@ spec:
                           partition: {type: string}
                           peer: {type: string}
                 destination:
-                  description: Not supported. Link the external service to a terminating gateway instead.
+                  description: Hosts outside the mesh, reached through a terminating gateway that links this name.
                   type: object
                   properties:
                     addresses: {type: array, items: {type: string}}

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Loops;
@@ -24,6 +25,8 @@ internal sealed class MeshDialer(
     private readonly ConcurrentDictionary<PeerStream, bool> _open = new();
 
     public SocketTransport Sockets => sockets;
+
+    public HostNetwork Network { get; init; } = new();
 
     /// <summary>The open connections to peers that negotiated an ALPN protocol.</summary>
     public IEnumerable<PeerStream> Connections => _open.Select(c => c.Key);
@@ -78,7 +81,8 @@ internal sealed class MeshDialer(
         PeerCertificateValidator? validator = null;
         try
         {
-            var connecting = sendsFirst && target.Address is IPEndPoint && EventLoop.Current is { } loop
+            var connecting = target.Outside is { IsRemoteOnly: true } ? ConnectRemoteAsync(target, either.Token)
+                : sendsFirst && target.Address is IPEndPoint && EventLoop.Current is { } loop
                 ? LoopStream.ConnectAsync(loop, target.Address, either.Token, sendsFirst)
                 : sockets.ConnectAsync(target.Address, either.Token);
             plain = await connecting;
@@ -142,6 +146,19 @@ internal sealed class MeshDialer(
                 Reason = target.Outside is null ? "" : limit.IsCancellationRequested ? "connect timeout" : "connection failed",
             };
         }
+    }
+
+    /// <summary>Connects to the very addresses that it has checked, so DNS rebinding gains nothing.</summary>
+    private async ValueTask<SocketStream> ConnectRemoteAsync(PeerTarget target, CancellationToken cancellation)
+    {
+        const string Refusal = "the host is a loopback or link-local address";
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var resolved = target.Address is DnsEndPoint name
+            ? await Network.ResolveAsync(name.Host, name.Port, cancellation)
+            : [(IPEndPoint)target.Address];
+        return Array.FindAll(resolved, endpoint => !Network.IsLocal(endpoint.Address)) is [_, ..] remote
+            ? await HappyEyeballs.RaceAsync(remote, async (to, attempt) => await sockets.ConnectAsync(to, attempt), time, cancellation)
+            : throw new DialException($"{target}: {Refusal}.") { Reason = Refusal };
     }
 
     private static string Explain(Exception e, PeerTarget target, PeerCertificateValidator? validator, bool timedOut) => e switch

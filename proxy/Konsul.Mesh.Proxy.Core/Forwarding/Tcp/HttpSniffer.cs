@@ -1,4 +1,6 @@
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
@@ -14,7 +16,13 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
     /// <summary>The client's bytes from the first one on.</summary>
     public PeekableStream Input { get; } = new(client);
 
-    public bool IsHttp => _isHttp2Server || _protocol is DetectedProtocol.Http1 or DetectedProtocol.Http2;
+    public bool IsHttp => !IsOpaque && (_isHttp2Server || _protocol is DetectedProtocol.Http1 or DetectedProtocol.Http2);
+
+    /// <summary>Relays HTTP like any other protocol.</summary>
+    public bool IsOpaque { get; init; }
+
+    /// <summary>If set, the relay refuses a client whose first bytes name any other host, which may share the server's address.</summary>
+    public DestinationModel? AllowedHosts { get; set; }
 
     /// <summary>Reads for as long as the client is silent or has sent only the beginning of a common method.</summary>
     public async Task ReadAsync(TimeSpan timeout)
@@ -62,6 +70,13 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
             await PeekAsync();
         }
 
+        if (!IsHttp && AllowedHosts is not null && !await NamesAllowedHostAsync())
+        {
+            traffic?.Flag = ResponseFlag.NR;
+            new RelayEnd(client).Reset();
+            return sent;
+        }
+
         if (!IsHttp)
         {
             traffic?.IsAbandoned = Input is { HasEnded: true, Peeked.IsEmpty: true };
@@ -98,6 +113,20 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
         {
             return false;
         }
+    }
+
+    private async Task<bool> NamesAllowedHostAsync()
+    {
+        // Without a protocol, the server spoke first.
+        while (_protocol is not null && !Input.HasEnded)
+        {
+            if (ClientPreface.Parse(Input.Peeked.Span) is { IsComplete: true } preface)
+                return preface.Host is null || AllowedHosts!.Contains(preface.Host);
+            if (Input.Peeked.Length == PeekableStream.Capacity) return false;
+            await Input.PeekAsync();
+        }
+
+        return true;
     }
 
     private async Task<bool> IsClientNextAsync(PeekableStream server)

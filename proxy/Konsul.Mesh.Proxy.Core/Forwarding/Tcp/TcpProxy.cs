@@ -26,16 +26,18 @@ internal sealed class TcpProxy(
     /// <param name="sniffer">Set while the client may turn out to speak HTTP, which ends the relay and leaves the client open.</param>
     /// <param name="pinned">The only endpoint to try; null to balance.</param>
     /// <param name="replyTo">The client, if it is a peer that waits for a <see cref="ConnectReply"/>.</param>
+    /// <param name="sni">Replaces the cluster's own, on a dedicated connection.</param>
     public async Task RelayAsync(
         ListenerState listener, ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null,
         ReadOnlyMemory<byte> read = default, HttpSniffer? sniffer = null, EndpointState? pinned = null, Stream? replyTo = null,
-        string? serverName = null)
+        string? serverName = null, string? sni = null)
     {
         var traffic = new TcpSession(reporter, cluster.Traffic, listener, from)
         {
             Connection = caller,
             Cluster = cluster,
             ServerName = serverName,
+            UpstreamSni = sni,
         };
         traffic.Flag = ResponseFlag.RL;
         try
@@ -131,7 +133,9 @@ internal sealed class TcpProxy(
         endpoint.Reachability.Watch();
         try
         {
-            stream = await link.ConnectTcpAsync(endpoint.Volume.IsLarge, default);
+            stream = traffic?.UpstreamSni is { } sni && endpoint.Cluster == traffic.Cluster
+                ? await endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sni: sni)
+                : await link.ConnectTcpAsync(endpoint.Volume.IsLarge, default);
             var isConfirmed = await ConnectReply.ReceiveAsync(stream, time);
             traffic?.MayBeDenied = !isConfirmed;
             return stream;

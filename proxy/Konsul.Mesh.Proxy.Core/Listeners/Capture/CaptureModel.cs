@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Routing;
 
@@ -12,8 +13,12 @@ internal sealed class CaptureModel
     private readonly Dictionary<IPAddress, RoutedCluster> _addresses = [];
     private readonly Dictionary<IPEndPoint, RoutedCluster> _external = [];
     private readonly DirectInstances _instances;
+    private readonly ImmutableDictionary<string, RoutedCluster> _clusters;
+    private readonly ILookup<int, DestinationRoute> _destinations;
 
-    private CaptureModel(DirectInstances instances) => _instances = instances;
+    private CaptureModel(
+        DirectInstances instances, ImmutableDictionary<string, RoutedCluster> clusters, TransparentProxyListener capture) =>
+        (_instances, _clusters, _destinations) = (instances, clusters, capture.Destinations.ToLookup(route => route.Destination.Port));
 
     public bool MeshOnly { get; private init; }
 
@@ -32,7 +37,7 @@ internal sealed class CaptureModel
             return null;
         }
 
-        var model = new CaptureModel(instances) { MeshOnly = capture.MeshOnly, IsPod = inbound.IsPod, Loader = loader };
+        var model = new CaptureModel(instances, clusters, capture) { MeshOnly = capture.MeshOnly, IsPod = inbound.IsPod, Loader = loader };
         foreach (var (name, cluster) in snapshot.Clusters)
         {
             if (cluster.VirtualAddress is { } address)
@@ -78,4 +83,11 @@ internal sealed class CaptureModel
         _ports.TryGetValue(destination, out var service) || _addresses.TryGetValue(destination.Address, out service)
             ? service
             : _instances.Find(destination) ?? _external.GetValueOrDefault(destination);
+
+    public IEnumerable<DestinationRoute> DestinationsOn(int port) => _destinations[port];
+
+    public DestinationRoute? FindDestination(string? host, int port) => DestinationRoute.Find(_destinations[port], host, port);
+
+    /// <summary>Null while the cluster has yet to arrive.</summary>
+    public RoutedCluster? ClusterOf(DestinationRoute route) => _clusters.GetValueOrDefault(route.Cluster);
 }

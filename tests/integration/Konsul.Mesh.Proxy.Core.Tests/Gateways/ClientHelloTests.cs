@@ -1,5 +1,5 @@
 using System.Net.Security;
-using Konsul.Mesh.Proxy.Core.Gateways.Mesh;
+using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
 

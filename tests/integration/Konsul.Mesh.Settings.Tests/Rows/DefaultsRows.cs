@@ -93,7 +93,11 @@ internal static class DefaultsRows
             with { Except = AnyRemote | External },
         Warns("ExternalSNI: site.test, +MeshGateway.Mode: local") with { Except = AnyRemote },
         Warns("+BalanceInboundConnections: exact_balance, Mode: direct, +TransparentProxy.OutboundListenerPort: 7"),
-        Warns("+Destination: {Addresses: [site.test], Port: 443}"),
+        Configures(
+            "Protocol: $protocol; service-defaults pay +Destination: {Addresses: [site.test], Port: 443};"
+            + "terminating-gateway out Services: [{Name: pay}]; service-defaults web Mode: transparent",
+            m => m.Snapshot("web").Inbound!.Capture!.Destinations.FirstOrDefault(), ".*443.*site.test.*", NeedsCapture)
+            with { Except = Ingress },
     ];
 
     private static IEnumerable<Row> MeshWide() =>
@@ -103,6 +107,15 @@ internal static class DefaultsRows
         Configures(
             "+TransparentProxy.MeshDestinationsOnly: true; service-defaults web Mode: transparent",
             m => m.Snapshot("web").Inbound!.Capture, ".*True.*", NeedsCapture) with { Except = Ingress },
+        Configures(
+            "+TransparentProxy.MeshDestinationsOnlyNamespaces: [default]; service-defaults web Mode: transparent",
+            m => m.Snapshot("web").Inbound!.Capture!.MeshOnly, "True", NeedsCapture) with { Except = Ingress },
+        Warns("TransparentProxy: {MeshDestinationsOnly: true, +MeshDestinationsOnlyNamespaces: [default]}"),
+        Configures(
+            "+TransparentProxy.SharedDestinationNamespaces: [shop]; service-defaults web Mode: transparent;"
+            + "service-defaults pay Namespace: shop, Destination: {Addresses: [site.test], Port: 443};"
+            + "terminating-gateway out Services: [{Name: pay, Namespace: shop}]",
+            m => m.Snapshot("web").Inbound!.Capture!.Destinations.Length, "1", NeedsCapture) with { Except = Ingress },
         .. In("HTTP.Incoming.RequestNormalization: {...}",
         [
             new("+InsecureDisablePathNormalization: true", "/p/../q <path", @"a /p/\.\./q"),

@@ -89,7 +89,7 @@ internal static class CrdText
         ["redirect"] = "Another service, subset or datacenter that takes all requests.",
         ["requestTimeout"] = "The timeout for a whole request. The default is none.",
         ["routes"] = "The first matching route applies. Other requests go to the service itself.",
-        ["ServiceDefaults.destination"] = "Not supported. Link the external service to a terminating gateway instead.",
+        ["ServiceDefaults.destination"] = "Hosts outside the mesh, reached through a terminating gateway that links this name.",
         ["ServiceIntentions.destination"] = "The identity of the called pods, or * for all in the namespace.",
         ["sources"] = "The callers. A source without a namespace is in the destination's.",
         ["splits"] = "The destinations. Their weights must add up to 100.",

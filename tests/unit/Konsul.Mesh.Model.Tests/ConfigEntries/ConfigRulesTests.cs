@@ -49,7 +49,7 @@ public sealed class ConfigRulesTests
     [InlineData("service-resolver", """ "LoadBalancer":{"HashBalancePercent":125} """, "LoadBalancer.HashBalancePercent", "hash-based policy")]
     [InlineData("service-defaults", """ "UpstreamConfig":{"Defaults":{"HealthCheck":{"Type":"http"}}} """, "UpstreamConfig.Defaults.HealthCheck.Path", "start with '/'")]
     [InlineData("service-defaults", """ "Protocol":"smtp" """, "Protocol", "must be one of tcp, http")]
-    [InlineData("service-defaults", """ "Destination":{"Addresses":["*.x"],"Port":1} """, "Destination.Addresses", "neither an IP address nor a host name")]
+    [InlineData("service-defaults", """ "Destination":{"Addresses":["a.*.x"],"Port":1} """, "Destination.Addresses", "not a host name")]
     [InlineData("service-defaults", """ "UpstreamConfig":{"Overrides":[{"Name":"a"},{"Name":"a"}]} """, "UpstreamConfig.Overrides[1].Name",
         "specified more than once")]
     [InlineData("proxy-defaults", "", "Name", "only \"global\" is supported")]

@@ -11,7 +11,7 @@ public sealed class SupportedSettingsTests
     [InlineData(
         "service-defaults", """ "EnvoyExtensions":[{"Name":"builtin/otel-access-logging","Required":true}] """, "EnvoyExtensions[0]")]
     [InlineData("proxy-defaults", """ "EnvoyExtensions":[{"Name":"builtin/ext-authz"}] """, "EnvoyExtensions[0]")]
-    [InlineData("service-defaults", """ "Destination":{"Addresses":["example.com"],"Port":443} """, "Destination")]
+    [InlineData("service-defaults", """ "Destination":{"Addresses":["bücher.example"],"Port":443} """, "Destination.Addresses")]
     [InlineData("service-defaults", """ "ExternalSNI":"a b" """, "ExternalSNI")]
     [InlineData(
         "service-defaults", """ "UpstreamConfig":{"Defaults":{"EnvoyClusterJSON":"{}"}} """, "UpstreamConfig.Defaults.EnvoyClusterJSON")]

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Konsul.Mesh.Proxy.Core.Gateways.Mesh;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 /// <summary>The first message of a TLS client (RFC 8446 sections 4.1.2 and 5.1), however its bytes are divided into records and packets.</summary>
 internal static class ClientHello

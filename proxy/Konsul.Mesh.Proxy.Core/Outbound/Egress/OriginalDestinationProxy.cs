@@ -1,12 +1,11 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
-namespace Konsul.Mesh.Proxy.Core.Outbound;
+namespace Konsul.Mesh.Proxy.Core.Outbound.Egress;
 
 /// <summary>Relays redirected connections whose destination is outside the mesh to that original destination.</summary>
 internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProvider time, ILogger log)
@@ -16,9 +15,11 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
 
     private int _hasLoggedLoop;
 
+    /// <param name="relay">Gets the upstream connection, which is closed when it returns.</param>
+    /// <param name="failed">Called before the client is reset.</param>
     /// <exception cref="SocketException">The connection failed.</exception>
     /// <exception cref="OperationCanceledException">The connect timeout expired.</exception>
-    public async Task RelayAsync(SocketStream client, IPEndPoint destination)
+    public async Task RelayAsync(SocketStream client, IPEndPoint destination, Func<SocketStream, Task> relay, Action? failed = null)
     {
         if (_own.ContainsKey(((IPEndPoint)client.RemoteEndPoint!).Port))
         {
@@ -41,10 +42,11 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
             using var limit = new CancellationTokenSource(connectTimeout, time);
             await using var upstream = await BoundSocket.ConnectAsync(socket, destination, client, limit.Token);
             SocketTuning.Apply(upstream);
-            await TcpRelay.BetweenAsync(client, upstream, null, default);
+            await relay(upstream);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
+            failed?.Invoke();
             client.Reset();
             throw;
         }
