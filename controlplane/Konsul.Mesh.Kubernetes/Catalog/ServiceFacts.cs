@@ -10,9 +10,10 @@ internal static class ServiceFacts
 {
     public const string MeshGateway = "mesh-gateway";
     public const string IngressGateway = "ingress-gateway";
+    public const string TerminatingGateway = "terminating-gateway";
 
     /// <summary>Names in the default namespace that no pod or Service may take.</summary>
-    public static IReadOnlyList<string> ReservedNames { get; } = [Names.ServerService, MeshGateway, IngressGateway];
+    public static IReadOnlyList<string> ReservedNames { get; } = [Names.ServerService, MeshGateway, IngressGateway, TerminatingGateway];
 
     /// <summary>An ExternalName Service has none.</summary>
     public static IEnumerable<V1ServicePort> TcpPorts(this V1Service service) =>

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model.ConfigEntries;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Trust;
@@ -12,6 +13,7 @@ internal sealed class LoginSetup(ServerClient server, string ns, TimeProvider ti
 {
     private const string Managed = "Managed by konsul-controller";
     private const string RulesPath = $"/v1/acl/binding-rules?authmethod={SidecarDefaults.AuthMethod}";
+    private const string LinksPath = $"/v1/catalog/gateway-services/{ServiceFacts.TerminatingGateway}";
 
     private const string GatewayRules = """
         node_prefix "" { policy = "read" }
@@ -25,11 +27,33 @@ internal sealed class LoginSetup(ServerClient server, string ns, TimeProvider ti
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private static readonly string[] Gateways = [ServiceFacts.MeshGateway, ServiceFacts.IngressGateway];
 
-    public Task RunAsync(CancellationToken cancellationToken) => new ServerWatch(server, time, log).RunAsync(RulesPath, async rules =>
-    {
-        await EnsureAsync(rules.AsArray(), cancellationToken);
-        return Pause;
-    }, cancellationToken);
+    private string? _terminatingRole;
+
+    public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
+        new ServerWatch(server, time, log).RunAsync(RulesPath, async rules =>
+        {
+            await EnsureAsync(rules.AsArray(), cancellationToken);
+            return Pause;
+        }, cancellationToken),
+        new ServerWatch(server, time, log).RunAsync(LinksPath, async links =>
+        {
+            await PutRoleAsync(await TerminatingRoleAsync(cancellationToken), TerminatingRules(links.AsArray()), cancellationToken);
+            return ServerWatch.PauseAfter(links.AsArray().Count);
+        }, cancellationToken));
+
+    /// <summary>Names each linked service. A prefix rule for a wildcard link would let the gateway pose as meshed services too.</summary>
+    private static string TerminatingRules(JsonArray links) => RulesOf(ServiceFacts.TerminatingGateway) + string.Concat(
+        from link in links
+        where (string?)link!["GatewayKind"] == TerminatingGateway.KindWord
+        let rule = $"service \"{link!["Service"]!["Name"]}\" {{ policy = \"write\" }}"
+        select link!["Service"]!["Namespace"] is { } space ? $"namespace \"{space}\" {{ {rule} }}\n" : $"{rule}\n");
+
+    private static string RulesOf(string gateway) => $"service \"{gateway}\" {{ policy = \"write\" }}\n{GatewayRules}\n";
+
+    /// <summary>Roles are replicated, but a wildcard links different services in each datacenter.</summary>
+    private async Task<string> TerminatingRoleAsync(CancellationToken cancellationToken) => _terminatingRole ??=
+        $"konsul-{ServiceFacts.TerminatingGateway}-{(await server.GetAsync("/v1/agent/self", cancellationToken))!["Config"]!["Datacenter"]}"
+            .Replace('.', '_');
 
     /// <summary>Sidecars come first: policies and roles are written in the primary datacenter, which may be unreachable.</summary>
     private async Task EnsureAsync(JsonArray rules, CancellationToken cancellationToken)
@@ -48,25 +72,21 @@ internal sealed class LoginSetup(ServerClient server, string ns, TimeProvider ti
             },
         };
         var existing = await server.GetAsync($"/v1/acl/auth-method/{SidecarDefaults.AuthMethod}", cancellationToken);
-        await PutAsync("auth-method", method, existing);
+        await PutAsync("auth-method", method, existing, cancellationToken);
         var exclusions = ServiceFacts.ReservedNames.Prepend("").Select(name => $"pod.service != \"{name}\"");
         await BindAsync("pods", string.Join(" and ", exclusions), "service", "${pod.service}");
 
         foreach (var gateway in Gateways)
         {
-            // Also the name of the gateway's ServiceAccount.
-            var name = $"konsul-{gateway}";
-            await PutNamedAsync("policy", name, "Rules", $"service \"{gateway}\" {{ policy = \"write\" }}\n{GatewayRules}\n");
-            await PutNamedAsync("role", name, "Policies", new JsonArray(new JsonObject { ["Name"] = name }));
-            await BindAsync(gateway, $"serviceaccount.namespace == \"{ns}\" and serviceaccount.name == \"{name}\"", "role", name);
+            await PutRoleAsync($"konsul-{gateway}", RulesOf(gateway), cancellationToken);
+            await BindAsync(gateway, RunsAs(gateway), "role", $"konsul-{gateway}");
         }
 
-        var isAgent = $"serviceaccount.namespace == \"{ns}\" and serviceaccount.name == \"konsul-agent\"";
-        await BindAsync("agents", isAgent, "node", "${pod.node}");
+        await BindAsync("agents", RunsAs("agent"), "node", "${pod.node}");
+        var role = await TerminatingRoleAsync(cancellationToken);
+        await BindAsync(ServiceFacts.TerminatingGateway, RunsAs(ServiceFacts.TerminatingGateway), "role", role);
 
-        async Task PutNamedAsync(string kind, string name, string field, JsonNode value) => await PutAsync(
-            kind, new JsonObject { ["Name"] = name, ["Description"] = Managed, [field] = value },
-            await server.GetAsync($"/v1/acl/{kind}/name/{name}", cancellationToken));
+        string RunsAs(string component) => $"serviceaccount.namespace == \"{ns}\" and serviceaccount.name == \"konsul-{component}\"";
 
         // A rule has no name, so its description identifies it. Two leaders may each have created one.
         async Task BindAsync(string purpose, string selector, string type, string name)
@@ -81,18 +101,27 @@ internal sealed class LoginSetup(ServerClient server, string ns, TimeProvider ti
                 ["BindType"] = type,
                 ["BindName"] = name,
             };
-            await PutAsync("binding-rule", desired, found.FirstOrDefault());
+            await PutAsync("binding-rule", desired, found.FirstOrDefault(), cancellationToken);
             foreach (var duplicate in found.Skip(1))
                 await server.DeleteAsync($"/v1/acl/binding-rule/{duplicate!["ID"]}", cancellationToken);
         }
+    }
 
-        async Task PutAsync(string kind, JsonObject desired, JsonNode? actual)
-        {
-            if (Includes(actual, desired))
-                return;
-            await server.PutAsync(actual?["ID"] is { } id ? $"/v1/acl/{kind}/{id}" : $"/v1/acl/{kind}", desired, cancellationToken);
-            log.LogInformation("Wrote ACL {Kind} \"{Name}\"", kind, (string?)(desired["Name"] ?? desired["Description"]));
-        }
+    private async Task PutRoleAsync(string name, string rules, CancellationToken cancellationToken)
+    {
+        await PutNamedAsync("policy", "Rules", rules);
+        await PutNamedAsync("role", "Policies", new JsonArray(new JsonObject { ["Name"] = name }));
+
+        async Task PutNamedAsync(string kind, string field, JsonNode value) => await PutAsync(
+            kind, new JsonObject { ["Name"] = name, ["Description"] = Managed, [field] = value },
+            await server.GetAsync($"/v1/acl/{kind}/name/{name}", cancellationToken), cancellationToken);
+    }
+
+    private async Task PutAsync(string kind, JsonObject desired, JsonNode? actual, CancellationToken cancellationToken)
+    {
+        if (Includes(actual, desired)) return;
+        await server.PutAsync(actual?["ID"] is { } id ? $"/v1/acl/{kind}/{id}" : $"/v1/acl/{kind}", desired, cancellationToken);
+        log.LogInformation("Wrote ACL {Kind} \"{Name}\"", kind, (string?)(desired["Name"] ?? desired["Description"]));
     }
 
     /// <summary>Whether every desired field has its value. The server adds others, such as IDs.</summary>

@@ -212,6 +212,26 @@ ingressGateway:
   affinity: {}
   priorityClassName: ""
 
+# Carries traffic out of the mesh, to the services of the terminating-gateway config entry named "terminating-gateway".
+terminatingGateway:
+  enabled: false
+  replicas: 2
+  # A Secret for the entry's CAFile, CertFile and KeyFile, mounted at /var/run/konsul/tls.
+  tlsSecret: ""
+  autoscaling:
+    enabled: false
+    minReplicas: 2
+    maxReplicas: 10
+    targetCPUUtilizationPercentage: 70
+    targetMemoryUtilizationPercentage: 80
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 256Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
 # Lets replicas share rate limits. Without Redis, each proxy counts alone.
 redis:
   # Run one Redis, without persistence, in the release's namespace.

@@ -107,7 +107,8 @@ public sealed partial class ChartTests
     [Theory]
     [InlineData("konsul-server", "StatefulSet/konsul-server")]
     [InlineData("konsul-controller", "Deployment/konsul-controller")]
-    [InlineData("konsul-proxy", "Deployment/konsul-mesh-gateway", "Deployment/konsul-ingress-gateway")]
+    [InlineData(
+        "konsul-proxy", "Deployment/konsul-mesh-gateway", "Deployment/konsul-ingress-gateway", "Deployment/konsul-terminating-gateway")]
     public async Task Options_SetByTheChart_AreInTheProgramsHelp(string program, params string[] workloads)
     {
         Assert.SkipUnless(File.Exists(Path.Combine(Programs.Folder, program)), $"no {program} in {Programs.Folder}");

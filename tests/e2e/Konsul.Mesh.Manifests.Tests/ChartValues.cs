@@ -12,6 +12,7 @@ internal static class ChartValues
     private const string Agent = "DaemonSet/konsul-agent";
     private const string Mesh = "Deployment/konsul-mesh-gateway";
     private const string Ingress = "Deployment/konsul-ingress-gateway";
+    private const string Terminating = "Deployment/konsul-terminating-gateway";
 
     public static readonly Dictionary<string, (string Set, string Object, string Expected)[]> Groups = new()
     {
@@ -43,6 +44,9 @@ internal static class ChartValues
             ("injector.resources.limits.memory=96Mi", Injector, "memory: 96Mi"),
             ("meshGateway.enabled=true", Mesh, "--kind=mesh,--service=mesh-gateway"),
             ("meshGateway.replicas=6", Mesh, "replicas:6"),
+            ("terminatingGateway.enabled=true", Terminating, "--kind=terminating,--service=terminating-gateway"),
+            ("terminatingGateway.replicas=7", Terminating, "replicas:7"),
+            ("terminatingGateway.tlsSecret=origins", Terminating, "secretName:origins"),
             ("meshGateway.advertiseAddress=192.0.2.7", Mesh, "--service-address=192.0.2.7"),
             ("ingressGateway.enabled=true", Ingress, "--kind=ingress,--service=ingress-gateway"),
             ("ingressGateway.replicas=7", Ingress, "replicas:7"),
@@ -60,7 +64,7 @@ internal static class ChartValues
             ("metrics.prometheusRule.enabled=true", "PrometheusRule/konsul-rules", "Server {{ $labels.instance }} is not renewing"),
             ("metrics.dashboards.enabled=true", "ConfigMap/konsul-dashboards", "uid: konsul-control-plane"),
             .. Pod("server", Servers), .. Pod("controller", "Deployment/konsul-controller"), .. Pod("redis", "Deployment/konsul-redis"),
-            .. Pod("meshGateway", Mesh), .. Pod("ingressGateway", Ingress),
+            .. Pod("meshGateway", Mesh), .. Pod("ingressGateway", Ingress), .. Pod("terminatingGateway", Terminating),
         ],
         ["secondary"] =
         [
@@ -84,6 +88,7 @@ internal static class ChartValues
             ("crds.enabled=true", "CustomResourceDefinition/konsulclusters.konsul.io", "group:konsul.io"),
             ("crds.keep=false", "CustomResourceDefinition/konsulclusters.konsul.io", "metadata:{labels:"),
             .. Gateway("meshGateway", "konsul-mesh-gateway"), .. Gateway("ingressGateway", "konsul-ingress-gateway"),
+            .. Autoscaling("terminatingGateway", "konsul-terminating-gateway"),
         ],
         ["gateway api"] =
         [
@@ -135,9 +140,14 @@ internal static class ChartValues
 
     private static (string, string, string)[] Gateway(string values, string name) =>
     [
-        ($"{values}.enabled=true", $"PodDisruptionBudget/{name}", "maxUnavailable:1"),
+        .. Autoscaling(values, name),
         ($"{values}.service.type=LoadBalancer", $"Service/{name}", "type:LoadBalancer"),
         ($"{values}.service.annotations.zone=a", $"Service/{name}", "annotations:{zone:a}"),
+    ];
+
+    private static (string, string, string)[] Autoscaling(string values, string name) =>
+    [
+        ($"{values}.enabled=true", $"PodDisruptionBudget/{name}", "maxUnavailable:1"),
         ($"{values}.autoscaling.enabled=true", $"Deployment/{name}", "spec:{strategy:{rollingUpdate:{maxSurge:25%,maxUnavailable:0}}"),
         ($"{values}.autoscaling.minReplicas=3", $"HorizontalPodAutoscaler/{name}", "minReplicas:3"),
         ($"{values}.autoscaling.maxReplicas=9", $"HorizontalPodAutoscaler/{name}", "maxReplicas:9"),

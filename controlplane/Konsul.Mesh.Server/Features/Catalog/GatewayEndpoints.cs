@@ -13,6 +13,8 @@ namespace Konsul.Mesh.Server.Features.Catalog;
 /// <summary><c>/v1/catalog/gateway-services/</c>: the services behind a gateway.</summary>
 internal sealed class GatewayEndpoints(BlockingQueries queries) : IEndpoints
 {
+    private static readonly string[] Kinds = [TerminatingGateway.KindWord, IngressGateway.KindWord, ServiceDefaults.KindWord];
+
     public IEnumerable<ApiRoute> Routes =>
     [
         new ApiRoute("/v1/catalog/gateway-services/", "Missing gateway name") { AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
@@ -23,9 +25,12 @@ internal sealed class GatewayEndpoints(BlockingQueries queries) : IEndpoints
         var gateway = context.Qualify(context.Parameter);
         var links = await queries.ReadAsync(
             context,
-            [Topic.Services, Topic.ConfigEntry(TerminatingGateway.KindWord, gateway), Topic.ConfigEntry(IngressGateway.KindWord, gateway)],
+            [
+                Topic.Services, Topic.ConfigEntries(ServiceDefaults.KindWord), Topic.ConfigEntry(TerminatingGateway.KindWord, gateway),
+                Topic.ConfigEntry(IngressGateway.KindWord, gateway),
+            ],
             view => new BlockingResult<List<GatewayLink>>(
-                Math.Max(view.Catalog.ServicesIndex, Math.Max(view.Config.IndexOf(TerminatingGateway.KindWord), view.Config.IndexOf(IngressGateway.KindWord))),
+                Math.Max(view.Catalog.ServicesIndex, Kinds.Max(view.Config.IndexOf)),
                 [.. GatewayLink.Of(view, gateway).Where(l => context.Sees.Service(gateway) && context.Sees.Service(l.Service))]));
         await context.JsonAsync(w => w.WriteList(links, Write));
     }

@@ -1,6 +1,6 @@
 {{- include "konsul.resolveSecrets" . }}
 {{- $v := .Values }}
-{{- range $kind, $gateway := dict "mesh" $v.meshGateway "ingress" $v.ingressGateway }}
+{{- range $kind, $gateway := dict "mesh" $v.meshGateway "ingress" $v.ingressGateway "terminating" $v.terminatingGateway }}
 {{- if $gateway.enabled }}
 {{- $component := print $kind "-gateway" }}
 {{- $self := list $ $component }}
@@ -42,6 +42,11 @@ spec:
       automountServiceAccountToken: false
       # The preStop sleep + --drain-timeout + 5.
       terminationGracePeriodSeconds: 45
+      {{- if eq $kind "terminating" }}
+      # Otherwise a Service "example" in a namespace "com" would receive the traffic for example.com.
+      dnsConfig:
+        options: [{name: ndots, value: "1"}]
+      {{- end }}
       {{- include "konsul.pod" (list $ $component $gateway 1654) | nindent 6 }}
       containers:
         - name: konsul-proxy
@@ -64,7 +69,7 @@ spec:
             - --login-method=kubernetes
             - --login-bearer-token-file=/var/run/konsul/login/token
             {{- end }}
-            {{- if $gateway.tlsSecret }}
+            {{- if and (eq $kind "ingress") $gateway.tlsSecret }}
             - --cert-file=/var/run/konsul/tls/tls.crt
             - --key-file=/var/run/konsul/tls/tls.key
             {{- end }}
@@ -140,6 +145,7 @@ spec:
         - name: cache
           emptyDir: {medium: Memory, sizeLimit: 64Mi}
         {{- include "konsul.tmpVolume" $ | nindent 8 }}
+{{- if $gateway.service }}
 ---
 apiVersion: v1
 kind: Service
@@ -155,6 +161,7 @@ spec:
     {{- include "konsul.selector" $self | nindent 4 }}
   ports:
     {{- toYaml $ports | nindent 4 }}
+{{- end }}
 {{- with $gateway.autoscaling }}
 {{- if .enabled }}
 ---

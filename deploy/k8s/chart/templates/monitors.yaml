@@ -40,7 +40,7 @@ metadata:
 spec:
   selector:
     matchExpressions:
-      - {key: app.kubernetes.io/name, operator: In, values: [konsul-mesh-gateway, konsul-ingress-gateway]}
+      - {key: app.kubernetes.io/name, operator: In, values: [konsul-mesh-gateway, konsul-ingress-gateway, konsul-terminating-gateway]}
   podMetricsEndpoints:
     - {port: metrics, interval: {{ $monitor.interval }}, relabelings: {{ $relabelings }}}
 ---

@@ -199,9 +199,14 @@ public sealed class CatalogSyncTests : IAsyncLifetime
     [Fact]
     public async Task Run_LoginSetup_RestoresOnlyWhatIsMissing()
     {
-        string[] rules = ["node ${pod.node}", "role konsul-ingress-gateway", "role konsul-mesh-gateway", "service ${pod.service}"];
+        string[] rules =
+        [
+            "node ${pod.node}", "role konsul-ingress-gateway", "role konsul-mesh-gateway", "role konsul-terminating-gateway-dc1",
+            "service ${pod.service}",
+        ];
         _running.Add(new LoginSetup(_client, "konsul-system", _time, NullLogger.Instance).RunAsync(_stop.Token));
         await UntilAsync(RulesAsync, rules);
+        await UntilAsync(() => RowsAsync("/v1/acl/roles", r => $"role {r["Name"]}"), rules[1..^1]);
         _writes.Bodies.Clear();
 
         var listed = (await _client.GetAsync("/v1/acl/binding-rules", _stop.Token))!.AsArray();
