@@ -1,13 +1,15 @@
 import { successStatus, type Stats } from '../api/traffic';
 import { serviceHref } from '../app/router';
 import { count, latency, none, percent, rate } from '../lib/format';
+import { isExternalHost } from '../lib/names';
 import { Badge, Status } from './Status';
 import type { Column } from './Table';
 
 /** Callers outside the mesh have no name, and wildcards no page. */
 export function ServiceLink({ name }: { name: string }) {
   if (!name || name === 'unknown') return <span class="muted">Outside the mesh</span>;
-  return name.includes('*') ? <span class="name">{name}</span> : <a class="name" href={serviceHref(name)}>{name}</a>;
+  if (name.includes('*') || isExternalHost(name)) return <span class="name">{name}</span>;
+  return <a class="name" href={serviceHref(name)}>{name}</a>;
 }
 
 export function SuccessRate({ stats: { SuccessRate: ratio } }: { stats: Stats }) {

@@ -24,3 +24,6 @@ export function bestMatches(search: string, names: readonly string[], limit: num
   const rank = (name: string) => (name.toLowerCase() === wanted ? 0 : split(name).Name.toLowerCase().startsWith(wanted) ? 1 : 2);
   return names.filter((name) => matches(search, name)).sort((a, b) => rank(a) - rank(b)).slice(0, limit);
 }
+
+/** Passthrough traffic is reported under HOST:PORT, which is not a service. */
+export const isExternalHost = (name: string) => name.includes(':');

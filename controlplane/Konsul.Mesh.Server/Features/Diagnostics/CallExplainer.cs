@@ -2,6 +2,7 @@ using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State.Queries;
@@ -23,6 +24,9 @@ internal sealed class CallExplainer
     private readonly CallQuery _query;
     private readonly IngressMatch? _ingress;
 
+    /// <summary>Set if the destination was given as HOST:PORT.</summary>
+    private readonly (string Host, int Port)? _external;
+
     public CallExplainer(MeshFacts facts, string source, string destination, CallQuery query)
     {
         _query = query;
@@ -33,11 +37,18 @@ internal sealed class CallExplainer
         _callers = facts.ProxiesOf(_source);
         if (_callers.Exists(facts.IsProxy))
             _callers = _callers.FindAll(facts.IsProxy);
+        _external = ExternalHost.Parse(destination);
+        if (_external is var (host, port) && _callers.Exists(facts.Resolver.IsTransparent)
+            && DestinationRoute.Find(facts.Resolver.DestinationsOf(_source), host, port) is { } route && facts.Sees.Service(route.Service))
+        {
+            _destination = destination = route.Service;
+        }
+
         _declared =
         [
             .. from proxy in _callers
                let path = facts.Resolver.Declared(proxy).OrderBy(p => p.Datacenter != facts.Datacenter)
-                   .FirstOrDefault(p => p.Service == destination) ?? facts.Resolver.Implied(proxy, destination)
+                   .FirstOrDefault(p => p.Service == destination && _external is null) ?? facts.Resolver.Implied(proxy, destination)
                where path is not null
                select (proxy, path),
         ];
@@ -65,7 +76,8 @@ internal sealed class CallExplainer
 
         var received = Path.Protocol == ServiceProtocol.Tcp ? null : Receive();
         var isHidden = !Path.Clusters.All(c => _facts.Sees.Service(c.Service));
-        var stop = isHidden ? "This token may not read every service that the routes lead to."
+        var stop = ExternalHost.IsAuthority(_destination) ? "The call matches no Destination."
+            : isHidden ? "This token may not read every service that the routes lead to."
             : Path.Passthrough != Passthrough.None ? "The call does not use the mesh."
             : _ingress is { Host: null } ? "The gateway does not send the request to this service."
             : null;
@@ -106,7 +118,7 @@ internal sealed class CallExplainer
     /// <summary>The request as the source's proxy accepts it.</summary>
     private SimulatedRequest Receive()
     {
-        var host = _ingress?.Authority ?? (Path.Listener.Contains(':') ? Path.Listener : _destination);
+        var host = _ingress?.Authority ?? _external?.Host ?? (Path.Listener.Contains(':') ? Path.Listener : _destination);
         var request = SimulatedRequest.Of(_query, host).Normalize(_facts.Resolver.Normalizer, _source);
         return _ingress is null ? request : request.Over(_ingress.Listener.Tls is null ? "http" : "https");
     }
@@ -138,6 +150,9 @@ internal sealed class CallExplainer
     {
         if (_callers.Count == 0)
             return Finding.Skipped("The source has no proxy. The other steps assume an upstream with default settings.");
+        var (egress, host) = (new EgressFindings(_facts), _external?.Host ?? ExternalHost.Normalize(HostName.Of(_query.Host)));
+        if (ExternalHost.IsAuthority(_destination)) return egress.Unmatched(_source, _callers, host!, _external!.Value.Port);
+        if (egress.Upstream(_source, _callers, _destination, _declared.Count > 0 ? Path : null, host) is { } obstacle) return obstacle;
         var add = _callers[0].Kind == ServiceKind.ConnectProxy
             ? $"Start its sidecar with `--upstream {_destination}:PORT`, or add the upstream to its registration."
             : _facts.HasAttachedListeners(_source) ? $"Attach a route with the backend {_destination} to the Gateway, and read its status."

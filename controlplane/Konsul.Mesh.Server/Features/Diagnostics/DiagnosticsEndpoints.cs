@@ -7,6 +7,7 @@ using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Federation;
@@ -100,12 +101,14 @@ internal sealed class DiagnosticsEndpoints(
 
     private async Task ExplainAsync(ApiContext context)
     {
-        var (source, destination) = (Required("source"), Required("destination"));
+        var external = ExternalHost.Parse(context.Query.Value("destination"));
+        var source = Required("source");
+        var destination = external is var (host, port) ? ExternalHost.Authority(host, port) : Required("destination");
         context.Access.Require(AclResource.Service, AclAccess.Read, source);
-        context.Access.Require(AclResource.Service, AclAccess.Read, destination);
+        if (external is null) context.Access.Require(AclResource.Service, AclAccess.Read, destination);
         await HasLeaderAsync(context);
         var query = CallQuery.Read(context.Query, state.View);
-        var facts = await FactsAsync(context, destination);
+        var facts = await FactsAsync(context, external is null ? destination : "");
         var call = new CallExplainer(facts, source, destination, query);
         await ResolveAsync(facts, [call.Path], context.Aborted);
         var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();

@@ -122,6 +122,7 @@ internal sealed class PathFindings(MeshFacts facts)
                 "Start the sidecars, and check that their `--server` names the gRPC port (8503 by default) and that they can reach it.",
             EmptyReason.Unhealthy => $"Start or repair the app. `konsulctl service get {service} --all` lists its checks.",
             EmptyReason.EmptySubset => $"Correct the subset's Filter ({target.Subset.Filter}), or start an instance that matches it.",
+            EmptyReason.NoGateway => $"Link {service} in a terminating-gateway entry, and start that gateway.",
             EmptyReason.NoPort => $"Register {service} with a port and a weight above 0.",
             _ => $"Run `konsulctl datacenter list`, and `konsulctl check` against a server of {target.Datacenter}.",
         };

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.State;
 
 namespace Konsul.Mesh.Server.Features.Rehearsal;
@@ -10,6 +11,7 @@ internal sealed class MeshPolicy(StateView view, bool defaultAllow)
 {
     private readonly Dictionary<string, ByteString> _resources = [];
     private readonly Dictionary<string, IntentionPolicy> _policies = [];
+    private readonly Dictionary<string, IReadOnlyList<DestinationRoute>> _destinations = [];
 
     public StateView View => view;
 
@@ -22,4 +24,10 @@ internal sealed class MeshPolicy(StateView view, bool defaultAllow)
     public IntentionPolicy For(string destination) => _policies.TryGetValue(destination, out var known)
         ? known
         : _policies[destination] = SidecarPolicy.Compile(destination, Resource(destination));
+
+    public bool DeniesPassthrough(string source) => EgressPolicy.DeniesPassthrough(view.Config, source);
+
+    /// <summary>The routes of the source's transparent proxies, with cluster names that lack the datacenter.</summary>
+    public IReadOnlyList<DestinationRoute> DestinationsOf(string source) =>
+        _destinations.TryGetValue(source, out var known) ? known : _destinations[source] = EgressPolicy.Routes(view, source, "", For);
 }

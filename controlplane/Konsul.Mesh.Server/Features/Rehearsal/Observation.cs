@@ -3,6 +3,7 @@ using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
 
@@ -16,6 +17,8 @@ internal sealed class Observation
     public Observation(IReadOnlyList<ObservedCall> calls, StateView view, RequestAccess access)
     {
         _access = access;
+        Passthrough = [.. calls.Where(c => ExternalHost.IsAuthority(c.Destination) && access.Sees.Service(c.Source))];
+        calls = [.. calls.Where(c => !ExternalHost.IsAuthority(c.Destination))];
         var reported = calls.Where(c => c.ReportedByDestination).Select(c => (c.Source, c.Destination)).ToHashSet();
         var destinations = calls.Where(ReachedIntentions).SelectMany(ByIdentity).GroupBy(c => c.Destination)
             .Where(d => access.Sees.Note(access.Allows(AclResource.Intention, AclAccess.Read, d.Key)));
@@ -37,6 +40,9 @@ internal sealed class Observation
             : SidecarPolicy.Identities(view, call.Destination).Where(id => id == call.Destination || !reported.Contains((call.Source, id)))
                 .Select(id => call with { Destination = id });
     }
+
+    /// <summary>Connections to HOST:PORT that matched neither a service nor a Destination.</summary>
+    public List<ObservedCall> Passthrough { get; }
 
     /// <summary>By destination.</summary>
     public SortedDictionary<string, List<ObservedCall>> Calls { get; } = new(StringComparer.Ordinal);

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Json;
@@ -39,16 +40,18 @@ internal sealed class RehearsalEndpoints(
         var (window, calls) = traffic.Calls(asked);
         var observed = new Observation(calls, view, context.Access);
         var comparison = new PolicyComparison(before, after, observed);
-        var changes = comparison.Changes();
+        var egress = new EgressComparison(before, after, observed, context.Sees.IntentionsOf);
+        var changes = egress.AddTo(comparison.Changes());
 
         // Calls are judged by their destination's reports, so a gap in those of an unaffected service hides nothing.
-        window = window.About(service => MayEnforce(view, service, comparison.Affects));
-        window = WithGaps(window, context, ReachesHidden(context, proposal), Unjudged(proposal, comparison, observed));
+        window = window.About(service => MayEnforce(view, service, comparison.Affects) || egress.Affects(service));
+        var unjudged = Unjudged(proposal, comparison, egress, observed).Concat(PassthroughGaps(context, egress.Affects));
+        window = WithGaps(window, context, ReachesHidden(context, proposal), unjudged);
         notes.AddRange(proposal.Delete.Where(d => view.Config.Find(ServiceIntentions.KindWord, d) is null)
             .Select(d => $"{d} has no intentions to delete."));
         notes.AddRange(observed.Plaintext.Where(comparison.Affects).Select(Observation.PlaintextNote));
 
-        var total = observed.Calls.Values.Sum(d => d.Sum(c => c.Allowed + c.Denied));
+        var total = observed.Calls.Values.Append(observed.Passthrough).Sum(d => d.Sum(c => c.Allowed + c.Denied));
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
@@ -69,11 +72,14 @@ internal sealed class RehearsalEndpoints(
         context.Access.Require(AclResource.Intention, AclAccess.Read, only ?? Intention.Everything);
         var l7 = TrafficQuery.Flag(context, "l7");
 
+        var isEgress = TrafficQuery.Flag(context, "egress");
+        if (isEgress && (l7 || only is not null)) throw ApiException.BadRequest("egress cannot be combined with destination or l7");
         var view = await queries.ViewAsync(context);
         var (window, calls) = traffic.Calls(TrafficQuery.Window(context));
         var observed = new Observation([.. calls.Select(Suggestion.AsAttempted)], view, context.Access);
         var identities = only is null ? [] : new ServiceAliases(view).Behind(only, context.Sees);
-        var suggestion = new Suggestion(new MeshPolicy(view, defaultAction == IntentionAction.Allow), observed);
+        var policy = new MeshPolicy(view, defaultAction == IntentionAction.Allow);
+        var suggestion = new Suggestion(policy, observed);
         foreach (var destination in observed.Calls.Keys.Where(IsRequested))
             suggestion.Add(destination, l7);
         foreach (var (source, service) in traffic.Undelivered(window.From))
@@ -83,13 +89,22 @@ internal sealed class RehearsalEndpoints(
         }
 
         suggestion.Notes.UnionWith(observed.Plaintext.Where(IsRequested).Select(Observation.PlaintextNote));
+        if (isEgress)
+        {
+            var gateway = QualifiedName.NameOf(TrafficQuery.Service(context, "gateway") ?? EgressSuggestion.DefaultGateway);
+            var passed = observed.Passthrough.Where(call => IsCaller(call.Source));
+            EgressSuggestion.AddTo(suggestion, policy, passed, gateway, context.Sees.Service(gateway));
+        }
+
         var isFiltered = only is null && !ReadsAll(context, context.Namespace);
-        window = WithGaps(window.About(service => MayEnforce(view, service, IsRequested)), context, isFiltered, []);
+        window = window.About(service => MayEnforce(view, service, IsRequested) || IsCaller(service));
+        window = WithGaps(window, context, isFiltered, PassthroughGaps(context, IsCaller));
 
         await context.JsonAsync(w =>
         {
             w.WriteStartObject();
             window.Write(w);
+            if (isEgress) w.WriteBoolean("Egress", true);
             w.WritePropertyName("Entries");
             w.WriteList(suggestion.Entries, static (writer, json) => writer.WriteRawValue(json, skipInputValidation: true));
             w.WritePropertyName("Skipped");
@@ -105,9 +120,11 @@ internal sealed class RehearsalEndpoints(
             w.WriteEndObject();
         });
 
-        bool IsRequested(string destination) => only is null
+        bool IsCaller(string service) => isEgress && context.Includes(QualifiedName.NamespaceOf(service));
+
+        bool IsRequested(string destination) => !isEgress && (only is null
             ? context.Includes(QualifiedName.NamespaceOf(destination))
-            : destination == only || identities.Contains(destination);
+            : destination == only || identities.Contains(destination));
     }
 
     /// <summary>Whether a service's proxies may enforce the intentions of one of some destinations.</summary>
@@ -125,17 +142,29 @@ internal sealed class RehearsalEndpoints(
             : proposal.Destinations.Any(d => Intention.IsWildcard(d) && !ReadsAll(context, QualifiedName.NamespaceOf(d)))
                 || proposal.Entries.Any(e => e is ServiceDefaults && !context.Access.Allows(AclResource.Intention, AclAccess.Read, e.Name));
 
-    private static IEnumerable<Gap> Unjudged(Proposal proposal, PolicyComparison comparison, Observation observed) =>
+    /// <summary>The callers whose passthrough traffic is missing from the result.</summary>
+    private IEnumerable<Gap> PassthroughGaps(ApiContext context, Func<string, bool> isAffected) => (
+        from proxy in traffic.Proxies
+        where isAffected(proxy.Service)
+        let isHidden = !context.Sees.Service(proxy.Service)
+        where isHidden || proxy.Status.Version.StartsWith("0.1.", StringComparison.Ordinal)
+        select isHidden
+            ? new Gap(TrafficGap.Forbidden, "", "Passthrough traffic of services that this token may not read is left out")
+            : new Gap(TrafficGap.NotReporting, proxy.Service, $"A proxy of {proxy.Service} is too old to report passthrough traffic"))
+        .Distinct();
+
+    private static IEnumerable<Gap> Unjudged(
+        Proposal proposal, PolicyComparison comparison, EgressComparison egress, Observation observed) =>
     [
-        .. observed.Calls.Count == 0
+        .. observed.Calls.Count + observed.Passthrough.Count == 0
             ? [new Gap("no-calls", "", "No calls were observed")]
             : proposal.Destinations.Where(d => Intention.IsWildcard(d)
                     ? !observed.Calls.Keys.Any(service => Intention.Covers(d, service))
-                    : !observed.Calls.ContainsKey(d) && comparison.Restricts(d))
+                    : !observed.Calls.ContainsKey(d) && comparison.Restricts(d) && !egress.Reaches(d))
                 .Select(d => new Gap("no-calls", d, $"No calls to {d} were observed")),
         .. proposal.Entries
             .Where(e => e is not (ServiceIntentions or ServiceDefaults or ProxyDefaults or JwtProvider)
-                && comparison.Modifies(e.Kind, e.Name))
+                && comparison.Modifies(e.Kind, e.Name) && !egress.Predicts(e))
             .Select(e => new Gap("not-rehearsed", e.Name, $"{e.Kind} {e.Name} is valid, but its effect on traffic is not predicted")),
     ];
 

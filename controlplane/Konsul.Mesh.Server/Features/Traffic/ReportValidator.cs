@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Traffic;
 using Konsul.Mesh.Wire.V1;
 
@@ -63,9 +64,13 @@ internal static class ReportValidator
         (edge.Inbound
             ? (edge.Source.Length == 0 || IsService(edge.Source))
                 && (edge.Destination == service || standsFor?.Invoke(edge.Destination) == true)
-            : edge.Source == service && IsService(edge.Destination))
+            : edge.Source == service && (IsService(edge.Destination) || IsPassthrough(edge)))
         && (edge.Datacenter.Length == 0 || Names.CheckName(edge.Datacenter) is null)
         && (edge.Subset.Length == 0 || Names.CheckName(edge.Subset) is null);
+
+    private static bool IsPassthrough(EdgeReport edge) => edge is { Protocol: Protocol.Tcp, Datacenter: "", Subset: "" }
+        && edge.Destination ==
+            (ExternalHost.Parse(edge.Destination) is var (host, port) ? ExternalHost.Authority(host, port) : ExternalHost.Overflow);
 
     private static bool IsService(string name) => QualifiedName.Check(name) is null && QualifiedName.Resolve("", name) == name;
 

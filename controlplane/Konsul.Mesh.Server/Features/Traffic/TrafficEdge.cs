@@ -1,11 +1,12 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Egress;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
 /// <summary>The traffic from one service to another in a window, counted once although both ends report it.</summary>
 /// <param name="Source">Qualified; empty for clients without a mesh identity.</param>
 /// <param name="SourceDatacenter">Never empty.</param>
-/// <param name="Destination">Qualified.</param>
+/// <param name="Destination">Qualified; HOST:PORT for passthrough traffic.</param>
 /// <param name="Datacenter">Of the destination; never empty.</param>
 /// <param name="Subset">Of the destination. Only the source knows it.</param>
 /// <param name="Protocol">As the reporting proxy handled it.</param>
@@ -14,5 +15,7 @@ internal sealed record TrafficEdge(
     string Source, string SourceDatacenter, string Destination, string Datacenter, string Subset, ServiceProtocol Protocol,
     TrafficStats Stats)
 {
-    public bool MutualTls => Source.Length > 0;
+    public bool IsPassthrough => ExternalHost.IsAuthority(Destination);
+
+    public bool MutualTls => Source.Length > 0 && !IsPassthrough;
 }

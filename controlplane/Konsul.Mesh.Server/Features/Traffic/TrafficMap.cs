@@ -2,6 +2,7 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Egress;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
@@ -12,6 +13,7 @@ internal sealed class TrafficMap
     private const string RangePrefix = "range:";
     private const string External = "(external)";
     private const int MaxRanges = 50;
+    private const int MaxHosts = 20;
     private const int EdgesPerNode = 4;
 
     private static readonly Comparer<string> ByNamespace = Comparer<string>.Create((a, b) =>
@@ -37,8 +39,11 @@ internal sealed class TrafficMap
     {
         (_scope, _edges, _limit) = (scope, edges, limit);
         List<string> all = [.. scope.Listed.Union(edges.SelectMany(e => new[] { e.Source, e.Destination })).Order(ByNamespace)];
+        all.RemoveAll(ExternalHost.IsAuthority);
         _services = all.Count(s => s.Length > 0);
         _nodes = scope.Service is { } focus && all.Remove(focus) ? [Node.Of(focus)] : [];
+        var isMember = group.Length == 0 ? _ => true : MembersOf(group);
+        _nodes.AddRange(Hosts(edges.Where(e => e.IsPassthrough && isMember(e.Source)), Math.Min(MaxHosts, limit / 4)));
         limit -= _nodes.Count;
         if (group.Length == 0)
         {
@@ -47,7 +52,7 @@ internal sealed class TrafficMap
         }
 
         // An open group is shown with its neighbors' groups.
-        var members = all.FindAll(MembersOf(group));
+        var members = all.FindAll(isMember);
         if (members.Count == 0)
             throw ApiException.NotFound($"Group \"{DisplayText.Of(group)}\" has no services");
         var inside = _inside = [.. members];
@@ -66,7 +71,7 @@ internal sealed class TrafficMap
     public void Write(Utf8JsonWriter w, List<TrafficEdge> received)
     {
         var nodeOf = _nodes.SelectMany(n => n.Services.Select(s => (Service: s, n.Id))).ToDictionary(n => n.Service, n => n.Id);
-        var inbound = received.ToLookup(e => nodeOf.GetValueOrDefault(e.Destination));
+        var inbound = received.Concat(_edges.Where(e => e.IsPassthrough)).ToLookup(e => nodeOf.GetValueOrDefault(e.Destination));
         var links = _edges.Where(IsShown)
             .GroupBy(e => (Source: nodeOf.GetValueOrDefault(e.Source), Destination: nodeOf.GetValueOrDefault(e.Destination)))
             .Where(g => g.Key.Source != g.Key.Destination || g.Key.Source == g.First().Source)
@@ -86,9 +91,9 @@ internal sealed class TrafficMap
             var (first, last) = (QualifiedName.NamespaceOf(node.Services[0]), QualifiedName.NamespaceOf(node.Services[^1]));
             w.WriteString("ID", node.Id);
             w.WriteString("Label", node.Label);
-            var kind = node.IsGroup ? "group" : services[0].IsGateway ? "gateway" : node.Id == External ? "external" : "service";
+            var kind = node.IsGroup ? "group" : services[0].IsGateway ? "gateway" : node.IsExternal ? "external" : "service";
             w.WriteString("Kind", kind);
-            w.WriteString("Namespace", node.Id != External && first == last ? last : "");
+            w.WriteString("Namespace", !node.IsExternal && first == last ? last : "");
             w.WriteNumber("Services", node.Services.Count);
             w.WriteString("Health", health.Count > 1 ? "warning" : health.FirstOrDefault(CatalogService.Unknown.Health));
             TrafficStats.Sum(inbound[node.Id]).Write(w);
@@ -127,6 +132,16 @@ internal sealed class TrafficMap
             : Ranges(services, limit);
     }
 
+    /// <summary>The busiest hosts outside the mesh, and one node for the others.</summary>
+    private static IEnumerable<Node> Hosts(IEnumerable<TrafficEdge> edges, int limit)
+    {
+        var hosts = edges.GroupBy(e => e.Destination).OrderByDescending(g => g.Sum(e => e.Stats.Connections))
+            .ThenBy(g => g.Key, StringComparer.Ordinal).Select(g => g.Key).ToList();
+        var named = hosts.Where(host => host != ExternalHost.Overflow).Take(hosts.Count > limit ? limit - 1 : limit).ToList();
+        return named.Select(Node.Of).Append(new(ExternalHost.Overflow, "other hosts", [.. hosts.Except(named)]))
+            .Where(node => node.Services.Count > 0);
+    }
+
     private static List<Node> Ranges(List<string> services, int limit)
     {
         var ranges = Math.Min(limit, Math.Min(MaxRanges, (int)Math.Ceiling(Math.Sqrt(services.Count))));
@@ -138,7 +153,9 @@ internal sealed class TrafficMap
 
     private sealed record Node(string Id, string Label, List<string> Services)
     {
-        public bool IsGroup => Services.Count > 1;
+        public bool IsExternal => Id == External || ExternalHost.IsAuthority(Services[0]);
+
+        public bool IsGroup => Services.Count > 1 && !IsExternal;
 
         public static Node Of(string service) =>
             service.Length == 0 ? new(External, "outside the mesh", [service]) : new(service, QualifiedName.NameOf(service), [service]);

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Egress;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
@@ -69,8 +70,11 @@ internal sealed class TrafficScope
     }
 
     private bool IsInNamespace(string service) =>
-        service.Length > 0 && (_context.AllNamespaces || _context.Includes(QualifiedName.NamespaceOf(service)));
+        service.Length > 0 && !ExternalHost.IsAuthority(service)
+        && (_context.AllNamespaces || _context.Includes(QualifiedName.NamespaceOf(service)));
 
+    /// <summary>A host outside the mesh is in no namespace: only those who read its caller see it.</summary>
     private bool CanRead(string service) =>
-        _readable.TryGetValue(service, out var readable) ? readable : _readable[service] = _context.Sees.Service(service);
+        _readable.TryGetValue(service, out var readable) ? readable
+        : _readable[service] = !ExternalHost.IsAuthority(service) && _context.Sees.Service(service);
 }

@@ -61,8 +61,10 @@ export function MapPage() {
     if (map.Nodes.length === 0) return focus || group ? <Empty icon="search" title="Nothing to show in this view" /> : <NoServices />;
     const detailed = isDetailed(map);
     const shown = JSON.stringify([ns, focus, group]);
-    const open = (id: string) =>
-      navigate(map.Nodes.some(({ ID, Kind }) => ID === id && Kind === 'group') ? href('map', { group: id }) : serviceHref(id));
+    const open = (id: string) => {
+      const kind = map.Nodes.find(({ ID }) => ID === id)?.Kind;
+      if (kind !== 'external') navigate(kind === 'group' ? href('map', { group: id }) : serviceHref(id));
+    };
     return (
       <>
         <div class="map-body">

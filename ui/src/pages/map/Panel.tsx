@@ -8,6 +8,7 @@ import { Facts } from '../../components/Page';
 import { Denied, Flags, SuccessRate, throughput } from '../../components/Stats';
 import { Badge, healthOutcome, Status } from '../../components/Status';
 import { count, latency, plural } from '../../lib/format';
+import { isExternalHost } from '../../lib/names';
 import { edgeId, edgeLabel, edgeState, isSelected, type Selection } from './model';
 
 interface PanelProps {
@@ -80,7 +81,7 @@ function EdgeDetails({ edge: { Source, Destination, Stats }, map }: { edge: MapE
       {Stats.Denied > 0 && <Notice status="error">{plural(Stats.Denied, 'call')} denied</Notice>}
       <div class="actions">
         {groups.map((group) => <a key={group.ID} class="button" href={href('map', { group: group.ID })}>Open {group.Label}</a>)}
-        {groups.length === 0 && Source && (
+        {groups.length === 0 && Source && !isExternalHost(Destination) && (
           <>
             <a class="button primary" href={serviceHref(Destination, { tab: 'explain', source: Source })}>Explain</a>
             <a class="button" href={editorHref(Destination, Source)}>Edit intention</a>

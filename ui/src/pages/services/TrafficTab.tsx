@@ -8,6 +8,7 @@ import { Badge } from '../../components/Status';
 import { Table, type Column } from '../../components/Table';
 import { TrafficCharts } from '../../components/TrafficCharts';
 import { withParams } from '../../lib/url';
+import { isExternalHost } from '../../lib/names';
 
 const edgeColumns = (header: string, peer: (edge: Edge) => string): Column<Edge>[] => [
   {
@@ -27,7 +28,8 @@ const edgeColumns = (header: string, peer: (edge: Edge) => string): Column<Edge>
   {
     header: 'Diagnose',
     numeric: true,
-    cell: (edge) => edge.Source && <a href={serviceHref(edge.Destination, { tab: 'explain', source: edge.Source })}>Explain</a>,
+    cell: (edge) => edge.Source && !isExternalHost(edge.Destination)
+      && <a href={serviceHref(edge.Destination, { tab: 'explain', source: edge.Source })}>Explain</a>,
   },
 ];
 
