@@ -129,13 +129,15 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _services = ForwarderServices();
         _app = new AppPool(options, _sockets, clock);
         _exposed = new AppPool(options, _sockets, clock);
+        _localAuthorizers = new AppPool(options with { MaxLocalConnections = int.MaxValue }, _sockets, clock);
+        _externalAuthorizer = CreateExternalAuthorizer();
         _http = new KestrelHost(options, drain, pending, clock, loggers);
         var forwarding = new ForwardingServices(options, _tokens, _tracer, reporter, metrics.Retries, drain, clock, rng);
         var mirrors = new RequestMirror(_identity, metrics.Mirrors, clock, log);
         var sessions = HasSessions ? new GatewaySessions(_redis!, options.SessionLifetime, metrics.Sessions) : null;
         var outbound = new OutboundPipeline(forwarding, host => _model.Route(host), new RetryingSender(_identity, clock), mirrors, _hosts);
-        var inbound = new InboundPipeline(forwarding, _rateLimiter, _app, outbound, metrics.Authorization);
-        var ingress = new IngressPipeline(forwarding, _rateLimiter, sessions, _responseCache, outbound);
+        var inbound = new InboundPipeline(forwarding, _rateLimiter, _app, outbound, metrics.Authorization, _externalAuthorizer);
+        var ingress = new IngressPipeline(forwarding, _rateLimiter, sessions, _responseCache, outbound, _externalAuthorizer);
         var yarp = new YarpSender(_services.GetRequiredService<IHttpForwarder>(), options, clock);
         _dispatcher = new RequestDispatcher(forwarding, yarp, inbound, outbound, ingress, new ExposedPathForwarder(_exposed));
 
@@ -276,6 +278,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _ingress.Dispose();
         _app.Dispose();
         _exposed.Dispose();
+        _localAuthorizers.Dispose();
         await _sockets.DisposeAsync();
         await _services.DisposeAsync();
         _tracer?.Dispose();
@@ -330,6 +333,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         _accessLog.Use(next.Inbound?.AccessLogs ?? next.Gateway?.AccessLogs);
         _tracer?.Start(next.Service, _options.InstanceId);
         _authorizer.Publish(next.Intentions, next.OutsideIntentions);
+        _externalAuthorizer.IngressChecks = next.Gateway?.Checks;
         foreach (var (listener, model) in models)
         {
             listener.Model = model;

@@ -64,6 +64,6 @@ internal static class ConfigPermissions
         ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),
         ServiceResolver resolver =>
             resolver.Failover.Values.SelectMany(f => f.Targets.Select(t => t.Service).Prepend(f.Service)).Prepend(resolver.Redirect?.Service ?? ""),
-        _ => [],
+        _ => ExternalCheckReader.Of(entry).Select(check => check.Service),
     };
 }

@@ -14,6 +14,8 @@ internal static class InboundSettings
 
     public static bool IsPermissive(IConfigEntrySet entries, string service, ServiceInstance sidecar, bool isPod)
     {
+        if (ExternalChecks.OfService(entries, service).Count > 0)
+            return false;
         if (isPod && sidecar.Meta.TryGetValue(KubernetesCatalog.MutualTlsModeKey, out var annotated))
             return annotated == "permissive";
         var mode = entries.Defaults(service)?.MutualTlsMode is { Length: > 0 } own ? own : entries.ProxyDefaults()?.MutualTlsMode;

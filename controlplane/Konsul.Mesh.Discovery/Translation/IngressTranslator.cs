@@ -56,6 +56,7 @@ internal static class IngressTranslator
             Names = IngressNames.Of(entry, options.Datacenter),
             Place = LocalityTranslator.OfGateway(view, gateway),
             AccessLogs = view.Config.ProxyDefaults()?.AccessLogs,
+            Checks = ExternalChecks.OfIngress(view.Config, gateway.Name),
             TokenProviders = [.. entry.TokenProviders().Distinct().Order(StringComparer.Ordinal).Select(n => view.Config.Find(JwtProvider.KindWord, n)).OfType<JwtProvider>()],
             Ingress = [.. routes.Ports.Concat(entry.Listeners.Select(l => Port(l, Hosts(l)))).DistinctBy(port => port.Port)],
         };
@@ -67,6 +68,8 @@ internal static class IngressTranslator
             .. RateLimitsTranslator.Translate(view, gateway.Name, () => view.Catalog.Instances(gateway.Name).Count()),
             new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)),
         ];
+        resources.AddRange(new AuthorizerTranslator(view, gateway.Name, domain, options, cache).Reach(side.Checks, reached));
+        topics.Add(Topic.ConfigEntry(ServiceDefaults.KindWord, gateway.Name));
         reached.EvaluateIntentions(view, options, cache, remote);
         return reached.Complete(
             resources, topics, view, domain, options, cache, remote, (service, rules) => Limited(entry, service, rules));

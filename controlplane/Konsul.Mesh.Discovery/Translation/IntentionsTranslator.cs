@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State;
@@ -35,14 +36,17 @@ internal static class IntentionsTranslator
         }
 
         var names = intentions.SelectMany(i => i.Permissions).SelectMany(p => new[] { p.Jwt, p.CommonJwt }).SelectMany(j => j?.Providers ?? []).Select(p => p.Name);
-        return IntentionsMapping.ToWire(
+        var wire = IntentionsMapping.ToWire(
             intentions, defaultAllow, names.Distinct().Order(StringComparer.Ordinal).Select(n => view.Config.Find(JwtProvider.KindWord, n)).OfType<JwtProvider>());
+        return ExternalCheckMapping.Guard(wire, ExternalChecks.OfService(view.Config, service));
     }
 
     /// <summary>Changes whenever the translation may.</summary>
     public static object CacheVersion(StateView view, bool defaultAllow) =>
-        (view.Config.IndexOf(ServiceIntentions.KindWord), view.Config.IndexOf(JwtProvider.KindWord), defaultAllow);
+        (view.Config.IndexOf(ServiceIntentions.KindWord), view.Config.IndexOf(JwtProvider.KindWord), defaultAllow,
+            view.Config.IndexOf(ServiceDefaults.KindWord), view.Config.IndexOf(ProxyDefaults.KindWord));
 
+    /// <summary>Without service-defaults and proxy-defaults, whose checks change more of a proxy than this resource.</summary>
     public static IEnumerable<Topic> Topics(string service) =>
     [
         Topic.IntentionsFor(service), Topic.ConfigEntries(JwtProvider.KindWord),

@@ -3,6 +3,7 @@ using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Resources;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
@@ -51,6 +52,8 @@ internal static class OutboundTranslator
             Reach(target, ChainOf(view, spec, target, domain, cache), byHost: false);
         }
 
+        var authorizers = new AuthorizerTranslator(view, service, domain, options, cache);
+        resources.AddRange(authorizers.Reach(ExternalChecks.OfService(view.Config, service), reached, spec.GatewayMode));
         var translation = reached.Complete(resources, topics, view, domain, options, cache, remote);
         translation = translation with { Spec = spec, PrefersNear = reached.PrefersNear(view), Destinations = destinations };
         if (scope is null)

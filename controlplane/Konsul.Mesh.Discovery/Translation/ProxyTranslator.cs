@@ -38,7 +38,8 @@ public static class ProxyTranslator
             {
                 ServiceKind.IngressGateway => IngressTranslator.Translate(view, sidecar, domain, options, cache, access, remote),
                 ServiceKind.MeshGateway => MeshGatewayTranslator.Translate(view, sidecar, domain, options, cache, access, remote),
-                ServiceKind.TerminatingGateway => TerminatingTranslator.Translate(view, sidecar, domain, options, cache, access),
+                ServiceKind.TerminatingGateway => new AuthorizerTranslator(view, sidecar.Name, domain, options, cache)
+                    .AddTo(TerminatingTranslator.Translate(view, sidecar, domain, options, cache, access), access, remote),
                 _ => null,
             };
         }

@@ -61,6 +61,7 @@ internal sealed class ReachableServices(string caller, ServiceVisibility visibil
                 ? ServiceVisibility.IdentitiesOf(view, cluster, options.Datacenter, cache)
                 : RemoteIdentities(cluster, remote);
             _entries.UnionWith(identities.SelectMany(IntentionsTranslator.Topics));
+            _entries.UnionWith(identities.Select(Topic.Chain));
 
             // Intentions are replicated between datacenters, but each has its own default.
             var decisions = identities.Select(identity => cache.EnforcedPolicy(view, identity, options.DefaultAllow).Decide(caller));

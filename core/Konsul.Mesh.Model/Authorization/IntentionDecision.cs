@@ -1,3 +1,5 @@
+using Konsul.Mesh.Model.ConfigEntries;
+
 namespace Konsul.Mesh.Model.Authorization;
 
 /// <param name="Allowed">Whether the source is allowed regardless of the request.</param>
@@ -8,4 +10,7 @@ namespace Konsul.Mesh.Model.Authorization;
 public sealed record IntentionDecision(bool Allowed, string IntentionId, RequestPermissions? Permissions = null)
 {
     public static IntentionDecision Refused { get; } = new(false, "");
+
+    /// <summary>The external authorization of the requests that <see cref="Permissions"/> allow; null for none.</summary>
+    public IReadOnlyList<ExternalCheck>? Checks { get; init; }
 }

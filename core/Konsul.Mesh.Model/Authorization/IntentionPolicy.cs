@@ -30,6 +30,8 @@ public sealed class IntentionPolicy
     /// <summary>The JWT providers that the permissions reference.</summary>
     public ImmutableArray<JwtProvider> TokenProviders { get; private init; } = [];
 
+    public IReadOnlyList<ExternalCheck> Checks { get; private init; } = [];
+
     /// <param name="destination">The service whose inbound side this policy guards; never a wildcard.</param>
     /// <param name="intentions">Any intentions; those about other destinations are ignored.</param>
     /// <param name="defaultAction">Applies when no intention or permission matches.</param>
@@ -57,6 +59,23 @@ public sealed class IntentionPolicy
         }
 
         return new IntentionPolicy(destination, bySource.ToFrozenDictionary(StringComparer.Ordinal), otherwise) { TokenProviders = [.. providers] };
+    }
+
+    /// <summary>With checks no source is allowed outright, which denies TCP and keeps gateways from caching the responses.</summary>
+    public IntentionPolicy With(IReadOnlyList<ExternalCheck> checks)
+    {
+        return checks.Count == 0
+            ? this
+            : new(Destination, _bySource.ToFrozenDictionary(s => s.Key, s => Checked(s.Value), StringComparer.Ordinal), Checked(_otherwise))
+            {
+                TokenProviders = TokenProviders,
+                Checks = checks,
+            };
+
+        IntentionDecision Checked(IntentionDecision decision) =>
+            (decision.Allowed ? RequestPermissions.AnyRequest : decision.Permissions) is { } permissions
+                ? new(false, decision.IntentionId, permissions) { Checks = checks }
+                : decision;
     }
 
     /// <param name="source">A qualified name.</param>

@@ -14,6 +14,9 @@ public sealed class RequestPermissions
 
     private RequestPermissions(ImmutableArray<PermissionMatcher> tests, bool otherwise) => (_tests, _otherwise) = (tests, otherwise);
 
+    /// <summary>Allows every request, and so no TCP connection.</summary>
+    public static RequestPermissions AnyRequest { get; } = new([], otherwise: true);
+
     internal ImmutableArray<PermissionMatcher> Matchers => _tests;
 
     internal bool Otherwise => _otherwise;

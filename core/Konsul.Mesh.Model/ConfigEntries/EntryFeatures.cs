@@ -14,6 +14,7 @@ public static class EntryFeatures
         ServiceRouter router when router.Routes.Any(HasExtendedFields) => ServerFeatures.GatewayApi,
         MeshConfig { TransparentProxy: { MeshDestinationsOnlyNamespaces: [_, ..] } or { SharedDestinationNamespaces: [_, ..] } } =>
             ServerFeatures.Egress,
+        _ when ExternalCheckReader.Of(entry).Count > 0 => ServerFeatures.ExternalAuthorization,
         _ => null,
     };
 

@@ -13,6 +13,11 @@ internal sealed class PatternLimits(RegexBudget? budget = null)
 
     public void Entry(ConfigEntry entry)
     {
+        foreach (var (path, pattern) in ExternalCheckReader.Of(entry).SelectMany(check => check.Patterns))
+        {
+            Pattern(path, pattern);
+        }
+
         switch (entry)
         {
             case ServiceRouter router:

@@ -20,6 +20,7 @@ public static class SupportedSettings
     /// <exception cref="ConfigEntryException">Names the first unsupported field.</exception>
     public static void Require(ConfigEntry entry)
     {
+        ExternalCheckReader.Validate(entry);
         switch (entry)
         {
             case ProxyDefaults defaults:
@@ -74,7 +75,7 @@ public static class SupportedSettings
     /// <summary>Consul runs an extension whether or not it is Required, so an optional one may be an authorization filter too.</summary>
     private static void Extensions(IEnumerable<EnvoyExtension> extensions)
     {
-        foreach (var (i, extension) in extensions.Index())
+        foreach (var (i, extension) in extensions.Index().Where(e => e.Item.Name != ExternalCheck.ExtensionName))
         {
             Reject(
                 extension.Required || extension.Name != LoggingExtension, $"EnvoyExtensions[{i}]",

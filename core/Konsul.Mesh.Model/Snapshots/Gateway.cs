@@ -36,6 +36,9 @@ public sealed record Gateway
     /// <summary>The JWT providers that the permissions reference.</summary>
     public ImmutableArray<JwtProvider> TokenProviders { get; init; } = [];
 
+    /// <summary>The external authorization of an ingress gateway.</summary>
+    public IReadOnlyList<ExternalCheck> Checks { get; init; } = [];
+
     /// <summary>Every cluster that must be known before it can be used, some more than once.</summary>
     public IEnumerable<string> Clusters => Ingress.SelectMany(p => p.Hosts).Select(h => h.Cluster).Concat(Outside);
 }

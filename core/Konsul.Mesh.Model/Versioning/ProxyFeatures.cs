@@ -8,6 +8,8 @@ public static class ProxyFeatures
     /// <summary>Routes or serves Destinations, and reports passthrough traffic.</summary>
     public const string Egress = "egress";
 
+    public const string ExternalAuthorization = "external_authorization";
+
     /// <summary>Accepts callers from namespaces other than <c>default</c>.</summary>
     public const string Namespaces = "namespaces";
 
@@ -17,7 +19,7 @@ public static class ProxyFeatures
     public const string TrafficReports = "traffic_reports";
 
     /// <summary>The features of this build.</summary>
-    public static ImmutableArray<string> Current { get; } = [Egress, ExtendedRoutes, Namespaces, TrafficReports];
+    public static ImmutableArray<string> Current { get; } = [Egress, ExtendedRoutes, ExternalAuthorization, Namespaces, TrafficReports];
 
     /// <summary>The features of a proxy that this build knows.</summary>
     /// <param name="announced">Empty from 0.1.0.</param>

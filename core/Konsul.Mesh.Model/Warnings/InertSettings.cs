@@ -38,7 +38,9 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
         (ServiceDefaults, "BalanceInboundConnections") or (UpstreamSettings, "BalanceOutboundConnections")
             or (MeshConfig, "ValidateClusters") or (AccessLogsConfig, "DisableListenerLogs") or (RemoteKeySet, "FetchAsynchronously")
             or (JwksCluster, "DiscoveryType") => NoEnvoy,
-        _ when s is { Value: EnvoyExtension } or { Parent.Name: "RetryOn", Value: "envoy-ratelimited" } => NoEnvoy,
+        (EnvoyExtension, "ConsulVersion" or "EnvoyVersion") => "the extension runs on every version",
+        _ when s.Value is EnvoyExtension { Name: not ExternalCheck.ExtensionName } => NoEnvoy,
+        _ when s is { Parent.Name: "RetryOn", Value: "envoy-ratelimited" } => NoEnvoy,
         _ when s.Parent is { Owner: ProxyDefaults, Name: "Config" } && ProxyConfigRules.IsIgnored(s.Name) => "only Consul reads it",
         _ when s.Parent is { Owner: HeaderModifiers or ServiceRouteResponse }
             && !HeaderModifiers.IsEditable(s.Name.Length > 0 ? s.Name : (string)s.Value) => "the proxy manages this header itself",

@@ -3,11 +3,12 @@ using Prometheus;
 
 namespace Konsul.Mesh.Telemetry.Families;
 
-/// <summary><c>konsul_proxy_authz_allowed_total</c> and <c>konsul_proxy_authz_denied_total</c>.</summary>
+/// <summary><c>konsul_proxy_authz_*</c>.</summary>
 public sealed class AuthorizationMetrics
 {
     private readonly CounterFamily _allowed;
     private readonly CounterFamily _denied;
+    private readonly CounterFamily _external;
 
     internal AuthorizationMetrics(MetricRegistry registry)
     {
@@ -17,7 +18,12 @@ public sealed class AuthorizationMetrics
         _denied = registry.Counter(
             "konsul.proxy.authz.denied", "{decision}", "Connections and requests denied by an intention or the default policy.",
             "intention_id", "source", "destination");
+        _external = registry.Counter(
+            "konsul.proxy.authz.external_checks", "{check}",
+            "External authorization checks by result: ok, denied, error or failure_mode_allowed.", "destination", "authorizer", "result");
     }
+
+    public Counter.Child External(string destination, string authorizer, string result) => _external.With(destination, authorizer, result);
 
     /// <param name="intentionId">Empty when the default decided.</param>
     /// <param name="source">Service of the verified certificate; empty when there is none.</param>

@@ -25,7 +25,7 @@ public static class GatewayMapping
             Outside = { gateway.Outside },
             PassesOn = gateway.PassesOn,
             TokenProviders = { JwtProviderMapping.ToWire(gateway.TokenProviders) },
-        },
+        }.Guard(gateway.Checks),
         Http = ListenerMapping.ToWire(gateway.Normalization),
         Place = LocalityMapping.ToWire(gateway.Place),
         AccessLog = AccessLogMapping.ToWire(gateway.AccessLogs),
@@ -33,6 +33,7 @@ public static class GatewayMapping
 
     internal static Gateway Read(ResourceFields fields, Listener wire, RequestNormalization? normalization)
     {
+        var checks = ExternalCheckMapping.Unguard(wire.Gateway);
         fields.Service("gateway.service", wire.Gateway.Service);
         if (wire.Gateway.Ingress.Count > MaxPorts || wire.Gateway.Ingress.Sum(p => p.Hosts.Count + p.GuardedHosts.Count) > MaxHosts)
         {
@@ -47,6 +48,7 @@ public static class GatewayMapping
             Outside = [.. wire.Gateway.Outside.Select(c => fields.Text("gateway.outside", c))],
             PassesOn = wire.Gateway.PassesOn,
             Normalization = normalization,
+            Checks = checks,
             Names = [.. wire.Gateway.Names.Select(n => fields.Visible("gateway.names", n))],
             Place = LocalityMapping.Read(fields, wire.Place),
             AccessLogs = AccessLogMapping.ToModel(wire.AccessLog),

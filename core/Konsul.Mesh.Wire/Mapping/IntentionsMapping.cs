@@ -35,6 +35,8 @@ public static class IntentionsMapping
             fields.Fail("name", wrong);
         }
 
+        var checks = ExternalCheckMapping.Read(name, wire.Checks);
+        wire = checks.Length > 0 ? wire.Checked ?? wire : wire;
         var intentions = (wire.NamespacedIntentions.Count > 0 ? wire.NamespacedIntentions : wire.Intentions_).Select(i => new Intention
         {
             Id = i.Id,
@@ -49,7 +51,8 @@ public static class IntentionsMapping
             var otherwise = wire.DefaultAllow ? IntentionAction.Allow : IntentionAction.Deny;
             try
             {
-                policy = new IntentionsResource([.. intentions], otherwise, IntentionPolicy.Compile(name, intentions, otherwise, providers));
+                var compiled = IntentionPolicy.Compile(name, intentions, otherwise, providers).With(checks);
+                policy = new IntentionsResource([.. intentions], otherwise, compiled);
             }
             catch (FormatException e)
             {

@@ -1,5 +1,9 @@
+using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Proxy.Core.Authorization;
+using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Networking;
@@ -16,7 +20,8 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 
 /// <summary>Requests from peers: authorize, rate limit, then send to the local app or a terminating gateway's external service.</summary>
 internal sealed class InboundPipeline(
-    ForwardingServices services, RateLimiter rateLimiter, AppPool apps, OutboundPipeline outbound, AuthorizationMetrics metrics)
+    ForwardingServices services, RateLimiter rateLimiter, AppPool apps, OutboundPipeline outbound, AuthorizationMetrics metrics,
+    ExternalAuthorizer authorizer)
     : RequestPipeline(services)
 {
     private const int MaxAttempts = 3;
@@ -26,11 +31,12 @@ internal sealed class InboundPipeline(
     public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
         request.Destination.Cluster is not null || (Services.Options.MaxLocalConnections != int.MaxValue && !request.IsGrpc)
             ? FallbackReason.Endpoint
-            : null;
+            : request.Connection.Decision?.Checks is null ? null : FallbackReason.Route;
 
     public override async PooledTask<LocalReply?> RunAsync(ProxyRequest request)
     {
-        if (Authorize(request) is { } denied)
+        var decision = request.Connection.Decision!;
+        if (Authorize(request, decision) is { } denied)
         {
             return denied;
         }
@@ -38,6 +44,11 @@ internal sealed class InboundPipeline(
         if (await rateLimiter.TakeAsync(request) is { } limited)
         {
             return LocalReply.RateLimited(limited);
+        }
+
+        if (decision.Checks is not null && await CheckAsync(request, decision.Checks) is { } refused)
+        {
+            return refused;
         }
 
         if (request.Destination.Cluster is not null)
@@ -69,9 +80,9 @@ internal sealed class InboundPipeline(
     }
 
     /// <summary>The handshake identified the peer, so without L7 permissions this is one volatile read.</summary>
-    private LocalReply? Authorize(ProxyRequest request)
+    private LocalReply? Authorize(ProxyRequest request, IntentionDecision decision)
     {
-        var (connection, decision) = (request.Connection, request.Connection.Decision!);
+        var connection = request.Connection;
         if (decision.Allowed)
         {
             return null;
@@ -84,6 +95,11 @@ internal sealed class InboundPipeline(
             ? null
             : LocalReply.Denied(request, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}{cause}");
     }
+
+    /// <summary>A request is on the fast path only if it raced with the first check's arrival. The flag lets its sidecar retry.</summary>
+    private Task<LocalReply?> CheckAsync(ProxyRequest request, IReadOnlyList<ExternalCheck> checks) => request is RequestContext context
+        ? authorizer.AuthorizeAsync(context, checks)
+        : Task.FromResult<LocalReply?>(LocalReply.Unavailable(ResponseFlag.UO, "the authorization settings have changed"));
 
     private void IdentifyPeer(ProxyRequest request)
     {

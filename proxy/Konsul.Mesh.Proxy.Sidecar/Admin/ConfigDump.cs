@@ -33,7 +33,8 @@ internal static class ConfigDump
             clusters.SelectMany(c => c.Endpoints.Select(endpoint => Of(c.Cluster.Name, endpoint))),
             discovery.Intentions?.Intentions.Select(Of) ?? [],
             discovery.Intentions is { } intentions ? Lower(intentions.Default) : "deny",
-            snapshot.TrustBundle.TrustDomain.ToString());
+            snapshot.TrustBundle.TrustDomain.ToString(),
+            ExternalCheckDump.Of(snapshot));
 
         (string Name, Func<ClusterResources> Read) Loaded(Cluster cluster) =>
             (cluster.Name, () => new(cluster, snapshot.Endpoints.GetValueOrDefault(cluster.Name, []), null));

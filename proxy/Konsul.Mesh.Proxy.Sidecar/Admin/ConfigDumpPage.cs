@@ -16,4 +16,5 @@ internal sealed record ConfigDumpPage(
     IEnumerable<JsonObject> Endpoints,
     IEnumerable<JsonObject> Intentions,
     string DefaultAction,
-    string TrustDomain);
+    string TrustDomain,
+    IEnumerable<JsonObject> ExternalAuthorization);

@@ -19,6 +19,8 @@ internal sealed class AccessFindings(MeshFacts facts, string source, TrafficStat
     {
         if (!facts.Sees.IntentionsOf(destination))
             return Finding.Skipped("This token may not read the intentions of the destination's identity.");
+        if (decision.Permissions == RequestPermissions.AnyRequest)
+            decision = new IntentionDecision(true, decision.IntentionId);
         if (decision is { IntentionId: "", Permissions: null })
         {
             return decision.Allowed
@@ -38,6 +40,11 @@ internal sealed class AccessFindings(MeshFacts facts, string source, TrafficStat
             _ => Evaluate(name, decision.Permissions, request, destination, edit),
         };
     }
+
+    /// <summary>The external authorization of the source, if that is an ingress gateway, and of the destinations.</summary>
+    public IEnumerable<Finding> External(bool isIngress, IEnumerable<string> destinations, bool isHttp) =>
+        destinations.SelectMany(service => facts.Aliases.IdentitiesOf(service).Append(service)).Concat(isIngress ? [source] : []).Distinct()
+            .SelectMany(service => new ExternalCheckFindings(facts).Of(service, isHttp, seen.Flags.GetValueOrDefault("UAEX")));
 
     /// <param name="service">Whose proxies evaluate the permissions.</param>
     private Finding Evaluate(string name, RequestPermissions permissions, SimulatedRequest request, string service, string edit)

@@ -288,6 +288,9 @@ internal sealed class CallExplainer
             foreach (var (identity, decision) in _facts.Resolver.Decide(_source, hop.Target))
                 yield return access.Intention(identity, decision, hop.Request);
         }
+
+        foreach (var finding in access.External(Path.IngressPort > 0, hops.Select(h => h.Target.Service), isHttp: received is not null))
+            yield return finding;
     }
 
     /// <param name="delivered">The part of <paramref name="seen"/> that passed an ingress gateway's own limits.</param>

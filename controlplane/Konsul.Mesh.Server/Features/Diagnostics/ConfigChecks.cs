@@ -32,6 +32,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
         from finding in (Kinds.Contains(entry.Kind) ? Dangling(entry) : [])
             .Concat(SettingWarnings.Of(entry, facts.View.Config).Select(w => Finding.Warning($"{w}.", "Correct or remove the setting.")))
             .Concat(entry is ServiceDefaults ? new EgressFindings(facts).Entry(entry.Name) : [])
+            .Concat(new ExternalCheckFindings(facts).Of(entry))
             .Append(entry is RateLimit ? NotAnIdentity(entry.Name) : null)
         where finding is not null
         select finding.About($"{entry.Kind}/{entry.Name}");

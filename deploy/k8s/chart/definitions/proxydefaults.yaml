@@ -78,7 +78,7 @@ spec:
                     jsonFormat: {type: string}
                     textFormat: {type: string}
                 envoyExtensions:
-                  description: Never run. Extensions that would affect traffic are refused.
+                  description: Only builtin/ext-authz runs. Other extensions that would affect traffic are refused.
                   type: array
                   items:
                     type: object

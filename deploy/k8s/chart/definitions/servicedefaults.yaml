@@ -210,7 +210,7 @@ spec:
                               requestsPerSecond: {type: integer}
                               requestsMaxBurst: {type: integer}
                 envoyExtensions:
-                  description: Never run. Extensions that would affect traffic are refused.
+                  description: Only builtin/ext-authz runs. Other extensions that would affect traffic are refused.
                   type: array
                   items:
                     type: object

@@ -12,11 +12,11 @@ internal static class GrpcStatus
     public const string Header = "grpc-status";
     public const string MessageHeader = "grpc-message";
     public const string DeadlineExceeded = "4";
+    public const string ResourceExhausted = "8";
     public const string Unavailable = "14";
     public const int Unknown = 2;
     private const string Cancelled = "1";
     private const string PermissionDenied = "7";
-    private const string ResourceExhausted = "8";
     private const string Unimplemented = "12";
     private const string Internal = "13";
     private const string Unauthenticated = "16";

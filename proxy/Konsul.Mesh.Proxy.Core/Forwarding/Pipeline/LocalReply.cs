@@ -20,6 +20,9 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
 
     public IReadOnlyList<HeaderField> Headers { get; init; } = [];
 
+    /// <summary>Replaces the reason, except for gRPC. Only then may <see cref="Headers"/> describe the content.</summary>
+    public byte[]? Body { get; init; }
+
     /// <summary>Null derives it from <see cref="Status"/>.</summary>
     public string? GrpcCode { get; init; }
 
@@ -79,16 +82,26 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
     /// <returns>The body.</returns>
     public byte[] Render(IHeaderEditor response, bool isGrpc)
     {
+        var (body, hasType) = (isGrpc ? null : Body, false);
         foreach (var (name, value) in Headers)
         {
-            response.Append(name, value);
+            var isType = HttpSyntax.IsSameName(name, "Content-Type");
+            if (body is not null || !(isType || HttpSyntax.IsSameName(name, "Content-Encoding")))
+            {
+                response.Append(name, value);
+                hasType |= isType;
+            }
         }
 
         response.Append(HeaderRules.ResponseFlags, Flag.ToString());
-        response.Append("Content-Type", isGrpc ? "application/grpc" : "text/plain; charset=utf-8");
+        if (!hasType)
+        {
+            response.Append("Content-Type", isGrpc ? "application/grpc" : "text/plain; charset=utf-8");
+        }
+
         if (!isGrpc)
         {
-            return Encoding.UTF8.GetBytes($"{Reason} ({Flag})\n");
+            return body ?? Encoding.UTF8.GetBytes($"{Reason} ({Flag})\n");
         }
 
         response.Append(GrpcStatus.Header, GrpcCode ?? GrpcStatus.OfHttpStatus(Status));

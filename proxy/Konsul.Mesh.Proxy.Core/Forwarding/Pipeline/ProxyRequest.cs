@@ -60,6 +60,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>The X-Forwarded-Client-Cert value for the app. Inbound only.</summary>
     public string? ClientCertificateHeader { get; set; }
 
+    /// <summary>Edits the headers of each attempt, after the proxy has added its own.</summary>
+    public Action<IHeaderEditor>? BeforeSend { get; set; }
+
     /// <summary>The request's JWTs; set once its permissions have been evaluated.</summary>
     public RequestTokens? Tokens { get; private set; }
 
@@ -150,6 +153,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         {
             RequestTokens.Apply(services.Tokens, Tokens, headers);
         }
+
+        BeforeSend?.Invoke(headers);
     }
 
     /// <summary>Records the head of an upstream's response.</summary>
@@ -217,6 +222,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         };
         Trace?.End(ended, ended.Endpoint is null ? 0 : Attempts.Retries);
         services.Reporter.Record(ended);
+        BeforeSend = null;
         connection.Requests.Leave(this);
     }
 

@@ -18,6 +18,7 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     private readonly Lock _lock = new();
     private readonly ReplayBuffer _replay = new(limit);
     private PipeReader? _body;
+    private MemoryStream? _unread;
     private int _position;
     private bool _ended;
 
@@ -63,6 +64,13 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     /// <summary>After a 101, reads what follows the request on its connection.</summary>
     public void ContinueWith(PipeReader connection) => (_body, _ended, Output) = (connection, false, null);
 
+    /// <summary>Puts back everything that was read before the first attempt, and disposes it once it has been read again.</summary>
+    public void Unread(MemoryStream bytes)
+    {
+        _replay.Restart();
+        (_unread, _position, Count, _ended) = (bytes, 0, 0, false);
+    }
+
     /// <summary>Rewinds to the first byte. No read may be in progress.</summary>
     public void Rewind()
     {
@@ -90,7 +98,8 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         lock (_lock)
         {
-            (_body, Output) = (null, null);
+            _unread?.Dispose();
+            (_body, _unread, Output) = (null, null, null);
             Release();
         }
     }
@@ -117,6 +126,17 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
             if (_position < _replay.Count)
             {
                 return new ValueTask<int>(Replay(buffer.Span));
+            }
+
+            if (_unread is { } unread)
+            {
+                if (unread.Position < unread.Length)
+                {
+                    return new ValueTask<int>(Keep(buffer.Span, unread.Read(buffer.Span)));
+                }
+
+                unread.Dispose();
+                _unread = null;
             }
         }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Gateways.Caching;
@@ -16,7 +17,8 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 
 /// <summary>Requests from outside the mesh: match the host, authorize, rate limit, load the session, edit, then send outbound.</summary>
 internal sealed class IngressPipeline(
-    ForwardingServices services, RateLimiter rateLimiter, GatewaySessions? sessions, ResponseCache? cache, OutboundPipeline outbound)
+    ForwardingServices services, RateLimiter rateLimiter, GatewaySessions? sessions, ResponseCache? cache, OutboundPipeline outbound,
+    ExternalAuthorizer authorizer)
     : RequestPipeline(services)
 {
     public override RequestDestination Resolve(ProxyRequest request)
@@ -27,7 +29,7 @@ internal sealed class IngressPipeline(
 
     public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
         request.Destination.Ingress is { } service
-        && (sessions is not null
+        && (sessions is not null || authorizer.IngressChecks is not null
             || service is { RequestHeaders.IsVerbatim: false } or { ResponseHeaders.IsVerbatim: false }
             || (cache is not null && CacheRules.IsCacheable(request, service))
             || request.Destination.Routes?.IsFast(request, areHeadersFinal: false) is false)
@@ -65,7 +67,9 @@ internal sealed class IngressPipeline(
         ForwardedHeaders.Apply(request.EditHeaders(), client, port.Tls is not null, Services.Options.TrustedHops);
         var limit = rateLimiter.TakeAsync(request);
         var isPassed = limit is { IsCompletedSuccessfully: true, Result: null };
-        return isPassed && sessions is null && cache is null ? SendAsync(request, service, null) : WaitAsync(request, service, port, limit);
+        return isPassed && sessions is null && cache is null && authorizer.IngressChecks is null
+            ? SendAsync(request, service, null)
+            : WaitAsync(request, service, port, limit);
     }
 
     /// <summary>The stages that may wait. Other requests skip the method, which stays suspended until the response has ended.</summary>
@@ -78,18 +82,36 @@ internal sealed class IngressPipeline(
             return Reject(request, LocalReply.RateLimited(limited));
         }
 
-        var filter = request is RequestContext context ? cache?.FilterFor(context, service) : null;
+        // A request on the fast path arrived before the checks did. A checked response may depend on who asked, so it is not cached.
+        var checks = request is RequestContext ? authorizer.IngressChecks : null;
+        var filter = checks is null && request is RequestContext context ? cache?.FilterFor(context, service) : null;
         if (sessions is not null)
         {
             await sessions.EnterAsync(((RequestContext)request).Http, port.Tls is not null);
         }
 
-        return await SendAsync(request, service, filter);
+        if (checks is null)
+        {
+            return await SendAsync(request, service, filter);
+        }
+
+        if (await authorizer.AuthorizeAsync((RequestContext)request, checks) is { } refused)
+        {
+            request.Cluster = service.Cluster;
+            return Reject(request, refused);
+        }
+
+        return await ForwardAsync(request, service, null);
     }
 
     private PooledTask<LocalReply?> SendAsync(ProxyRequest request, IngressService service, SendFilter? filter)
     {
         RequestTokens.Apply(Services.Tokens, request.Tokens, request.EditHeaders());
+        return ForwardAsync(request, service, filter);
+    }
+
+    private PooledTask<LocalReply?> ForwardAsync(ProxyRequest request, IngressService service, SendFilter? filter)
+    {
         service.RequestHeaders?.Apply(request.EditHeaders());
         AddResponseHeaders(request);
         return outbound.RunAsync(request, filter);

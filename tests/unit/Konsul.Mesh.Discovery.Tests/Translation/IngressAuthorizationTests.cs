@@ -76,6 +76,26 @@ public sealed class IngressAuthorizationTests
         Assert.True(AllowsAll("api.default.dc2"));
     }
 
+    [Fact]
+    public void Translate_ExternalAuthorization_AllowsNothingInTheFieldsOfEarlierProxies()
+    {
+        const string Check = "'EnvoyExtensions':[{'Name':'builtin/ext-authz',"
+            + "'Arguments':{'Config':{'HttpService':{'Target':{'URI':'localhost:1'}}}}}]";
+        _mesh.Pod("pod", "default", "10.1.0.1", [("canary", 80), ("api", 81)]);
+        _mesh.Intend("edge", "canary", IntentionAction.Allow);
+        Assert.True(AllowsAll("api.default.dc1"));
+        Assert.Contains(Topic.Chain("canary"), Translate().Topics);
+
+        Configure($"'Kind':'service-defaults','Name':'canary',{Check}");
+        Configure($"'Kind':'service-defaults','Name':'edge',{Check}");
+
+        var intentions = Wire.V1.Intentions.Parser.ParseFrom(SidecarPolicy.Resource(_mesh.Store.View, "canary", defaultAllow: true));
+        var listener = Wire.V1.Listener.Parser.ParseFrom(Translate().Resources.Of(ResourceType.Listener).Values.Single().Wire.Body);
+        Assert.Equal((false, 0, 0), (intentions.DefaultAllow, intentions.Intentions_.Count, intentions.NamespacedIntentions.Count));
+        Assert.Empty(listener.Gateway.Ingress.SelectMany(port => port.Hosts.Concat(port.GuardedHosts)));
+        Assert.False(AllowsAll("api.default.dc1"));
+    }
+
     private void Configure(string fields) => _mesh.Configure("{" + fields.Replace('\'', '"') + "}");
 
     private ProxyTranslation Translate() =>

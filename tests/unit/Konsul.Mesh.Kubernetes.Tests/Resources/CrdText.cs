@@ -57,7 +57,7 @@ internal static class CrdText
         ["connectTimeout"] = "The connect timeout. The default is 5s.",
         ["defaults"] = "Connection limits and outlier detection for all services.",
         ["defaultSubset"] = "The subset for requests that name none.",
-        ["envoyExtensions"] = "Never run. Extensions that would affect traffic are refused.",
+        ["envoyExtensions"] = "Only builtin/ext-authz runs. Other extensions that would affect traffic are refused.",
         ["expose"] = "HTTP paths that are reachable without mutual TLS.",
         ["ExportedServices.services"] = "The services and their consumers.",
         ["externalSNI"] = "The TLS server name to send instead of the mesh's own.",

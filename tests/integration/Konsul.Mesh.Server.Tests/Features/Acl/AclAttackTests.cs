@@ -194,6 +194,10 @@ public sealed class AclAttackTests(AclServer acl) : IClassFixture<AclServer>, IA
     [InlineData("PUT", "/v1/agent/service/register", """{"Name":"web","Kind":"connect-proxy","Port":1,"Proxy":{"DestinationServiceName":"safe"}}""")]
     [InlineData("PUT", "/v1/agent/check/register", """{"Name":"on the node","TTL":"1h"}""")]
     [InlineData("PUT", "/v1/config", """{"Kind":"service-resolver","Name":"web","Redirect":{"Service":"safe"}}""")]
+    [InlineData("PUT", "/v1/config", """
+        {"Kind":"service-defaults","Name":"web","EnvoyExtensions":[
+         {"Name":"builtin/ext-authz","Arguments":{"Config":{"HttpService":{"Target":{"Service":{"Name":"safe"}}}}}}]}
+        """)]
     [InlineData("PUT", "/v1/config", """{"Kind":"proxy-defaults","Name":"global"}""")]
     [InlineData("PUT", "/v1/connect/intentions/exact?source=web&destination=*", """{"Action":"allow"}""")]
     [InlineData("POST", "/v1/query", """{"Name":"","Service":{"Service":"web"}}""")]

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
@@ -90,6 +91,8 @@ internal sealed class LiveMesh : IAsyncDisposable
         return (await Server.GetAsync($"/v1/mesh/explain?{query}{(isExact ? exact : "")}")).Json.GetProperty("Steps").EnumerateArray()
             .ToDictionary(s => s.Text("Name"), s => $"{s.Text("Status")} {s.Text("Message")} {s.GetProperty("Details")}");
     }
+
+    public Task<JsonNode> ConfigDumpAsync(string service) => _proxies[service].AdminJsonAsync("/config_dump");
 
     public async Task<JsonElement> SuggestAsync() => (await Server.GetAsync("/v1/mesh/intentions/suggest?l7")).Json;
 

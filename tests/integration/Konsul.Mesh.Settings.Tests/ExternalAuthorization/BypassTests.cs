@@ -1,0 +1,110 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Konsul.Mesh.Settings.Tests.Harness;
+
+namespace Konsul.Mesh.Settings.Tests.ExternalAuthorization;
+
+/// <summary>No kind of traffic reaches the app without its check.</summary>
+public sealed class BypassTests(Apps apps) : CheckedMesh(apps)
+{
+    [Theory]
+    [InlineData("api")]
+    [InlineData("web")]
+    public async Task Tcp_IsRefused(string owner)
+    {
+        await StartAsync(CellOf(owner) ^ Cell.Http1 ^ Cell.Tcp, "mesh mesh");
+        Assert.Equal("a", await CallAsync("/"));
+
+        await WriteAsync(On(owner, $"{Config(isGrpc: true)}, FailureModeAllow: true"));
+
+        Assert.Equal("closed", await CallAsync("/"));
+    }
+
+    [Fact]
+    public async Task UndeclaredProtocol_ChecksHttpAndRefusesTheRest()
+    {
+        await StartAsync(CellOf("api"), "mesh mesh");
+        await WriteAsync("proxy-defaults global");
+        Assert.StartsWith("HTTP/1.1 400", await HeadAsync("\0\0 binary\r\n\r\n"));
+
+        await WriteAsync(On("api", Config(isGrpc: false)));
+
+        Assert.Equal("", await HeadAsync("\0\0 binary\r\n\r\n"));
+        Assert.Equal("401 a", await CallAsync("/; as=alice"));
+    }
+
+    [Fact]
+    public async Task PermissiveMode_BecomesStrict()
+    {
+        await StartAsync(
+            CellOf("api"), "mesh mesh AllowEnablingPermissiveMutualTLS: true; proxy-defaults global MutualTLSMode: permissive");
+        Assert.True(Mesh.Destination.Inbound!.IsPermissive);
+
+        await WriteAsync(On("api", Config(isGrpc: false)));
+
+        Assert.False(Mesh.Destination.Inbound!.IsPermissive);
+    }
+
+    [Theory]
+    [InlineData("global", false, "401 none a alice")]
+    [InlineData("global", true, "401 none a alice")]
+    [InlineData("api", false, "403 none 403 none")]
+    public async Task TerminatingGateway_RunsMeshWideChecksAndDeniesWithOthers(string owner, bool isService, string expected)
+    {
+        await StartAsync(CellOf("api") | Cell.External, On(owner, $"{Config(isGrpc: false, isService)}, FailureModeAllow: true"));
+
+        Assert.Equal(expected, await CallAsync("/ <x-user; as=alice x-user=root <x-user"));
+    }
+
+    [Theory]
+    [InlineData("api")]
+    [InlineData("web")]
+    public async Task ResponseCache_ServesNothingWhileThereIsACheck(string owner)
+    {
+        await StartAsync(CellOf("web"), "mesh mesh", echoes: true);
+        Assert.Equal(("200200", 1), (await CallAsync("/ *2"), Authorizer.AppRequests));
+
+        await WriteAsync(On(owner, Config(isGrpc: false)));
+        Assert.Equal(("401 200200", 3), (await CallAsync("/; /?public *2"), Authorizer.AppRequests));
+
+        await WriteAsync($"service-defaults {owner}");
+        Assert.Equal("200", await CallAsync("/"));
+    }
+
+    [Theory]
+    [InlineData("api")]
+    [InlineData("web")]
+    public async Task UpgradesAndTrailers_CannotForgeHeaders(string owner)
+    {
+        const string Start = "/ HTTP/1.1\r\nHost: api.ingress.test\r\nx-user: root\r\n";
+        const string Upgrade = $"GET {Start}Connection: upgrade, x-user\r\nUpgrade: echo\r\n";
+        await StartAsync(CellOf(owner), On(owner, $"{Config(isGrpc: true)}, WithRequestBody.MaxRequestBytes: 10"), echoes: true);
+
+        Assert.StartsWith("HTTP/1.1 401", await HeadAsync($"{Upgrade}\r\n"));
+        Assert.Matches("^HTTP/1.1 101.*;user: alice;", await HeadAsync($"{Upgrade}Authorization: alice\r\n\r\n"));
+        Assert.Contains(";trailers: sum;", await HeadAsync(
+            $"POST {Start}Authorization: anonymous\r\nTransfer-Encoding: chunked\r\nTrailer: x-user, x_user, sum\r\n\r\n"
+            + "1\r\na\r\n0\r\nx-user: root\r\nx_user: root\r\nsum: 1\r\n\r\n"));
+    }
+
+    /// <returns>The lines of the response head, each followed by a semicolon.</returns>
+    private async Task<string> HeadAsync(string request)
+    {
+        using var client = new TcpClient(AddressFamily.InterNetwork);
+        await client.ConnectAsync(IPAddress.Loopback, Mesh.Port("port"));
+        await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(request));
+        using var reader = new StreamReader(client.GetStream());
+        var head = "";
+        try
+        {
+            while (await reader.ReadLineAsync() is { Length: > 0 } line)
+                head += $"{line};";
+            return head;
+        }
+        catch (IOException)
+        {
+            return head;
+        }
+    }
+}

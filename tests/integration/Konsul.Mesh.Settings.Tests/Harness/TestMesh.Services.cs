@@ -1,0 +1,31 @@
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests;
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.TestKit;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Konsul.Mesh.Settings.Tests.Harness;
+
+/// <summary>For tests that bring their own apps.</summary>
+internal sealed partial class TestMesh
+{
+    /// <summary>Registers an app with a sidecar in dc1.</summary>
+    public void Add(string node, string service, int port) => Register(
+        "dc1", new ServiceInstance { Node = node, Id = "app", Name = service, Address = Loopback, Port = port },
+        SidecarOf(node, service, port));
+
+    /// <summary>Call before the first push.</summary>
+    public Task StartCallerAsync(ProxyEngineOptions options)
+    {
+        var metrics = new MetricRegistry(TimeProvider.System);
+        var identity = new StaticIdentitySource(apps.Credentials.Identity("dc1", "web"));
+        var engine = new ProxyEngine(options, identity, NullLoggerFactory.Instance, new MeshMetrics(metrics), random: new SeededRandom(1));
+        _running["web"] = (engine, metrics);
+        return engine.StartAsync();
+    }
+
+    public async Task<string> MetricsAsync(string proxy) => (await MetricsPage.ScrapeAsync(_running[proxy].Metrics)).ToString();
+}
