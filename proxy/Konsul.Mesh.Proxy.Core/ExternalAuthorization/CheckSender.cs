@@ -18,7 +18,7 @@ internal sealed class CheckSender(
 
     private static readonly TimeSpan RoutePoll = TimeSpan.FromMilliseconds(10);
 
-    /// <exception cref="InvalidDataException">The reply is malformed.</exception>
+    /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">The reply is malformed.</exception>
     public async Task<CheckResult> SendAsync(ExternalCheck check, CheckCall call)
     {
         var failure = await (check.Uri is null ? ToServiceAsync(check, call) : ToUriAsync(check, call));

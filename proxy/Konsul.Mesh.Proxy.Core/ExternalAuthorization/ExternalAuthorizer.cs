@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Google.Protobuf;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -112,7 +113,7 @@ internal sealed class ExternalAuthorizer(
                 ? result
                 : CheckResult.Invalid("the response has an invalid header");
         }
-        catch (Exception e) when (e is InvalidDataException or RegexMatchTimeoutException)
+        catch (Exception e) when (e is InvalidProtocolBufferException or RegexMatchTimeoutException)
         {
             return CheckResult.Invalid(e.Message);
         }

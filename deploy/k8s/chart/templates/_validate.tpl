@@ -13,7 +13,7 @@
 {{- end }}
 {{- if and $v.controller.enabled (not $v.tls.enabled) }}
   {{- fail "controller.enabled requires tls.enabled: the controller only connects to the servers over HTTPS" }}
-{{- else if and (or $v.meshGateway.enabled $v.ingressGateway.enabled $v.terminatingGateway.enabled $redis) (not $v.controller.enabled) }}
+{{- else if and (or $v.meshGateway.enabled $v.ingressGateway.enabled ($v.terminatingGateway).enabled $redis) (not $v.controller.enabled) }}
   {{- fail "gateways and Redis require controller.enabled: the controller hands the CA roots and credentials to the proxies" }}
 {{- else if and $v.agent.enabled (not (and $v.acl.enabled $v.controller.enabled)) }}
   {{- fail "agent.enabled requires acl.enabled and controller.enabled: agents serve the HTTP API on every node's address" }}

@@ -1,6 +1,6 @@
 {{- include "konsul.resolveSecrets" . }}
 {{- $v := .Values }}
-{{- range $kind, $gateway := dict "mesh" $v.meshGateway "ingress" $v.ingressGateway "terminating" $v.terminatingGateway }}
+{{- range $kind, $gateway := dict "mesh" $v.meshGateway "ingress" $v.ingressGateway "terminating" ($v.terminatingGateway | default dict) }}
 {{- if $gateway.enabled }}
 {{- $component := print $kind "-gateway" }}
 {{- $self := list $ $component }}

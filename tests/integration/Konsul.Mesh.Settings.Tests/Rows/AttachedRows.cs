@@ -56,6 +56,10 @@ internal static class AttachedRows
 
     private static IEnumerable<Row> Attachment() =>
     [
+        new("attached-route r Rules: [{+Route.CORS.AllowOrigins: [*]}]; service-defaults web EnvoyExtensions: [{Name: builtin/ext-authz, "
+            + "Arguments.Config.HttpService: {Target: {Service.Name: alt, Timeout: 30s}, AuthorizationRequest.AllowedHeaders: [{Exact: fail}]}}]",
+            "/; fail=z origin=o >access-control-allow-origin; OPTIONS fail=z origin=o access-control-request-method=PUT", "a 403 o 204")
+            { Except = Cell.Grpc },
         new(Second + $"Rules: [{{+Precedence: 1, {ToAlt}}}]", "/", "z"),
         new(Second + $"Rules: [{{{ToAlt}}}]; attached-route r +Order: later", "/", "z"),
         new(Second + $"+Parent.Datacenter: dc2, Rules: [{{Precedence: 1, {ToAlt}}}]", "/", "a"),

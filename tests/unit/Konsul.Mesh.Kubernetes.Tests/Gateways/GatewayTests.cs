@@ -2,7 +2,12 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using k8s.Models;
+using Konsul.Mesh.Kubernetes.Gateways;
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Kubernetes.Tests.Catalog;
 using Konsul.Mesh.Kubernetes.Tests.Resources;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Gateways;
 

@@ -1,5 +1,6 @@
 using k8s;
 using k8s.Models;
+using Konsul.Mesh.Kubernetes.Runtime;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Resources;
 
