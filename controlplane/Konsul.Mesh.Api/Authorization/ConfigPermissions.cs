@@ -61,6 +61,7 @@ internal static class ConfigPermissions
     private static IEnumerable<string> LedTo(ConfigEntry entry) => entry switch
     {
         ServiceRouter router => router.Routes.SelectMany(r => (string[])[r.Destination?.Service ?? "", r.Mirror?.Service ?? ""]),
+        AttachedRoute route => route.Services(),
         ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),
         ServiceResolver resolver =>
             resolver.Failover.Values.SelectMany(f => f.Targets.Select(t => t.Service).Prepend(f.Service)).Prepend(resolver.Redirect?.Service ?? ""),

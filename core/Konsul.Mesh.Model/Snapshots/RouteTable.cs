@@ -11,7 +11,6 @@ public sealed record RouteTable(string Cluster, ImmutableArray<RouteRule> Rules)
     public RouteAttachment? Attachment { get; init; }
 
     /// <summary>Every cluster that must be known before the table can be used, some more than once.</summary>
-    public IEnumerable<string> Clusters => Rules
-        .SelectMany(r => r.Shares.Select(s => s.Cluster).Concat(r.Mirror is { } mirror ? [mirror.Cluster] : []))
-        .Concat(Attachment is null ? [Cluster] : []);
+    public IEnumerable<string> Clusters => (Attachment is null ? [Cluster] : Enumerable.Empty<string>())
+        .Concat(Rules.SelectMany(r => r.Shares.Select(s => s.Cluster).Concat(r.Mirror is { } mirror ? [mirror.Cluster] : [])));
 }

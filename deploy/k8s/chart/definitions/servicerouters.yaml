@@ -101,6 +101,8 @@ spec:
                               add: {type: object, additionalProperties: {type: string}}
                               set: {type: object, additionalProperties: {type: string}}
                               remove: {type: array, items: {type: string}}
+                          pathRewrite: {type: string}
+                          retryBackoff: {type: string}
                           namespace: {type: string}
                           partition: {type: string}
                       redirect:
@@ -112,6 +114,12 @@ spec:
                           path: {type: string}
                           pathPrefix: {type: string}
                           statusCode: {type: integer}
+                          responseHeaders:
+                            type: object
+                            properties:
+                              add: {type: object, additionalProperties: {type: string}}
+                              set: {type: object, additionalProperties: {type: string}}
+                              remove: {type: array, items: {type: string}}
                       response:
                         type: object
                         properties:
@@ -136,6 +144,15 @@ spec:
                           delay: {type: string}
                           abortPercent: {type: number}
                           abortStatus: {type: integer}
+                      cors:
+                        type: object
+                        properties:
+                          allowOrigins: {type: array, items: {type: string}}
+                          allowMethods: {type: array, items: {type: string}}
+                          allowHeaders: {type: array, items: {type: string}}
+                          exposeHeaders: {type: array, items: {type: string}}
+                          allowCredentials: {type: boolean}
+                          maxAge: {type: integer}
             status:
               type: object
               properties:

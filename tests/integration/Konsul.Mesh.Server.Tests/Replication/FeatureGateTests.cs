@@ -1,6 +1,8 @@
+using System.Text;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Registration;
@@ -9,6 +11,7 @@ using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
@@ -45,6 +48,20 @@ public sealed class FeatureGateTests
         Assert.False(_state.Features.IsEnabled(ServerFeatures.Namespaces));
         Apply(_state.Store, new RemoveServer { Id = "b" });
         Assert.True(_state.Features.IsEnabled(ServerFeatures.Namespaces));
+    }
+
+    [Theory]
+    [InlineData("'Kind':'service-router','Routes':[{'CORS':{'AllowOrigins':['*']}}]", "gateway_api")]
+    [InlineData("'Kind':'attached-listeners','Parent':{'Service':'edge','Datacenter':'dc1'}", "gateway_api")]
+    [InlineData("'Kind':'service-defaults','Destination':{'Addresses':['*.a.test'],'Port':443}", "egress")]
+    public async Task Propose_EntryThatAReleasedServerCannotRead_IsRefused(string members, string feature)
+    {
+        Start("b", "5846d51e");
+        var entry = ConfigEntryReader.ReadNew(Encoding.UTF8.GetBytes($"{{'Name':'a',{members}}}".Replace('\'', '"')));
+
+        var refusal = await Assert.ThrowsAsync<ApiException>(() => _state.ProposeAsync(new SetConfigEntry { Entry = entry }, default));
+
+        Assert.Contains(feature, refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -38,6 +38,15 @@ internal static class Samples
 
     public static TheoryData<string> All =>
     [
+        """
+        {"Kind":"attached-listeners","Name":"l","Parent":{"Service":"edge","Datacenter":"dc1"},
+         "Listeners":[{"Name":"https","Port":443,"Hostname":"*.a.test","CertFiles":["/a.pem"]}]}
+        """,
+        """
+        {"Kind":"attached-route","Name":"r","Parent":{"Service":"edge","Datacenter":"dc1"},"Listeners":["https"],"Order":"1",
+         "Rules":[{"Precedence":2,"Route":{"CORS":{"AllowOrigins":["*"]}},"Splits":[{"Service":"api","Weight":100}]}],
+         "Backends":[{"Service":"api","Http2":true,"Addresses":["192.0.2.1:80"]}]}
+        """,
         Router, Resolver, Splitter, Intentions,
         """
         {"Kind":"service-defaults","Name":"web","Protocol":"HTTP","Mode":"transparent","TransparentProxy":{"OutboundListenerPort":22500,"DialedDirectly":true},

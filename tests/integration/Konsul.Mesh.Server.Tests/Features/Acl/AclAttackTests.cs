@@ -198,6 +198,11 @@ public sealed class AclAttackTests(AclServer acl) : IClassFixture<AclServer>, IA
         {"Kind":"service-defaults","Name":"web","EnvoyExtensions":[
          {"Name":"builtin/ext-authz","Arguments":{"Config":{"HttpService":{"Target":{"Service":{"Name":"safe"}}}}}}]}
         """)]
+    [InlineData("PUT", "/v1/config", """{"Kind":"attached-listeners","Name":"web","Parent":{"Service":"web","Datacenter":"dc1"}}""")]
+    [InlineData("PUT", "/v1/config", """
+        {"Kind":"attached-route","Name":"web","Parent":{"Service":"safe","Datacenter":"dc1"},
+         "Rules":[{"Splits":[{"Service":"web","Weight":100}]}]}
+        """)]
     [InlineData("PUT", "/v1/config", """{"Kind":"proxy-defaults","Name":"global"}""")]
     [InlineData("PUT", "/v1/connect/intentions/exact?source=web&destination=*", """{"Action":"allow"}""")]
     [InlineData("POST", "/v1/query", """{"Name":"","Service":{"Service":"web"}}""")]
