@@ -25,7 +25,8 @@ public static class GatewayPod
     public static JsonObject Spec(string name, JsonObject resources, IReadOnlyDictionary<string, string> options, InjectorConfig config)
     {
         var drain = GoDuration.TryParse(options.GetValueOrDefault("drain-timeout", ""), out var set) ? (long)set.TotalSeconds : 30;
-        var container = SidecarContainers.Container(SidecarDefaults.ContainerName, config.ProxyImage, SidecarDefaults.UserId, resources, config);
+        var container =
+            SidecarContainers.Container(SidecarDefaults.ContainerName, config.ProxyImage, SidecarDefaults.UserId, resources, config);
 
         // The kubelet expands $(NAME) unless the dollar is doubled.
         var extra = options.Select(o => $"--{o.Key}={o.Value.Replace("$", "$$", StringComparison.Ordinal)}").Order(StringComparer.Ordinal);
@@ -37,7 +38,8 @@ public static class GatewayPod
         container.EnsureObject("lifecycle").EnsureObject("preStop").EnsureObject("sleep")["seconds"] = PreStopSeconds;
         (container["volumeMounts"] = SidecarContainers.Mounts()).AsArray()
             .Add((JsonNode)new JsonObject { ["name"] = "certificates", ["mountPath"] = CertificatePath, ["readOnly"] = true });
-        var certificates = new JsonObject { ["secretName"] = name, ["defaultMode"] = (int)(UnixFileMode.UserRead | UnixFileMode.GroupRead) };
+        var certificates =
+            new JsonObject { ["secretName"] = name, ["defaultMode"] = (int)(UnixFileMode.UserRead | UnixFileMode.GroupRead) };
         return new JsonObject
         {
             ["serviceAccountName"] = name,

@@ -5,7 +5,7 @@ using Konsul.Mesh.Kubernetes.Runtime;
 
 namespace Konsul.Mesh.Kubernetes.Catalog;
 
-/// <summary>The namespaces with the injection label, an injected pod or a Gateway's pods or backends. Create it on an empty cache.</summary>
+/// <summary>The namespaces with the injection label, an injected pod or a Gateway or backend. Create it on an empty cache.</summary>
 internal sealed class MeshedNamespaces
 {
     /// <summary>Per namespace: its injected pods, plus one each for the label and for Gateways.</summary>

@@ -35,7 +35,8 @@ internal sealed class RouteResolver(ClusterCache cache)
             : ports.Count == 0 ? "has no matching TCP port"
             : ports.RemoveAll(p => p.Protocol == "tcp") > 0 && ports.Count == 0 ? "declares a protocol other than HTTP for this port"
             : null;
-        return problem is null ? (ports, null) : ([], new("NoMatchingParent", $"{parent.Field}: Service {parent.Namespace}/{parent.Name} {problem}"));
+        return problem is null ? (ports, null)
+            : ([], new("NoMatchingParent", $"{parent.Field}: Service {parent.Namespace}/{parent.Name} {problem}"));
     }
 
     public (ServicePort? Port, Problem? Problem) Backend(string kind, string ns, RouteSpec.Reference target)

@@ -93,7 +93,8 @@ internal static class GatewayObjects
             labels = Labels(gateway),
 
             // On the ServiceAccount, the annotation would claim another identity.
-            annotations = gateway.Annotations.UnionBy(defaults ?? [], a => a.Key).Where(a => a.Key != Annotations.ServiceName).ToDictionary(),
+            annotations = gateway.Annotations.UnionBy(defaults ?? [], a => a.Key)
+                .Where(a => a.Key != Annotations.ServiceName).ToDictionary(),
             ownerReferences = new[]
             {
                 new { apiVersion = owner.ApiVersion, kind = owner.Kind, name = owner.Name(), uid = owner.Uid(), controller = true },

@@ -35,8 +35,8 @@ internal sealed class GatewayProvisioner(IKubernetes client, TimeProvider time)
                     return new("Invalid", $"{subject} exists and is not this Gateway's; rename one of them");
 
                 await client.CustomObjects.PatchNamespacedCustomObjectAsync(
-                    new V1Patch(body.ToJsonString(), V1Patch.PatchType.ApplyPatch), type.Group, type.Version, gateway.Namespace, type.Plural,
-                    gateway.Workload, fieldManager: ManagedObjects.Manager, force: true, cancellationToken: cancellationToken);
+                    new V1Patch(body.ToJsonString(), V1Patch.PatchType.ApplyPatch), type.Group, type.Version, gateway.Namespace,
+                    type.Plural, gateway.Workload, fieldManager: ManagedObjects.Manager, force: true, cancellationToken: cancellationToken);
             }
             catch (HttpOperationException e) when (e.Response.StatusCode is not HttpStatusCode.TooManyRequests)
             {
@@ -58,7 +58,8 @@ internal sealed class GatewayProvisioner(IKubernetes client, TimeProvider time)
         var annotations = new JsonObject { [CertificatesAnnotation] = secret.ResourceVersion() };
         var patch = new V1Patch(JsonSerializer.Serialize(new { metadata = new { annotations } }), V1Patch.PatchType.MergePatch);
         await Task.WhenAll(
-            stale.Select(pod => client.CoreV1.PatchNamespacedPodAsync(patch, pod.Name(), pod.Namespace(), cancellationToken: cancellationToken)));
+            stale.Select(pod => client.CoreV1.PatchNamespacedPodAsync(patch, pod.Name(), pod.Namespace(),
+                cancellationToken: cancellationToken)));
     }
 
     /// <summary>For a Gateway that has moved to another controller's class. The Service goes last, because it marks this work.</summary>

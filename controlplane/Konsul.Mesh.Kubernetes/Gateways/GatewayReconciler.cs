@@ -38,7 +38,10 @@ internal sealed class GatewayReconciler(
     private async Task ReportClassAsync(string name, CancellationToken cancellationToken)
     {
         if (_classes.Find(c => c.Class.Name() == name) is ({ } resource, var rejected))
-            await WriteAsync(GatewayCache.ClassType, resource, GatewayStatus.OfClass(resource, rejected, time.GetUtcNow()), cancellationToken);
+        {
+            var status = GatewayStatus.OfClass(resource, rejected, time.GetUtcNow());
+            await WriteAsync(GatewayCache.ClassType, resource, status, cancellationToken);
+        }
     }
 
     private async Task ReconcileAsync((string Namespace, string Name) key, CancellationToken cancellationToken)
@@ -73,8 +76,8 @@ internal sealed class GatewayReconciler(
     {
         var objects = GatewayObjects.Of(gateway, config());
         var versions = (
-            gateway.Deployment?.Uid(), gateway.Deployment?.Generation(), gateway.Certificates?.ResourceVersion(), service?.ResourceVersion(),
-            cache.ServiceAccounts.Get(gateway.Namespace, gateway.Workload)?.Uid());
+            gateway.Deployment?.Uid(), gateway.Deployment?.Generation(), gateway.Certificates?.ResourceVersion(),
+            service?.ResourceVersion(), cache.ServiceAccounts.Get(gateway.Namespace, gateway.Workload)?.Uid());
         var digest = GatewayCache.Digest($"{versions}{string.Concat(objects.Select(o => o.Body.ToJsonString()))}");
         if (_applied.GetValueOrDefault(key) == digest)
             return null;

@@ -88,7 +88,8 @@ internal sealed class GatewayResolver(GatewayCache gateways, RouteResolver refer
 
             var list = listener.Spec["tls"]["certificateRefs"];
             var problems = list.Items.Select((reference, i) => AddCertificate(gateway, listener, reference, i)).ToList();
-            listener.Unresolved ??= problems is [] ? new(InvalidCertificate, $"{list.Path}: is required") : problems.Find(p => p is not null);
+            listener.Unresolved ??=
+                problems is [] ? new(InvalidCertificate, $"{list.Path}: is required") : problems.Find(p => p is not null);
         }
 
         if (!gateway.Listeners.Exists(l => l.IsAccepted))

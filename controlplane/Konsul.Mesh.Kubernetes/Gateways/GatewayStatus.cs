@@ -57,7 +57,8 @@ internal static class GatewayStatus
         return new JsonObject
         {
             ["name"] = listener.Name,
-            ["supportedKinds"] = new JsonArray([.. listener.Kinds.Select(k => new JsonObject { ["group"] = RouteParser.Group, ["kind"] = k })]),
+            ["supportedKinds"] =
+                new JsonArray([.. listener.Kinds.Select(k => new JsonObject { ["group"] = RouteParser.Group, ["kind"] = k })]),
             ["attachedRoutes"] = listener.Routes.Values.Sum(routes => routes.Count),
             ["conditions"] = WithOthers(
                 old,
@@ -80,7 +81,8 @@ internal static class GatewayStatus
         var containers = unready.SelectMany(pod => pod.Status?.ContainerStatuses ?? []).ToList();
 
         // The pods of the previous template go on serving, which must not hide an option that the new ones refuse.
-        if (containers.Select(c => c.State?.Terminated ?? c.LastState?.Terminated).FirstOrDefault(t => t?.ExitCode == ExitCode.Usage) is { } exit)
+        if (containers.Select(c => c.State?.Terminated ?? c.LastState?.Terminated)
+            .FirstOrDefault(t => t?.ExitCode == ExitCode.Usage) is { } exit)
             return new("Invalid", $"the proxy refuses its options: {exit.Message?.Trim()}");
         if (gateway.Deployment?.Status?.AvailableReplicas > 0)
             return null;

@@ -30,7 +30,8 @@ internal sealed class ListenerState
             var kinds = allowed["kinds"].Items
                 .ToLookup(k => RouteKinds.Contains(k["kind"].Text) && k["group"].Text is null or RouteParser.Group);
             Kinds = kinds.Count == 0 ? RouteKinds : [.. kinds[true].Select(k => k["kind"].Required).Distinct()];
-            Unresolved = kinds[false].Select(k => new Problem("InvalidRouteKinds", $"{k.Path}: use HTTPRoute or GRPCRoute")).FirstOrDefault();
+            Unresolved = kinds[false].Select(k => new Problem("InvalidRouteKinds", $"{k.Path}: use HTTPRoute or GRPCRoute"))
+                .FirstOrDefault();
             _allows = ReadNamespaces(allowed["namespaces"].Only("from", "selector"), ns);
 
             spec["tls"].Only("mode", "certificateRefs", "options")["mode"].OneOf("Terminate");

@@ -77,7 +77,7 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
     private static string[] HostsOf(RouteSpec route, ListenerState listener) =>
         [.. route.Hostnames.Select(host => HostPatterns.Intersect(host, listener.Hostname)).OfType<string>()];
 
-    /// <summary>An entry that the servers refuse would leave its previous form in force, with backends that may have lost their grant.</summary>
+    /// <summary>A refused entry would leave its previous form in force, with backends that may have lost their grant.</summary>
     private static Problem? Validate(ConfigEntry entry)
     {
         try
@@ -128,7 +128,8 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
         foreach (var target in spec.References)
         {
             plan.Services.Add((target.Namespace, target.Name));
-            var (port, problem) = resolver.Backend(route.Id.Kind.Name, target.Namespace == producer ? producer : route.Id.Namespace, target);
+            var (port, problem) =
+                resolver.Backend(route.Id.Kind.Name, target.Namespace == producer ? producer : route.Id.Namespace, target);
             if (port is not null)
                 backends[target] = producer is null ? resolver.WithAddresses(port, target) : port;
             unresolved ??= problem;

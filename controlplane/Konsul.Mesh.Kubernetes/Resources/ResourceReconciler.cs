@@ -21,6 +21,9 @@ internal sealed class ResourceReconciler : IReconciler
     private const int StatusWorkers = 4;
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A Gateway's pods follow the injector's settings, which raise no event.</summary>
+    private static readonly TimeSpan GatewayResync = TimeSpan.FromSeconds(30);
+
     private readonly ClusterCache _cache;
     private readonly GatewayCache _gateways;
     private readonly Func<InjectorConfig> _config;
@@ -147,6 +150,8 @@ internal sealed class ResourceReconciler : IReconciler
 
             if (store.NextRetry - _time.GetUtcNow() is { } due)
                 retry.Change(due > MaxPause ? due : MaxPause, Timeout.InfiniteTimeSpan);
+            else if (plan.Gateways.Count > 0)
+                retry.Change(GatewayResync, Timeout.InfiniteTimeSpan);
 
             // A pass visits every resource. Pausing in proportion batches a stream of events, which keeps the total work linear.
             await Task.Delay(cost * 2 < MaxPause ? cost * 2 : MaxPause, _time, cancellationToken);

@@ -29,7 +29,8 @@ internal sealed class ResourceValidator(string releaseNamespace, GatewayCache ga
     }
 
     /// <summary>A Gateway's route is never refused: the Gateway API expects its problems in the status.</summary>
-    private IEnumerable<string> WarningsOf(ParsedResource parsed) => parsed.Entry is { } entry ? SettingWarnings.Of(entry).Select(w => $"{w}")
+    private IEnumerable<string> WarningsOf(ParsedResource parsed) =>
+        parsed.Entry is { } entry ? SettingWarnings.Of(entry).Select(w => $"{w}")
         : parsed.GatewayParents.Any(p => gateways.IsOurs(gateways.Gateways.Get(p.Parent.Namespace, p.Parent.Name)))
             && (parsed.ForGateway().Problem ?? parsed.ForGateway().Route!.InvalidRule) is { } problem ? [problem.Message]
         : [];

@@ -41,7 +41,8 @@ internal readonly record struct Conditions(long? Generation, JsonNode? Old, Date
         IKubernetes client, ResourceType type, CustomResource resource, JsonObject status, CancellationToken cancellationToken)
     {
         var metadata = new JsonObject { ["resourceVersion"] = resource.ResourceVersion() };
-        var patch = new V1Patch(new JsonObject { ["metadata"] = metadata, ["status"] = status }.ToJsonString(), V1Patch.PatchType.MergePatch);
+        var patch = new V1Patch(
+            new JsonObject { ["metadata"] = metadata, ["status"] = status }.ToJsonString(), V1Patch.PatchType.MergePatch);
         try
         {
             await (resource.Namespace() is { } ns

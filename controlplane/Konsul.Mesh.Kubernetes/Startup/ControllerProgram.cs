@@ -52,7 +52,8 @@ internal static class ControllerProgram
         var resources = new ResourceReconciler(
             cache, gateways, server, kubernetes, () => injectorConfig.Current, settings.Namespace, time,
             loggers.CreateLogger<ResourceReconciler>());
-        reconcilers.AddRange(PodReconcilers.Create(settings, cache, gateways, kubernetes, server, injectorConfig, resources, time, loggers));
+        reconcilers.AddRange(
+            PodReconcilers.Create(settings, cache, gateways, kubernetes, server, injectorConfig, resources, time, loggers));
         var informers = cache.RunAsync(kubernetes, time, loggers.CreateLogger<ClusterCache>(), stopping);
         await cache.WhenSyncedAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         synced.Met();

@@ -123,7 +123,8 @@ public sealed partial class RouteParser
 
     private List<RouteSpec.Match> ParseMatches(SpecNode rule) =>
     [
-        .. rule["matches"].Items.DefaultIfEmpty(new(null, $"{rule.Path}.matches")).Select(m => _grpc ? ParseGrpcMatch(m) : ParseHttpMatch(m)),
+        .. rule["matches"].Items.DefaultIfEmpty(new(null, $"{rule.Path}.matches"))
+            .Select(m => _grpc ? ParseGrpcMatch(m) : ParseHttpMatch(m)),
     ];
 
     private Reference ParseReference(SpecNode node)

@@ -233,7 +233,8 @@ internal sealed class CallExplainer
             { Response: { StatusCode: >= 400 } response } => Finding.Error($"{name} responds with {response.StatusCode} itself.", edit),
             { Response: { } response } => Finding.Ok($"{name} responds with {response.StatusCode} itself."),
             { Redirect: not null } => Finding.Ok($"{name} responds with a redirect."),
-            _ when isGiven && Path.Table is null && !ConfigEntrySets.IsHttpLike(_facts.View.Config.ProtocolOf(_destination)) => Finding.Warning(
+            _ when isGiven && Path.Table is null
+                && !ConfigEntrySets.IsHttpLike(_facts.View.Config.ProtocolOf(_destination)) => Finding.Warning(
                 $"No config entry gives {_destination} an HTTP protocol, so no route or intention can match on the method or path.",
                 $"Write a service-defaults entry named {_destination} with Protocol = \"http\"."),
             _ => Finding.Ok($"{name} forwards {string.Join(", ", shares)}."),

@@ -38,6 +38,7 @@ internal sealed record IngressMatch(IngressPort Listener, string Authority, Ingr
             : (backend with { Listener = "the Gateway" }, new(resolver.Listeners(gateway)[0], query.Host!, null));
 
         bool Matches(IngressPort listener, string host, RouteRule rule) => new RouteMatcher(rule.Match).Matches(
-            SimulatedRequest.Of(query, host).Normalize(resolver.Normalizer, gateway.Name).Over(listener.Tls is null ? "http" : "https").Http);
+            SimulatedRequest.Of(query, host).Normalize(resolver.Normalizer, gateway.Name)
+                .Over(listener.Tls is null ? "http" : "https").Http);
     }
 }

@@ -98,7 +98,8 @@ internal sealed class ProxyFindings(MeshFacts facts)
         if (old.Count > 0 && rule.IsExtended())
         {
             yield return Finding.Warning(
-                $"{facts.Names(old)} ignores CORS, PathRewrite, RetryBackoff and the ResponseHeaders of a redirect.", "Upgrade that proxy.");
+                $"{facts.Names(old)} ignores CORS, PathRewrite, RetryBackoff and the ResponseHeaders of a redirect.",
+                "Upgrade that proxy.");
         }
     }
 

@@ -179,7 +179,8 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         }
 
         // The client gets this attempt's result if the request would time out during the backoff.
-        var backoff = Policy.Retry.Backoff is { Ticks: > 0 } minimum ? BackOff.AtLeast(minimum, _tried.Count, random.NextDouble()) : default;
+        var backoff =
+            Policy.Retry.Backoff is { Ticks: > 0 } minimum ? BackOff.AtLeast(minimum, _tried.Count, random.NextDouble()) : default;
         var isTooLate = backoff > TimeSpan.Zero && Policy.RequestTimeout > TimeSpan.Zero
             && time.GetElapsedTime(request.Started) + backoff >= Policy.RequestTimeout;
         if (isTooLate && !nothingDone)

@@ -23,9 +23,10 @@ public sealed class MetricsTests
         await server.MustPutAsync("/v1/kv/x", "1");
         await server.MustPutAsync("/v1/agent/service/register", """{"Name":"web","Port":80}""");
         await server.Server.SnapshotAsync();
-        var page = (await server.UntilAsync("/metrics", r => r.Text.Contains("konsul_autopilot_healthy 1", StringComparison.Ordinal))).Text;
+        string[] expected = ["konsul_autopilot_healthy 1", .. ClusterMetrics.Select(name => $"# TYPE {name} ")];
 
-        Assert.All(ClusterMetrics, name => Assert.Contains($"# TYPE {name} ", page, StringComparison.Ordinal));
+        var page = (await server.UntilAsync("/metrics", r => expected.All(r.Text.Contains))).Text;
+
         Assert.Contains("konsul_raft_leader 1\n", page, StringComparison.Ordinal);
         Assert.Contains("konsul_raft_members{role=\"voter\"} 1\n", page, StringComparison.Ordinal);
         Assert.Contains("konsul_state_apply_duration_seconds_count{command=\"kv_set\"} 1\n", page, StringComparison.Ordinal);

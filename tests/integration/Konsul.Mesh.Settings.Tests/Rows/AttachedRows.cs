@@ -40,9 +40,11 @@ internal static class AttachedRows
     [
         .. In($"Rules: [{{Route.Match.HTTP: {{...}}, {ToAlt}}}, {{{ToApi}}}]", RouterRows.Match().Select(r => r with { Instances = "az" }),
             except: AnyRemote | External),
-        .. In($"Rules: [{{{ToApi}, Route: {{Match.HTTP.PathPrefix: /, Destination: {{...}}}}}}];" + RoundRobin[..^1], RouterRows.Destination()),
+        .. In($"Rules: [{{{ToApi}, Route: {{Match.HTTP.PathPrefix: /, Destination: {{...}}}}}}];" + RoundRobin[..^1],
+            RouterRows.Destination()),
         .. RouterRows.Actions().Where(row => !row.Entries.Contains("Subset", StringComparison.Ordinal)).SelectMany(row => In(
-            $"Rules: [{{{(row.Entries is ['R', ..] ? "" : ToApi)}, Route: {{Match.HTTP.PathPrefix: /, ...}}}}]", [row], AnyRemote | External)),
+            $"Rules: [{{{(row.Entries is ['R', ..] ? "" : ToApi)}, Route: {{Match.HTTP.PathPrefix: /, ...}}}}]",
+            [row], AnyRemote | External)),
         .. In("Rules: [{Splits: [{Service: api, Weight: 100, ...}]}]", [.. HeaderEdits(), Warns("+ServiceSubset: z")]),
         .. In($"Rules: [{{{ToApi}, Route: {{...}}}}]",
         [
@@ -57,7 +59,8 @@ internal static class AttachedRows
     private static IEnumerable<Row> Attachment() =>
     [
         new("attached-route r Rules: [{+Route.CORS.AllowOrigins: [*]}]; service-defaults web EnvoyExtensions: [{Name: builtin/ext-authz, "
-            + "Arguments.Config.HttpService: {Target: {Service.Name: alt, Timeout: 30s}, AuthorizationRequest.AllowedHeaders: [{Exact: fail}]}}]",
+            + "Arguments.Config.HttpService: {Target: {Service.Name: alt, Timeout: 30s}, "
+            + "AuthorizationRequest.AllowedHeaders: [{Exact: fail}]}}]",
             "/; fail=z origin=o >access-control-allow-origin; OPTIONS fail=z origin=o access-control-request-method=PUT", "a 403 o 204")
             { Except = Cell.Grpc },
         new(Second + $"Rules: [{{+Precedence: 1, {ToAlt}}}]", "/", "z"),
@@ -66,9 +69,11 @@ internal static class AttachedRows
         new(Second + $"+Hostnames: [*.a.test], Rules: [{{Route.Match.HTTP.PathExact: /, {ToAlt}}}]",
             "host=B.c.a.test:80; host=a.test; /p host=b.a.test", "z a a"),
         new($"attached-route s {Parent}, +Listeners: [m], Rules: [{{Route.Match.HTTP.PathExact: /, {ToAlt}}}];"
-            + "attached-listeners g Listeners: [{}, {+Name: m, +Port: $port, +Hostname: a.test}]", "host=a.test; /p host=a.test; /", "z 404 a"),
-        new("attached-listeners g +Parent.Service: web, +Parent.Datacenter: dc1, Listeners: [{+CertFiles: [$bundleFile]}]", "tls", "a site .*"),
-        new("attached-listeners g Listeners: [{CertFiles: [$bundleFile]}, {Name: m, Port: $port, +Hostname: a.test, CertFiles: [/gone.pem]}]",
+            + "attached-listeners g Listeners: [{}, {+Name: m, +Port: $port, +Hostname: a.test}]",
+            "host=a.test; /p host=a.test; /", "z 404 a"),
+        new("attached-listeners g +Parent.Service: web, +Parent.Datacenter: dc1, Listeners: [{+CertFiles: [$bundleFile]}]",
+            "tls", "a site .*"),
+        new("attached-listeners g Listeners: [{CertFiles: [$bundleFile]}, {Name: m, Port: $port, +Hostname: a.test, CertFiles: [/no]}]",
             "tls; tls host=a.test", "a site .* 421 site .*") { Except = Cell.Grpc },
     ];
 

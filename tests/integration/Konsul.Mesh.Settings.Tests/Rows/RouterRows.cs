@@ -13,7 +13,8 @@ internal static class RouterRows
     [
         .. In("service-router api Routes: [{Match.HTTP: {...}, Destination.Service: alt}]",
             Match().Select(r => r with { Instances = "az" })),
-        .. In(AltSubset + RoundRobin + "service-router api Routes: [{Match.HTTP.PathPrefix: /, Destination: {...}}]", [ToSubset(), .. Destination()]),
+        .. In(AltSubset + RoundRobin + "service-router api Routes: [{Match.HTTP.PathPrefix: /, Destination: {...}}]",
+            [ToSubset(), .. Destination()]),
         .. In(AltSubset + "service-router api Routes: [{Match.HTTP.PathPrefix: /, ...}]", Actions()),
         Warns("service-router api Routes: [{}, {+Destination.Service: alt}]"),
         .. In(AltSubset + "service-splitter api Splits: [{Weight: 100, ...}]", [ToSubset(), .. HeaderEdits()]),
@@ -84,7 +85,8 @@ internal static class RouterRows
             L7("AllowOrigins: [*], +AllowMethods: [PUT, GET], +AllowHeaders: [q], +MaxAge: 9", $"{Preflight}; visits", "204 PUT, GET q 9 "),
             L7("AllowOrigins: [*], +AllowMethods: [*], +AllowHeaders: [*]", $"{Preflight}; OPTIONS", "204 PUT k 5 a"),
             L7("AllowOrigins: [*], +ExposeHeaders: [k], +AllowCredentials: true",
-                $"origin=https://a.test {Origin} >access-control-expose-headers >access-control-allow-credentials", "a https://a.test k true"),
+                $"origin=https://a.test {Origin} >access-control-expose-headers >access-control-allow-credentials",
+                "a https://a.test k true"),
             Warns("+AllowMethods: [PUT]"),
         ];
     }

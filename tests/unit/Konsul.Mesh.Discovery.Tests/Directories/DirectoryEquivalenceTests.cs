@@ -88,7 +88,8 @@ public sealed class DirectoryEquivalenceTests
             case 11 or 12:
                 var backend = $"'Namespace':'{Pick(Namespaces)}','Service':'s{pod}'";
                 mesh.Configure($$"""
-                    'Kind':'attached-route','Namespace':'{{Pick(Namespaces)}}','Name':'r','Rules':[{'Splits':[{ {{backend}},'Weight':100}]}],
+                    'Kind':'attached-route','Namespace':'{{Pick(Namespaces)}}','Name':'r',
+                    'Rules':[{'Splits':[{ {{backend}},'Weight':100}]}],
                     'Parent':{'Namespace':'{{ns}}','Service':'{{name}}','Datacenter':'dc1'}
                     """);
                 break;

@@ -60,7 +60,8 @@ public sealed class GatewayRoutesTests
 
         Assert.Same(before, Table());
 
-        object Table() => ResourceKinds.InOrder.SelectMany(t => Translate().Resources.Of(t).Values).Single(r => r.Name == "attached-route:infra/r");
+        object Table() => ResourceKinds.InOrder.SelectMany(t => Translate().Resources.Of(t).Values)
+            .Single(r => r.Name == "attached-route:infra/r");
     }
 
     private void Configure(string members) => _mesh.Configure($"{{{members}}}".Replace('\'', '"'));
@@ -72,10 +73,12 @@ public sealed class GatewayRoutesTests
 
     /// <summary>With a token that reads nothing.</summary>
     private ProxyTranslation Translate() => ProxyTranslator.Translate(
-        _mesh.Store.View, "n1", "infra/edge", TestMesh.Options with { DefaultAllow = false }, _cache, new(_ => false, _ => false, _ => false))!;
+        _mesh.Store.View, "n1", "infra/edge", TestMesh.Options with { DefaultAllow = false }, _cache,
+        new(_ => false, _ => false, _ => false))!;
 
     private ProxySnapshot Snapshot() => new DiscoverySession(new()).Restore(ResourceKinds.InOrder.Select(
-        type => new Wire.V1.DeltaResponse { Type = type, Resources = { Translate().Resources.Of(type).Values.Select(r => r.Wire) } })).Snapshot!;
+        type => new Wire.V1.DeltaResponse { Type = type, Resources = { Translate().Resources.Of(type).Values.Select(r => r.Wire) } }))
+            .Snapshot!;
 
     private IEnumerable<string> Endpoints() => Snapshot().Endpoints["api.prod.dc1"].Where(e => !e.IsDirectOnly)
         .Select(e => $"{e.Address}:{e.Port}{(e.IsPlaintext ? " plaintext" : "")}").Order();

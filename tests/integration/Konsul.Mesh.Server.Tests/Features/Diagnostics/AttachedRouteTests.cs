@@ -26,7 +26,8 @@ public sealed class AttachedRouteTests
                 string.Join(',', Enumerable.Range(500 + (10 * i), 10).Select(Rule)))));
             for (var i = 0; i < 40; i++)
             {
-                var call = new MeshCall("edge", Pick("GET", "PUT"), Pick(Paths), "Host:" + Pick("a.test", "b.a.test", "c.b.a.test", "other"));
+                var call = new MeshCall(
+                    "edge", Pick("GET", "PUT"), Pick(Paths), "Host:" + Pick("a.test", "b.a.test", "c.b.a.test", "other"));
                 var (status, _) = await mesh.SendAsync(call);
                 Assert.Contains($" {status}", (await mesh.ExplainAsync(call))["route"], StringComparison.Ordinal);
                 statuses.Add(status);
@@ -45,7 +46,8 @@ public sealed class AttachedRouteTests
 
         string Rule(int status) => $$"""
             {'Precedence':{{random.Next(3)}},'Route':{'Response':{'StatusCode':{{status}} },'Match':{'HTTP':{
-             '{{Pick("PathExact", "PathPrefix", "PathRegex")}}':'{{Pick(Paths)}}'{{Pick("", ",'Methods':['PUT']", ",'CaseInsensitive':true")}} } } } }
+             '{{Pick("PathExact", "PathPrefix", "PathRegex")}}':'{{Pick(Paths)}}'
+                 {{Pick("", ",'Methods':['PUT']", ",'CaseInsensitive':true")}} } } } }
             """;
     }
 
