@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# make e2e-k8s: provides a cluster and the images, then runs compare.sh, helm-scenario.sh and scenario.sh (kustomize).
+# make e2e-k8s: provides a cluster and the images, then runs compare.sh, helm-scenario.sh, gateway-scenario.sh and scenario.sh (kustomize).
+#   ONLY=gateway             gateway-scenario.sh alone, on the local cluster
 #   CLUSTER=local (default)  a one-node cluster in namespaces of its own, removed afterwards
 #   CLUSTER=kubeconfig       scenario.sh on the current context. For kind, Docker builds the images; any other cluster must be able to pull them
 set -euo pipefail
@@ -10,6 +11,7 @@ require() {
   for tool; do command -v "$tool" >/dev/null || { echo "CLUSTER=kubeconfig needs $tool on PATH" >&2; exit 69; }; done
 }
 
+[ "${ONLY:-gateway}" = gateway ] || { echo "ONLY must be gateway, not \"$ONLY\"" >&2; exit 64; }
 case ${CLUSTER:-local} in
   kubeconfig)
     require kubectl jq openssl
@@ -56,9 +58,11 @@ eng/k8s/images.sh "$dir" >/dev/null
 echo "images loaded at $SECONDS s"
 code=0
 scenario() { eng/k8s/cluster.sh run "$dir" "eng/k8s/$1.sh" "${@:2}" | tee -a "$dir/results"; }
-if scenario helm-scenario install; then
+if [ "${ONLY:-}" = gateway ]; then
+  scenario gateway-scenario "$(gateway_api_data)" || code=1
+elif scenario helm-scenario install; then
   eng/k8s/compare.sh "$dir" | tee -a "$dir/results" || code=1
-  { scenario helm-scenario --installed && scenario scenario; } || code=1
+  { scenario helm-scenario --installed && scenario gateway-scenario "$(gateway_api_data)" && scenario scenario; } || code=1
 else
   code=1
 fi

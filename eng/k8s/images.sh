@@ -42,6 +42,7 @@ for program in nginx curl socat redis-server redis-cli nft; do
   copy_linked "$root" "$(command -v $program)"
   [ -e "$root/bin/$program" ] || ln -s "$(command -v $program)" "$root/bin/"
 done
+cp --parents /usr/lib/nginx/modules/ngx_http_echo_module.so "$root"
 cp "$(command -v busybox)" "$(command -v etcd)" "$(command -v etcdctl)" "$root/bin/"
 for applet in sh wget sleep grep date timeout cat rm touch true; do ln -s busybox "$root/bin/$applet"; done
 cat >"$root/etc/nginx/nginx.conf" <<END

@@ -14,6 +14,9 @@ why_no_pods() {
   fi
 }
 
+# Prints the folder with the Gateway API's CRDs and conformance manifests. Call it in the repository's root.
+gateway_api_data() { realpath -m "${KONSUL_GATEWAY_API:-../shared/gateway-api}"; }
+
 # NAME PROGRAM PACKAGE...: puts PROGRAM on PATH, installing the conda-forge packages into the user's cache if needed.
 conda_tool() {
   local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/$1
@@ -34,11 +37,13 @@ install_helm() { conda_tool helm-4 helm kubernetes-helm=4.2; }
 
 install_node_packages() {
   local entry missing=()
-  for entry in containerd runc buildah jq openssl nft=nftables ip=iproute2 nginx=nginx-light redis-server curl socat \
+  for entry in containerd runc buildah jq openssl nft=nftables ip=iproute2 nginx=nginx-light redis-server curl socat wrk pgrep=procps \
     "${CNI_PATH:-/usr/lib/cni}/bridge=containernetworking-plugins"; do
     command -v "${entry%=*}" >/dev/null || missing+=("${entry#*=}")
   done
   if ! command -v busybox >/dev/null || ldd "$(command -v busybox)" >/dev/null 2>&1; then missing+=(busybox-static); fi
+  [ -e /usr/lib/nginx/modules/ngx_http_echo_module.so ] || missing+=(libnginx-mod-http-echo)
+  /usr/bin/python3 -c 'import yaml' 2>/dev/null || missing+=(python3-yaml)
   [ ${#missing[@]} -gt 0 ] || return 0
   echo "installing: ${missing[*]}"
   apt-get update -qq
