@@ -18,6 +18,9 @@ internal sealed class VirtualHostCompiler(FileSecrets files)
     private ProxySnapshot _snapshot = ProxySnapshot.Empty;
     private ImmutableDictionary<string, RoutedCluster> _clusters = [];
 
+    /// <summary>Kept, because the servers remove it just before a gateway's last port.</summary>
+    private RouteTable? _unmatched;
+
     /// <summary>Starts on a snapshot. One in which only endpoints have changed compiles nothing.</summary>
     public void Use(ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters)
     {
@@ -41,8 +44,8 @@ internal sealed class VirtualHostCompiler(FileSecrets files)
     private IngressModel CompileNew(IngressPort port)
     {
         var (any, own) = (port.Hosts[0], _clusters[port.Hosts[0].Cluster]);
-        var unmatched = new RouteTableModel(
-            RulesOf(_snapshot.RouteTables.GetValueOrDefault(any.Cluster) ?? throw Missing($"route table {any.Cluster}"), own));
+        _unmatched = _snapshot.RouteTables.GetValueOrDefault(any.Cluster) ?? _unmatched ?? throw Missing($"route table {any.Cluster}");
+        var unmatched = new RouteTableModel(RulesOf(_unmatched, own));
         var listeners = port.Listeners.DistinctBy(l => l.Hostname).ToDictionary(l => l.Hostname, l => new GatewayListenerModel(
             l.Name, port.Port, l.Hostname, [.. l.CertFiles.Select(path => files.Certificate(path, path, mayWait: true))]));
         var services = new Dictionary<string, IngressService>(StringComparer.Ordinal);
