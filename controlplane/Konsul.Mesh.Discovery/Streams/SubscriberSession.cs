@@ -55,14 +55,17 @@ internal sealed class SubscriberSession
 
             // Trust, intentions and limits reference no other resources: they never wait for others, and nothing waits for them.
             var waits = blocked && type.Type is ResourceType.RouteTable or ResourceType.Route or ResourceType.Listener;
+
+            // A listener that opened before its route tables arrived would misroute requests.
+            var blocks = isNamedByOthers || type.Type is ResourceType.RouteTable;
             if (type.IsWaiting || waits)
             {
-                blocked |= isNamedByOthers;
+                blocked |= blocks;
                 continue;
             }
 
             var page = Page(missing);
-            blocked |= isNamedByOthers && page.Count < missing.Count;
+            blocked |= blocks && page.Count < missing.Count;
             responses.Add(type.Send(page, removed, ++_nonce));
         }
 
