@@ -9,6 +9,10 @@ from . import kube, resources, status
 from .kube import Json, expect, run
 from .resources import CONSUMER, INFRA, MESH, WEB
 
+# Installing and uninstalling delete CRDs and namespaces, which must never happen in someone's own cluster.
+if not (Path.home() / ".cluster").exists() or os.environ.get("KUBECONFIG") != f"{Path.home()}/pki/admin.conf":
+    raise SystemExit("this runs only on the local cluster, within eng/k8s/cluster.sh run")
+
 DATA = Path(os.environ["KONSUL_GATEWAY_API"])
 SYSTEM = "konsul-system"
 RELEASE = ("konsul", "-n", SYSTEM, "--wait", "--timeout", "5m")
