@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make e2e-k8s: provides a cluster and the images, then runs compare.sh, helm-scenario.sh, gateway-scenario.sh and scenario.sh (kustomize).
+# make e2e-k8s: provides a cluster and the images, then runs compare.sh and the egress, Helm, Gateway API and kustomize scenarios.
 #   ONLY=gateway             gateway-scenario.sh alone, on the local cluster
 #   CLUSTER=local (default)  a one-node cluster in namespaces of its own, removed afterwards
 #   CLUSTER=kubeconfig       scenario.sh on the current context. For kind, Docker builds the images; any other cluster must be able to pull them
@@ -62,6 +62,7 @@ if [ "${ONLY:-}" = gateway ]; then
   scenario gateway-scenario "$(gateway_api_data)" || code=1
 elif scenario helm-scenario install; then
   eng/k8s/compare.sh "$dir" | tee -a "$dir/results" || code=1
+  scenario egress-scenario || code=1
   { scenario helm-scenario --installed && scenario gateway-scenario "$(gateway_api_data)" && scenario scenario; } || code=1
 else
   code=1

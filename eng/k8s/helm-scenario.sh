@@ -10,6 +10,7 @@ apps=eng/k8s/apps passed=0 current=start work=$(mktemp -d) vm=''
 
 # The node has two CPUs for all pods.
 values=(--set 'redis.enabled=true,injector.resources.requests.cpu=10m,crds.keep=false'
+  --set 'terminatingGateway.enabled=true,terminatingGateway.replicas=1,terminatingGateway.resources.requests.cpu=10m'
   --set 'agent.enabled=true,agent.resources.requests.cpu=10m,agent.httpPort=18500'
   --set 'ingressGateway.enabled=true,ingressGateway.replicas=1,meshGateway.enabled=true,meshGateway.replicas=1')
 

@@ -320,7 +320,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
                 : null,
             UsesDirectory = true,
             Refused = type => _context.Mesh.Snapshot.RejectedOf(ResourceKinds.Label(type)).Inc(),
-            SettingErrors = () => [.. engine.FindSettingErrors(), .. _reload.Errors, .. SecretErrors],
+            SettingErrors = () => [.. engine.FindSettingErrors(), .. _reload.Errors, .. SecretErrors, .. _outside?.Errors ?? []],
             Apply = async snapshot =>
             {
                 // Services are loaded until the drain ends.

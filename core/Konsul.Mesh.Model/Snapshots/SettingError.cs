@@ -13,6 +13,7 @@ public sealed record SettingError(string Kind, string Setting, string Reason)
     public const string Redis = "redis";
     public const string Restart = "restart";
     public const string Secrets = "secrets";
+    public const string Token = "token";
     public const string Tracing = "tracing";
 
     /// <summary>The only service whose calls are affected; empty for all.</summary>

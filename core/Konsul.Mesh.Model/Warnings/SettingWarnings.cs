@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Egress;
 
 namespace Konsul.Mesh.Model.Warnings;
 
@@ -9,7 +10,7 @@ public static class SettingWarnings
     /// <param name="entries">The other entries. A missing one causes no warning, so the set may be partial.</param>
     public static IEnumerable<SettingWarning> Of(ConfigEntry entry, IConfigEntrySet entries) =>
         entry.DroppedSettings.Concat(Unsupported(entry)).Concat(UnfollowedChains(entry, entries))
-            .Concat(ExternalCheckWarnings.Of(entry, entries))
+            .Concat(ExternalCheckWarnings.Of(entry, entries)).Concat(AmbiguousDestinations(entry, entries))
             .Concat(Below(Setting.Of(entry), new InertSettings(entry, entries))).DistinctBy(warning => warning.Field);
 
     /// <summary>Those that do not depend on another entry.</summary>
@@ -23,6 +24,13 @@ public static class SettingWarnings
             ? [new(setting.Path, $"is only {duration.Ticks * TimeSpan.NanosecondsPerTick}ns: {SettingWarning.UnitAdvice}")]
         : inert.Reason(setting) is { } reason && setting.IsSet ? [new(setting.Path, $"has no effect: {reason}")]
         : Below(setting, inert));
+
+    private static IEnumerable<SettingWarning> AmbiguousDestinations(ConfigEntry entry, IConfigEntrySet entries) =>
+        from service in ConfigLinks.Of(entry)
+        where entries.Defaults(service)?.Destination is { } hosts && new DestinationModel(hosts.Addresses, hosts.Port).OnlyHost is null
+        select new SettingWarning(
+            entry switch { ServiceRouter => "Routes", ServiceSplitter => "Splits", _ => "Redirect or Failover" },
+            $"leads to {service}, a Destination with several hosts, which serves only requests whose Host is one of them");
 
     private static IEnumerable<SettingWarning> UnfollowedChains(ConfigEntry entry, IConfigEntrySet entries) =>
         from service in entry is AttachedRoute { Listeners.IsEmpty: false } route ? route.Services() : []

@@ -56,11 +56,7 @@ internal sealed class OutboundPipeline(
             return new(Unroutable(request));
         }
 
-        if (request.Connection.IsEgress)
-        {
-            EgressRequests.AddOriginalAddress(request);
-        }
-        else if (cluster.Model.Config.Destination is not null)
+        if (cluster.Model.Config.Destination is not null)
         {
             request.Cluster = EgressRequests.FindHost(request, cluster, hosts);
             return request.Cluster is null ? new(EgressRequests.Misdirected) : sender.SendAsync(request, _defaultPolicy);
@@ -73,6 +69,11 @@ internal sealed class OutboundPipeline(
         }
 
         var plan = rule is null ? new(cluster, _defaultPolicy) : Split(rule, request.Affinity);
+        if (request.Connection.IsEgress && plan.Cluster == cluster)
+        {
+            EgressRequests.AddOriginalAddress(request);
+        }
+
         request.Cluster = plan.Cluster;
         return plan.Steps is null && filter is null ? sender.SendAsync(request, plan.Policy) : RunStepsAsync(request, plan, filter);
     }

@@ -28,6 +28,17 @@ internal sealed class ExternalServiceIdentities(Func<string, IdentityClient> cre
     public IEnumerable<ServedCertificate> Served => _known
         .Where(k => k.Value.Client.Current is not null).Select(k => new ServedCertificate(ResourceNames.Inbound, k.Key, k.Value.Client.Current!.Handshake));
 
+    /// <summary>The services whose certificates the servers refuse.</summary>
+    public IEnumerable<SettingError> Errors =>
+        from known in _known
+        let denial = known.Value.Client.Denial
+        where denial is not null
+        select new SettingError(SettingError.Token, $"its link to {known.Key}", denial)
+        {
+            Service = known.Key,
+            FailsCalls = known.Value.Client.Current is null,
+        };
+
     /// <summary>Starts clients for newly linked services and stops those of removed ones. Not thread-safe.</summary>
     public void Update(ProxySnapshot snapshot)
     {

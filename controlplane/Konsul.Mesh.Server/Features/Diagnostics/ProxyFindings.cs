@@ -129,6 +129,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
         SettingError.Port => "Choose another port, or free this one and restart the proxy.",
         SettingError.Redis => "Give the proxies a working `--redis`, or set the limit's Mode to local.",
         SettingError.Restart => "Restart the proxy.",
+        SettingError.Token => "Give the gateway's token service:write on that service.",
         SettingError.Tracing => "Start the collector, or correct its endpoint and protocol.",
         _ => "Read the proxy's log.",
     };

@@ -92,7 +92,7 @@ internal sealed class EgressComparison(MeshPolicy before, MeshPolicy after, Obse
             || (r.Destination.Port == port && r.Destination.MayMatchByDns(host)));
         return possible.Except(before.DestinationsOf(call.Source)).Any(r => Allows(policy, r, call) != passes)
             ? (null, "depends on whether DNS maps it to a Destination")
-            : (passes, passes ? "passthrough" : "no Destination matches, and passthrough is denied");
+            : (passes, passes ? "passthrough" : "no linked Destination matches, and passthrough is denied");
     }
 
     private bool? Allows(MeshPolicy policy, DestinationRoute route, ObservedCall call) =>

@@ -33,6 +33,8 @@ internal static class EgressSuggestion
             var stem = QualifiedName.Of(callers.Key.Namespace, $"{label}-{port}".TrimStart('-'));
             var name = Enumerable.InfiniteSequence(2, 1).Select(i => $"{stem}-{i}").Prepend(stem).First(IsFree);
             names.Add(name);
+            if (ExternalHost.IsAddress(host))
+                suggestion.Notes.Add($"{name} allows every site at {host}, including those that other Destinations restrict.");
             suggestion.Entries.Add(EntryContent.Of(new ServiceDefaults
             {
                 Name = name,
@@ -48,6 +50,7 @@ internal static class EgressSuggestion
         }
 
         if (names.Count == 0) return;
+        suggestion.Notes.Add($"With ACLs, {gateway} first needs service:write on each Destination. The Helm chart's gateway gets it.");
         if (!seesGateway)
         {
             suggestion.Notes.Add($"Have these Destinations linked to the gateway {gateway}, whose entry this token may not read.");

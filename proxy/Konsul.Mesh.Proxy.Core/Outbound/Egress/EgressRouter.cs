@@ -19,6 +19,8 @@ internal sealed class EgressRouter(
     /// <summary>For a silent client that would be denied otherwise.</summary>
     private static readonly TimeSpan LastWait = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan PoolWait = TimeSpan.FromMinutes(1);
+
     private readonly OpenTcpConnections _passing = new();
 
     /// <summary>Traffic within a pod is neither restricted nor reported.</summary>
@@ -35,6 +37,14 @@ internal sealed class EgressRouter(
         var preface = hasNames ? await ClientPreface.PeekAsync(client, WaitOn(destination.Port), time) : default;
         var match = Find(preface.Host) ?? (routes.Any() ? Find(ExternalHost.Of(destination.Address)) : null)
             ?? (hasNames && preface.Host is null ? Find(await names.FindAsync(routes, destination.Address)) : null);
+
+        // Sites share addresses, and a pool may connect long before it names one.
+        if (hasNames && !preface.IsComplete && destination.Port is 80 or 443 && (match is not null || capture.MeshOnly)
+            && await ClientPreface.PeekAsync(client, PoolWait, time) is { Host: { } named })
+        {
+            match = Find(named) ?? Find(ExternalHost.Of(destination.Address));
+        }
+
         if (match is not null) return match;
         if (!capture.MeshOnly) return await PassThroughAsync(listener, client, destination, hasNames ? Find : null);
 

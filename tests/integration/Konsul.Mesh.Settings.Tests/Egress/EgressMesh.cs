@@ -74,7 +74,7 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
     }
 
     /// <summary>A captured connection.</summary>
-    public AppConnection Dial(string address, string from = "web") => Connect(Proxies[from].Port, address);
+    public AppConnection Dial(string address, string from = "web", int? port = null) => Connect(Proxies[from].Port, address, port);
 
     /// <summary>To the port of web's upstream pay.</summary>
     public AppConnection DialUpstream() => Connect(_upstreamPort);
@@ -107,11 +107,11 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
 
     private static string IdOf(string service) => service == "egress" ? service : $"{service}-sidecar-proxy";
 
-    private AppConnection Connect(int port, string? original = null)
+    private AppConnection Connect(int port, string? original = null, int? originalPort = null)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        if (original is not null) _dialed[((IPEndPoint)socket.LocalEndPoint!).Port] = new(IPAddress.Parse(original), Hosts.Port);
+        if (original is not null) _dialed[((IPEndPoint)socket.LocalEndPoint!).Port] = new(IPAddress.Parse(original), originalPort ?? Hosts.Port);
         socket.Connect(IPAddress.Loopback, port);
         _connections.Add(new AppConnection(new NetworkStream(socket, ownsSocket: true)));
         return _connections[^1];
@@ -125,7 +125,7 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
         var network = new HostNetwork
         {
             OriginalDestinationOf = client => _dialed.GetValueOrDefault(((IPEndPoint)client.RemoteEndPoint!).Port),
-            ResolveAsync = OutsideHosts.ResolveAsync,
+            ResolveAsync = (host, _, cancellation) => OutsideHosts.ResolveAsync(host, Hosts.Port, cancellation),
             IsLocal = address => $"{address}" is not (OutsideHosts.Site or OutsideHosts.Other) && new HostNetwork().IsLocal(address),
         };
         foreach (var service in (string[])["egress", "web", "shop/web"])

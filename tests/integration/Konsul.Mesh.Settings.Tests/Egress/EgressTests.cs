@@ -41,6 +41,29 @@ public sealed class EgressTests : IAsyncDisposable
         Assert.Equal("site ping", await slow.TlsAsync("a.site.test"));
     }
 
+    [Fact]
+    public async Task Tls_LateHelloAtTheAddressOfAnotherDestination_GoesToTheNamedOne()
+    {
+        await _mesh.ApplyAsync(
+            $"{Pay("site.test")}; service-defaults pay Destination.Port: 443; {DefaultDeny};"
+            + "service-defaults cdn Destination: {Addresses: [*.cdn.test], Port: 443}");
+        var pooled = _mesh.Dial(Site, port: 443);
+        await Task.Delay(1500, TestContext.Current.CancellationToken);
+
+        Assert.Equal("site ping", await pooled.TlsAsync("a.cdn.test"));
+    }
+
+    [Fact]
+    public async Task Http_RoutedToAMeshService_HasNoInternalHeader()
+    {
+        await _mesh.ApplyAsync(
+            $"proxy-defaults global Config.protocol: http; {Pay("site.test")};"
+            + "service-router pay Routes: [{Destination: {Service: web, Namespace: shop}}]");
+
+        Assert.Equal("local site.test", await _mesh.Dial(Site).GetAsync("site.test"));
+        Assert.DoesNotContain(_mesh.Hosts.Headers, header => header.Contains("original", StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData("http")]
     [InlineData("''")]

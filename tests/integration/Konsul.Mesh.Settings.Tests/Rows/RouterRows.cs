@@ -16,6 +16,8 @@ internal static class RouterRows
         .. In(AltSubset + RoundRobin + "service-router api Routes: [{Match.HTTP.PathPrefix: /, Destination: {...}}]",
             [ToSubset(), .. Destination()]),
         .. In(AltSubset + "service-router api Routes: [{Match.HTTP.PathPrefix: /, ...}]", Actions()),
+        Warns("service-defaults alt Destination: {Addresses: [*.a.test], Port: 80}; service-splitter api +Splits: [{Weight: 100, "
+            + "Service: alt}]"),
         Warns("service-router api Routes: [{}, {+Destination.Service: alt}]"),
         .. In(AltSubset + "service-splitter api Splits: [{Weight: 100, ...}]", [ToSubset(), .. HeaderEdits()]),
         L7("service-splitter api Splits: [{+Weight: 75}, {Weight: 25, Service: alt}]", "*12", "a*(za*){2,4}") with { Instances = "az" },

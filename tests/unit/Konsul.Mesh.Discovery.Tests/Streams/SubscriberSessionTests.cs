@@ -31,6 +31,19 @@ public sealed class SubscriberSessionTests
     }
 
     [Fact]
+    public void Next_RouteTablesOfSeveralPages_HoldsBackTheListener()
+    {
+        var large = new Route { Host = new string('x', 700_000) };
+        var wanted = Set(Make(ResourceType.RouteTable, "a", large), Make(ResourceType.RouteTable, "b", large), Listener("gateway"));
+
+        var first = _session.Next(wanted).ToList();
+        first.ForEach(Ack);
+
+        Assert.DoesNotContain(first, r => r.Type == ResourceType.Listener);
+        Assert.Contains(_session.Next(wanted), r => r.Type == ResourceType.Listener);
+    }
+
+    [Fact]
     public void Next_ResponseInFlight_WaitsForItsAnswerThenSendsTheNewestOnly()
     {
         var first = Assert.Single(_session.Next(Set(Endpoints("api", 1))));

@@ -99,6 +99,20 @@ public sealed class UnusableSettingTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Check_GatewayTokenLacksALinkedService_NamesIt()
+    {
+        await WriteAsync("{'Kind':'terminating-gateway','Name':'egress','Services':[{'Name':'ext'}]}");
+        var token = await Acl.TokenAsync("""service "egress" { policy = "write" } node_prefix "" { policy = "write" }""");
+        _proxies.Add(await RunningProxy.StartVerbAsync("gateway", [
+            "--server", $"127.0.0.1:{_servers[0].Server.GrpcPort}", "--token", token, "--service", "egress", "--kind", "terminating",
+            "--listen", $"127.0.0.1:{FreePorts.Next()}", "--drain-timeout", "200ms",
+        ]));
+
+        await ShowsAsync(Check, "error[^}]*its link to ext[^}]*service:write");
+        await ShowsAsync(Explain, "its link to ext");
+    }
+
+    [Fact]
     public async Task Explain_TokenReadsNoneOfManyServices_NamesTheTokenForEach()
     {
         var (names, port) = (Enumerable.Range(0, 80).Select(i => $"s{i}").ToList(), FreePorts.Next());
