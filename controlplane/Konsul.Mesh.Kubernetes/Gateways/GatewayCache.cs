@@ -5,6 +5,7 @@ using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Kubernetes.Gateways;
 
@@ -15,7 +16,7 @@ internal sealed class GatewayCache(ClusterCache cache, bool isEnabled)
     public static readonly ResourceType ClassType = new(RouteParser.Group, "v1", "gatewayclasses");
     public static readonly ResourceType GatewayType = new(RouteParser.Group, "v1", "gateways");
 
-    private const string Suffix = "-konsul";
+    private const string Suffix = KubernetesCatalog.GatewaySuffix;
 
     public ResourceCache<CustomResource> Classes { get; } = isEnabled ? cache.Watch(ClassType) : new();
 

@@ -45,6 +45,9 @@ public static class KubernetesCatalog
     /// <summary>Config entry metadata: KIND NAMESPACE/NAME of the resource, or of the oldest route, that it was made from.</summary>
     public const string ResourceKey = "konsul.io/resource";
 
+    /// <summary>Follows the name of a Gateway in that of its service.</summary>
+    public const string GatewaySuffix = "-konsul";
+
     /// <summary>The manual virtual IPs with a port that one service may have. A node port needs one for each node address.</summary>
     public const int MaxAddresses = 256;
 

@@ -35,7 +35,7 @@ internal sealed class AccessFindings(MeshFacts facts, string source, TrafficStat
         {
             { Allowed: true } => Finding.Ok($"{name} allows it."),
             { Permissions: null } =>
-                Finding.Error($"{name} denies it.", $"Run `konsulctl intention create --allow {source} {destination}`."),
+                Finding.Error($"{name} denies it.", $"{facts.HowToAllow(source, destination)}."),
             _ when request is null => Finding.Error($"{name} has L7 permissions, which deny TCP.", "Give the upstream an HTTP protocol."),
             _ => Evaluate(name, decision.Permissions, request, destination, edit),
         };

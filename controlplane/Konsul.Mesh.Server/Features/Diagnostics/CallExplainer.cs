@@ -159,6 +159,11 @@ internal sealed class CallExplainer
             : $"Add {_destination} to a listener in the ingress-gateway entry of {_source}.";
         if (_declared.Count == 0)
         {
+            var checks = _callers[0].Kind == ServiceKind.IngressGateway
+                ? ExternalChecks.OfIngress(_facts.View.Config, _source)
+                : ExternalChecks.OfService(_facts.View.Config, _source);
+            if (checks.Any(check => check.Service == _destination))
+                return Finding.Ok($"Only the external authorization of {_source} calls {_destination}.");
             var others = _callers.SelectMany(_facts.Resolver.Declared)
                 .Select(p => p.Service).Where(_facts.Sees.Service).Distinct().ToList();
             var typo = others.Find(s => !KnownServices.Contains(_facts.View, s) && _facts.Suggest(s) == _destination);
@@ -233,6 +238,8 @@ internal sealed class CallExplainer
             { Response: { StatusCode: >= 400 } response } => Finding.Error($"{name} responds with {response.StatusCode} itself.", edit),
             { Response: { } response } => Finding.Ok($"{name} responds with {response.StatusCode} itself."),
             { Redirect: not null } => Finding.Ok($"{name} responds with a redirect."),
+            _ when _ingress is { IsForAnotherBackend: true } =>
+                Finding.Warning($"{name} forwards {string.Join(", ", shares)}, not to {_destination}.", "Correct the host or the path."),
             _ when isGiven && Path.Table is null
                 && !ConfigEntrySets.IsHttpLike(_facts.View.Config.ProtocolOf(_destination)) => Finding.Warning(
                 $"No config entry gives {_destination} an HTTP protocol, so no route or intention can match on the method or path.",

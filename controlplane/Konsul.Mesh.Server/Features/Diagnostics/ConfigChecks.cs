@@ -33,6 +33,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
             .Concat(SettingWarnings.Of(entry, facts.View.Config).Select(w => Finding.Warning($"{w}.", "Correct or remove the setting.")))
             .Concat(entry is ServiceDefaults ? new EgressFindings(facts).Entry(entry.Name) : [])
             .Concat(new ExternalCheckFindings(facts).Of(entry))
+            .Append(Failing(entry))
             .Append(entry is RateLimit ? NotAnIdentity(entry.Name) : null)
         where finding is not null
         select finding.About($"{entry.Kind}/{entry.Name}");
@@ -47,6 +48,12 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
                 where !gateway.Any(IsHealthy)
                 select Finding.Error("No instance of this mesh gateway is healthy.", "Start `konsul-proxy gateway --kind mesh`.")
                     .About(gateway.Key));
+
+    /// <summary>The controller makes a rule fail if it or its backend is invalid.</summary>
+    private Finding? Failing(ConfigEntry entry) =>
+        entry is AttachedRoute route && route.Rules.Any(r => r.Route is { Response.StatusCode: >= 500 } or { Fault.AbortPercent: > 0 })
+            ? Finding.Warning($"{facts.ResourceOf(entry.Name)} fails some requests.", "Read the conditions in the route's status.")
+            : null;
 
     private static string Quoted(string name) => Intention.IsWildcard(name) ? $"'{name}'" : name;
 

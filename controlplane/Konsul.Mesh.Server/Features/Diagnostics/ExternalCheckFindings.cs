@@ -86,7 +86,7 @@ internal sealed class ExternalCheckFindings(MeshFacts facts)
                 where to.Decision is { Allowed: false, Permissions: null } && facts.Sees.IntentionsOf(to.Destination)
                 select Finding.Error(
                     $"{name} fails closed, because intentions deny {caller} => {to.Destination}.",
-                    $"Run `konsulctl intention create --allow {caller} {to.Destination}`.");
+                    $"{facts.HowToAllow(caller, to.Destination)}.");
             if (denials.FirstOrDefault() is { } denial)
                 return denial;
         }

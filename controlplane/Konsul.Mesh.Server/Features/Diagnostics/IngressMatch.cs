@@ -11,6 +11,8 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <param name="Host">Null if the authority leads to another service, or to none.</param>
 internal sealed record IngressMatch(IngressPort Listener, string Authority, IngressHost? Host)
 {
+    public bool IsForAnotherBackend { get; private init; }
+
     /// <param name="authority">Null assumes the service's first host.</param>
     /// <returns>Null if no listener serves the path.</returns>
     public static IngressMatch? Of(IEnumerable<IngressPort> listeners, UpstreamPath path, string? authority)
@@ -34,7 +36,10 @@ internal sealed record IngressMatch(IngressPort Listener, string Authority, Ingr
     {
         var isDescribed = query.IsExact || query.Target.Length > 0;
         return resolver.Routes(gateway.Name).Find(backend, query.Host, isDescribed ? Matches : null) is var (path, port, authority)
-            ? (path, new(port, authority, port.Hosts[0]))
+            ? (path, new(port, authority, port.Hosts[0])
+            {
+                IsForAnotherBackend = !path.Rules[0].Shares.Any(share => backend.Clusters.Any(c => c.Name == share.Cluster)),
+            })
             : (backend with { Listener = "the Gateway" }, new(resolver.Listeners(gateway)[0], query.Host!, null));
 
         bool Matches(IngressPort listener, string host, RouteRule rule) => new RouteMatcher(rule.Match).Matches(

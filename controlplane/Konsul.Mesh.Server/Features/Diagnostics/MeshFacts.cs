@@ -78,6 +78,12 @@ internal sealed class MeshFacts(
         ? view.Config.Find(AttachedRoute.KindWord, route)!.Meta.GetValueOrDefault(KubernetesCatalog.ResourceKey, route)
         : "The route";
 
+    /// <summary>Without a full stop. The controller would revert a command's change to an entry that it manages.</summary>
+    public string HowToAllow(string source, string destination) => sees.IntentionsOf(destination)
+        && view.Config.Find(ServiceIntentions.KindWord, destination)?.Meta.GetValueOrDefault(KubernetesCatalog.ResourceKey) is { } resource
+        ? $"In {resource}, allow the source {{name: {QualifiedName.NameOf(source)}, namespace: {QualifiedName.NamespaceOf(source)}}}"
+        : $"Run `konsulctl intention create --allow {source} {destination}`";
+
     public StreamStatus? StreamOf(ServiceInstance proxy) => _streams[KeyOf(view, proxy.Node, proxy.Id)].LastOrDefault();
 
     /// <summary>Null unless it reports traffic.</summary>
@@ -93,6 +99,9 @@ internal sealed class MeshFacts(
         if (_suggestions.TryGetValue(name, out var known) || _suggestions.Count >= MaxSuggestions)
             return known;
         return _suggestions[name] = KnownServices.Nearest(view, name, sees.Service)
+            ?? (name + KubernetesCatalog.GatewaySuffix is var gateway && HasAttachedListeners(gateway) && sees.Service(gateway)
+                ? gateway
+                : null)
             ?? view.Catalog.ServiceNames.Where(s => s != name && QualifiedName.NameOf(s) == QualifiedName.NameOf(name))
                 .FirstOrDefault(sees.Service);
     }

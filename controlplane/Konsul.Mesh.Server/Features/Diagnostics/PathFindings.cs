@@ -62,7 +62,7 @@ internal sealed class PathFindings(MeshFacts facts)
             .Concat(intentions.ForSource(source).Where(i => IsTypo(i.DestinationName, destination)))
             .FirstOrDefault(facts.Sees.Intention);
         var denied = $"No intention matches {source} => {destination}, and the default is deny.";
-        var create = $"Run `konsulctl intention create --allow {source} {destination}`";
+        var create = facts.HowToAllow(source, destination);
         return typo is null ? Finding.Error(denied, create + ".") : Finding.Error(
             $"{denied} The intention {typo.SourceName} => {typo.DestinationName} looks misspelled.",
             $"{create}, then `konsulctl intention delete {typo.SourceName} {typo.DestinationName}`.");

@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -59,7 +60,7 @@ internal sealed class IngressPipeline(
 
         if (service.Permissions is { } permissions && !request.Authorize(permissions))
         {
-            request.Cluster = service.Cluster;
+            request.Cluster = ReportedCluster(request, service);
             return new(Reject(request, LocalReply.Denied(request, "access denied")));
         }
 
@@ -78,7 +79,7 @@ internal sealed class IngressPipeline(
     {
         if (await limit is { } limited)
         {
-            request.Cluster = service.Cluster;
+            request.Cluster = ReportedCluster(request, service);
             return Reject(request, LocalReply.RateLimited(limited));
         }
 
@@ -97,7 +98,7 @@ internal sealed class IngressPipeline(
 
         if (await authorizer.AuthorizeAsync((RequestContext)request, checks) is { } refused)
         {
-            request.Cluster = service.Cluster;
+            request.Cluster = ReportedCluster(request, service);
             return Reject(request, refused);
         }
 
@@ -116,6 +117,10 @@ internal sealed class IngressPipeline(
         AddResponseHeaders(request);
         return outbound.RunAsync(request, filter);
     }
+
+    /// <summary>A Gateway's rejection counts toward the backend that the request was for.</summary>
+    private static ClusterState ReportedCluster(ProxyRequest request, IngressService service) =>
+        service.Routes?.Match(request).Targets.FirstOrDefault() ?? service.Cluster;
 
     /// <summary>A client must not reach a different host from the one that a proxy in front authorized by SNI.</summary>
     private static bool IsMisdirected(ProxyRequest request, IngressModel port) =>

@@ -1,3 +1,5 @@
+using Konsul.Mesh.TestKit;
+
 namespace Konsul.Mesh.Server.Tests.Features.Diagnostics;
 
 public sealed class AttachedRouteTests
@@ -49,6 +51,27 @@ public sealed class AttachedRouteTests
              '{{Pick("PathExact", "PathPrefix", "PathRegex")}}':'{{Pick(Paths)}}'
                  {{Pick("", ",'Methods':['PUT']", ",'CaseInsensitive':true")}} } } } }
             """;
+    }
+
+    [Fact]
+    public async Task Diagnosis_MistakesAroundAGateway_NamesEach()
+    {
+        await using var mesh = await LiveMesh.StartAsync();
+        var call = new MeshCall("edge", "GET", "/");
+        await mesh.Server.SendAsync("DELETE", "/v1/config/ingress-gateway/edge");
+        await mesh.ApplyAsync(
+            $"{{'Kind':'attached-listeners','Name':'l',{Parent},'Listeners':[{{'Name':'l','Port':{mesh.Ports["edge"]}}}]}}",
+            Route("api", "'l'", "", "{'Splits':[{'Service':'api','Weight':100}]}"),
+            Route("alt", "'l'", "'alt.test'", "{'Splits':[{'Service':'alt','Weight':100}]}"),
+            Route("broken", "'l'", "'broken.test'", "{'Route':{'Response':{'StatusCode':500}}}"),
+            "{'Kind':'rate-limit','Name':'edge','Limits':[{'Name':'n','Limit':1,'Window':'1h','Mode':'local'}]}",
+            "{'Kind':'service-intentions','Name':'api','Meta':{'konsul.io/resource':'R'},'Sources':[{'Name':'web','Action':'allow'}]}");
+
+        Assert.Contains("not to api", (await mesh.ExplainAsync(call with { Headers = "Host:alt.test" }))["route"]);
+        Assert.Contains("broken fails some requests", (await mesh.Server.GetAsync("/v1/mesh/check")).Text);
+        Assert.Contains("In R, allow the source", (await mesh.Server.GetAsync("/v1/mesh/explain?source=edge&destination=api")).Text);
+        await Eventually.HoldsAsync("the limit is named", async () =>
+            await mesh.SendAsync(call) is (429, _) && (await mesh.ExplainAsync(call))["limit"].Contains("A rate limit of edge rejected"));
     }
 
     private static string Route(string name, string listeners, string hosts, string rules) =>
