@@ -13,7 +13,7 @@ outside() { kubectl -n egress-outside "$@"; }
 konsulctl() { system exec -i konsul-server-0 -- konsulctl "$@"; }
 
 # NAMESPACE CURL-ARGUMENT...
-call() { kubectl -n "$1" exec web -c web -- curl -sS -m 15 --cacert /tmp/ca.crt -w ' %{http_code}\n' "${@:2}"; }
+call() { kubectl -n "$1" exec web -c web -- curl -sS --stderr - -m 15 --cacert /tmp/ca.crt -w ' %{http_code}\n' "${@:2}"; }
 
 # HOST: connects and sends nothing.
 greeting() { own exec web -c web -- socat -u -T 2 "TCP4:$1:2525" -; }

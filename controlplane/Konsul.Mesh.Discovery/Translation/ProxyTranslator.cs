@@ -48,8 +48,10 @@ public static class ProxyTranslator
         var isPod = PodRecords.IsOnPod(view.Catalog, sidecar);
         var capture = CaptureTranslator.Of(view.Config, service, proxy);
         var usesDirectory = supportsDirectory && capture is not null;
-        var spec = OutboundSpec.Of(proxy, isPod, captures: capture is not null && !usesDirectory, options)
-            with { CapturesDestinations = capture is not null };
+        var spec = OutboundSpec.Of(proxy, isPod, captures: capture is not null && !usesDirectory, options) with
+        {
+            CapturesDestinations = capture is not null,
+        };
         var outbound = cache.Outbound(view, spec, domain, access, remote);
         capture = capture is null ? null : capture with { Destinations = outbound.Destinations };
         HashSet<Topic> topics =

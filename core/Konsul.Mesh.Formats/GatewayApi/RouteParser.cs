@@ -149,7 +149,7 @@ public sealed partial class RouteParser
             RequestTimeout = request,
             PerTryTimeout = backend,
             NumRetries = attempts,
-                RetryBackoff = retry["backoff"].Duration(),
+            RetryBackoff = retry["backoff"].Duration(),
             RetryOn = ["connect-failure", "reset"],
             RetryOnStatusCodes = [.. retry["codes"].Items.Select(code => code.Number(400, 599) ?? throw code.Error("is required"))],
         };

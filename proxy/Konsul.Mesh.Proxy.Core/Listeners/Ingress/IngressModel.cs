@@ -31,7 +31,8 @@ internal sealed record IngressModel(HostTable<IngressService> Hosts, IngressTls?
         ? []
         : Listeners.Count > 0
         ? Listeners.SelectMany(l => l.Loaded, (l, chain) => new ServedCertificate(listener, l.Hostname is "" ? "*" : l.Hostname, chain))
-        : Certificates.Select(c => new ServedCertificate(listener, c.Host, c.Certificate.Current)).Append(new ServedCertificate(listener, "*", Tls.Certificate?.Current ?? own));
+        : Certificates.Select(c => new ServedCertificate(listener, c.Host, c.Certificate.Current))
+            .Append(new ServedCertificate(listener, "*", Tls.Certificate?.Current ?? own));
 
     /// <summary>The distinct certificates loaded from files.</summary>
     public IEnumerable<IFileSecret> Secrets => Certificates.Select(c => c.Certificate).Append(Tls?.Certificate)

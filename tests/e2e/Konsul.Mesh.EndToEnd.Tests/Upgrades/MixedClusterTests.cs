@@ -39,7 +39,9 @@ public sealed partial class MixedClusterTests
             await cluster.AreReadyAsync();
             state.VirtualIpWriter = upgraded;
             var features = JsonNode.Parse(await upgraded.GetAsync("/v1/operator/features"))!.AsArray();
-            Assert.All(features, feature => Assert.Equal(release.IsFirst ? 2 - server : 0, feature!["MissingOnServers"]!.AsArray().Count));
+            Assert.All(features, feature => Assert.Equal(
+                release.IsFirst || (string?)feature!["Name"] is "egress" or "external_authorization" or "gateway_api" ? 2 - server : 0,
+                feature!["MissingOnServers"]!.AsArray().Count));
 
             // The last server runs the previous release until the last step, so each version applies the other's commands.
             // Where that release has namespaces, secrets and AppRole, the sets use them, so a mixed cluster must accept them.

@@ -111,7 +111,8 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        if (original is not null) _dialed[((IPEndPoint)socket.LocalEndPoint!).Port] = new(IPAddress.Parse(original), originalPort ?? Hosts.Port);
+        if (original is not null)
+            _dialed[((IPEndPoint)socket.LocalEndPoint!).Port] = new(IPAddress.Parse(original), originalPort ?? Hosts.Port);
         socket.Connect(IPAddress.Loopback, port);
         _connections.Add(new AppConnection(new NetworkStream(socket, ownsSocket: true)));
         return _connections[^1];
