@@ -36,7 +36,7 @@ internal sealed class ObjectWatches(IKubernetes client, Action changed, TimeProv
         return isKnown;
     }
 
-    /// <summary>Ends the watches of the objects that nobody has requested since the last call.</summary>
+    /// <summary>Stops each watch that TryGet has not read since the last call.</summary>
     public void Trim()
     {
         foreach (var (type, watch) in _watches.Where(watch => !_requested.Contains(watch.Key)).ToList())

@@ -92,7 +92,7 @@ internal sealed class ExternalAuthorizer(
         if (check.Error is { } error)
             return CheckResult.Invalid($"the check is invalid: {error.Message}");
 
-        // Whoever may write one service's entry must not send requests with a shared gateway's identity, or to its loopback ports.
+        // A service's own check would let its tenant use the shared terminating gateway's identity and loopback ports.
         if (external is not null && !check.IsMeshWide)
             return CheckResult.Invalid("a terminating gateway runs only the checks of proxy-defaults");
 
