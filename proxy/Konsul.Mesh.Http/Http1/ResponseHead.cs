@@ -221,7 +221,9 @@ public sealed class ResponseHead(int maxBytes)
         return last is not null && Ascii.Equals(value, last) ? last : last = Encoding.Latin1.GetString(value);
     }
 
-    /// <summary>Records framing and hop-by-hop fields. Of these, only the first Content-Length is forwarded.</summary>
+    /// <summary>
+    /// Records framing and hop-by-hop fields. Of these it keeps only the first Content-Length, and a Connection that names other headers.
+    /// </summary>
     private bool IsForThisHop(string name, ReadOnlySpan<byte> value)
     {
         switch (name)
@@ -237,14 +239,7 @@ public sealed class ResponseHead(int maxBytes)
                 _chunked = true;
                 return true;
             case "Connection":
-                foreach (var range in value.Split((byte)','))
-                {
-                    var option = value[range].Trim(" \t"u8);
-                    _close |= Ascii.EqualsIgnoreCase(option, "close"u8);
-                    _keepAlive |= Ascii.EqualsIgnoreCase(option, "keep-alive"u8);
-                }
-
-                return true;
+                return !TakeConnectionOptions(value) || _isTrailer;
             case "Keep-Alive":
                 return true;
             case "Upgrade":
@@ -252,6 +247,22 @@ public sealed class ResponseHead(int maxBytes)
             default:
                 return false;
         }
+    }
+
+    /// <returns>Whether they name a header.</returns>
+    private bool TakeConnectionOptions(ReadOnlySpan<byte> value)
+    {
+        var namesHeader = false;
+        foreach (var range in value.Split((byte)','))
+        {
+            var option = value[range].Trim(" \t"u8);
+            var (isClose, isKeepAlive) = (Ascii.EqualsIgnoreCase(option, "close"u8), Ascii.EqualsIgnoreCase(option, "keep-alive"u8));
+            _close |= isClose;
+            _keepAlive |= isKeepAlive;
+            namesHeader |= !isClose && !isKeepAlive && !Ascii.EqualsIgnoreCase(option, "upgrade"u8);
+        }
+
+        return namesHeader;
     }
 
     /// <returns>False for a duplicate of the same length.</returns>

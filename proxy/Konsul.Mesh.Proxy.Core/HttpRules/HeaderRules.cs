@@ -1,8 +1,8 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Konsul.Mesh.Http.Messages;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.Extensions.Primitives;
 
 namespace Konsul.Mesh.Proxy.Core.HttpRules;
 
@@ -60,11 +60,7 @@ internal static class HeaderRules
             headers[ForwardedClientCertificate] = believed;
         }
 
-        var connection = headers.Connection;
-        if (connection.Count > 0)
-        {
-            RemoveNamedByConnection(headers, connection);
-        }
+        RemoveNamedByConnection(headers, headers.Connection.ToString());
     }
 
     /// <summary>Detects ambiguous body framing that Kestrel accepts (RFC 9112 sections 6.1 and 6.3).</summary>
@@ -128,25 +124,42 @@ internal static class HeaderRules
         }
     }
 
-    /// <summary>
-    /// Removes the hop-by-hop fields listed in Connection (RFC 9110 section 7.6.1). Upgrade is left to the upgrade handling.
-    /// </summary>
-    private static void RemoveNamedByConnection(IHeaderDictionary headers, StringValues connection)
+    /// <summary>Removes the fields of a request that a Connection header names.</summary>
+    public static void RemoveNamedByConnection(IHeaderDictionary headers, string connection)
     {
-        foreach (var value in connection)
+        foreach (var name in CollectionsMarshal.AsSpan(NamedByConnection(connection)))
         {
-            foreach (var range in value.AsSpan().Split(','))
-            {
-                var name = value.AsSpan(range).Trim();
-                if (name.IsEmpty || Is(name, "keep-alive") || Is(name, "close") || Is(name, "upgrade") || Is(name, "te") || Is(name, "connection")
-                    || Is(name, "host") || Is(name, "content-length") || Is(name, "transfer-encoding"))
-                {
-                    continue;
-                }
+            headers.Remove(name);
+        }
+    }
 
-                headers.Remove(name.ToString());
+    /// <summary>Removes the fields of a response that its Connection header names.</summary>
+    public static void RemoveNamedByConnection(FieldList fields)
+    {
+        if (fields.ValueOf("Connection") is { } connection)
+        {
+            NamedByConnection(connection)?.ForEach(fields.Remove);
+        }
+    }
+
+    /// <summary>The hop-by-hop fields that Connection lists (RFC 9110 section 7.6.1), but none that frames or upgrades a message.</summary>
+    /// <returns>Null if there are none.</returns>
+    private static List<string>? NamedByConnection(string connection)
+    {
+        List<string>? names = null;
+        foreach (var range in connection.AsSpan().Split(','))
+        {
+            var name = connection.AsSpan(range).Trim();
+            var isOption = name.IsEmpty || Is(name, "keep-alive") || Is(name, "close");
+            var isKept = Is(name, "upgrade") || Is(name, "te") || Is(name, "connection") || Is(name, "host")
+                || Is(name, "content-length") || Is(name, "transfer-encoding");
+            if (!isOption && !isKept)
+            {
+                (names ??= []).Add(name.ToString());
             }
         }
+
+        return names;
     }
 
     private static bool Is(ReadOnlySpan<char> name, string other) => name.Equals(other, StringComparison.OrdinalIgnoreCase);

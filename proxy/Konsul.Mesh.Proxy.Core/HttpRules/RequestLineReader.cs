@@ -10,17 +10,20 @@ namespace Konsul.Mesh.Proxy.Core.HttpRules;
 
 /// <summary>
 /// Kestrel's input on an HTTP/1.x connection. It disguises two request lines that common servers accept and Kestrel has no option to allow:
-/// a target with non-ASCII bytes, and an HTTP/1.0 POST or PUT, for which Kestrel demands a Content-Length.
+/// a target with non-ASCII bytes, and an HTTP/1.0 POST or PUT, for which Kestrel demands a Content-Length. It also notes the Connection
+/// header, which Kestrel reduces to the option that it knows.
 /// </summary>
 internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, IDuplexPipe, IValueTaskSource<ReadResult>
 {
     private readonly PipeReader _inner = connection.Input;
+    private readonly List<string> _connectionOptions = [];
     private ValueTaskAwaiter<ReadResult> _pending;
     private ManualResetValueTaskSourceCore<ReadResult> _source;
     private Action? _onRead;
     private ReadOnlySequence<byte> _buffer;
     private (string Method, string Target)? _sent;
     private bool _isDisguised;
+    private bool _isInHead;
     private bool _isInChunkedBody;
     private ChunkedBodyTracker _chunks;
 
@@ -31,10 +34,17 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
 
     PipeWriter IDuplexPipe.Output => connection.Output;
 
-    /// <summary>Restores the method of a request whose head Kestrel has just parsed.</summary>
+    /// <summary>Restores the method of a request whose head Kestrel has just parsed, and applies its Connection header.</summary>
     /// <returns>The target as the client sent it.</returns>
     public string BeginRequest(IHttpRequestFeature request)
     {
+        foreach (var options in _connectionOptions)
+        {
+            HeaderRules.RemoveNamedByConnection(request.Headers, options);
+        }
+
+        _connectionOptions.Clear();
+        _isInHead = false;
         (_isInChunkedBody, _chunks) = (request.Headers.TransferEncoding.Count > 0, default);
         _remaining = _isInChunkedBody ? long.MaxValue : request.Headers.ContentLength ?? 0;
         if (_sent is not var (method, target))
@@ -80,6 +90,11 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
         // Kestrel drains an unread request body without signaling when it is done.
         var bytes = _buffer.IsEmpty ? default : _buffer.Slice(_buffer.Start, consumed);
         _remaining -= bytes.Length;
+        if (_isInHead)
+        {
+            NoteConnectionOptions(bytes);
+        }
+
         if (_isInChunkedBody && _chunks.Advance(bytes))
         {
             (_isInChunkedBody, _remaining) = (false, 0);
@@ -126,6 +141,20 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
         _source.SetResult(result);
     }
 
+    /// <param name="head">Whole lines, as Kestrel consumes them.</param>
+    private void NoteConnectionOptions(in ReadOnlySequence<byte> head)
+    {
+        var name = "connection:"u8;
+        var reader = new SequenceReader<byte>(head);
+        while (reader.TryReadTo(out ReadOnlySpan<byte> line, (byte)'\n'))
+        {
+            if (line.Length > name.Length && Ascii.EqualsIgnoreCase(line[..name.Length], name))
+            {
+                _connectionOptions.Add(Encoding.Latin1.GetString(line[name.Length..]));
+            }
+        }
+    }
+
     private ReadResult Inspect(ReadResult result)
     {
         _buffer = result.Buffer;
@@ -141,7 +170,7 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
             return result;
         }
 
-        _remaining = long.MaxValue;
+        (_remaining, _isInHead) = (long.MaxValue, true);
         var needsLength = line.EndsWith(" HTTP/1.0\r"u8) && (line.StartsWith("POST "u8) || line.StartsWith("PUT "u8));
         if ((!needsLength && Ascii.IsValid(line))
             || Encoding.Latin1.GetString(line).Split(' ') is not [var method, var target, var version])

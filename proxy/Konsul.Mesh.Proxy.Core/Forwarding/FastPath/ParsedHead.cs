@@ -17,6 +17,7 @@ internal readonly record struct ParsedHead(int Status, string? Reason, FieldList
     /// <param name="isFromPeer">Response flags decide whether a request is retried, so only a sidecar may set them.</param>
     public PlainResponse CopyTo(MessageBuffer to, bool isFromPeer)
     {
+        HeaderRules.RemoveNamedByConnection(Fields);
         if (!isFromPeer)
         {
             Fields.Remove(HeaderRules.ResponseFlags);

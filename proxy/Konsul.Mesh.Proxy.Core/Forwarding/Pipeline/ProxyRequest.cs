@@ -65,6 +65,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Edits the headers of each attempt, after the proxy has added its own.</summary>
     public Action<IHeaderEditor>? BeforeSend { get; set; }
 
+    /// <summary>Gets the status of the upstream's response before the client does.</summary>
+    public Action<int>? OnStatus { get; set; }
+
     /// <summary>The request's JWTs; set once its permissions have been evaluated.</summary>
     public RequestTokens? Tokens { get; private set; }
 
@@ -180,6 +183,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
             return false;
         }
 
+        OnStatus?.Invoke(status);
         PeerFlag = flags is not null && Enum.TryParse(flags, out ResponseFlag flag) && Enum.GetName(flag) == flags ? flag : default;
         return true;
     }
@@ -237,7 +241,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         };
         Trace?.End(ended, ended.Endpoint is null ? 0 : Attempts.Retries);
         services.Reporter.Record(ended);
-        BeforeSend = null;
+        (BeforeSend, OnStatus) = (null, null);
         connection.Requests.Leave(this);
     }
 }

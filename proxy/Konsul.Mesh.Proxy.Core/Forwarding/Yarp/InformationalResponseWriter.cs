@@ -31,8 +31,14 @@ internal sealed class InformationalResponseWriter : IInformationalResponseWriter
             : new InformationalResponseWriter(connection, http.Features.Get<IHttp2StreamIdFeature>()?.StreamId ?? 0);
 
     /// <summary>The fields of an upstream's 1xx response that its client may see.</summary>
-    public static IEnumerable<HeaderField> Forwardable(IEnumerable<HeaderField> fields) =>
-        fields.Where(f => !HttpSyntax.IsFraming(f.Name) && !f.Name.Equals(HeaderRules.ResponseFlags, StringComparison.OrdinalIgnoreCase));
+    public static IEnumerable<HeaderField> Forwardable(IEnumerable<HeaderField> fields)
+    {
+        var forwarded = new FieldList(0);
+        forwarded.AddRange(fields);
+        HeaderRules.RemoveNamedByConnection(forwarded);
+        forwarded.Remove(HeaderRules.ResponseFlags);
+        return forwarded.Where(f => !HttpSyntax.IsFraming(f.Name));
+    }
 
     public ValueTask SendAsync(int status, IEnumerable<HeaderField> fields)
     {

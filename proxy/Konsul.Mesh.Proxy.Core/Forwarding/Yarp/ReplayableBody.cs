@@ -54,7 +54,15 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         _replay.Restart();
         (_ended, _position, Count, HasFailed) = (false, 0, 0, false);
-        if (http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
+        var canHaveBody = http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
+        if (!canHaveBody && http.Request.Headers.Trailer.Count > 0 && HttpProtocol.IsHttp2(http.Request.Protocol))
+        {
+            // Kestrel reports no body if a stream has already ended without DATA, and YARP would then send no trailers.
+            http.Features.Set<IHttpRequestBodyDetectionFeature>(new EmptyBody());
+            canHaveBody = true;
+        }
+
+        if (canHaveBody)
         {
             _body = http.Request.BodyReader;
             http.Request.Body = this;
@@ -248,5 +256,10 @@ internal sealed class ReplayableBody(int limit) : ReadOnlyStream
     {
         _replay.Release();
         _position = 0;
+    }
+
+    private sealed class EmptyBody : IHttpRequestBodyDetectionFeature
+    {
+        public bool CanHaveBody => true;
     }
 }

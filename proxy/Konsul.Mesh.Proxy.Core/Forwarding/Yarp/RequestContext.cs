@@ -79,8 +79,11 @@ internal sealed class RequestContext : ProxyRequest
     /// <summary>Whether the upstream's response headers have arrived.</summary>
     public bool HasResponse { get; set; }
 
-    /// <summary>Called when the upstream's status and headers are in the response, before it starts; again after a retry.</summary>
-    public Action? OnResponseHeaders { get; set; }
+    /// <summary>
+    /// Called when the upstream's status and headers are in the response, before it starts; again after a retry. It takes the body, and
+    /// returns the one to send.
+    /// </summary>
+    public Func<HttpContent, HttpContent>? OnResponse { get; set; }
 
     /// <summary>Whether the upstream's response came to its end, body and trailers.</summary>
     public bool IsResponseComplete { get; private set; }

@@ -134,6 +134,7 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
     {
         context.HasResponse = true;
         var (status, fields) = ((int)response.StatusCode, ParsedResponse.FieldsOf(response));
+        HeaderRules.RemoveNamedByConnection(fields);
         if (context.Cluster is null || context.Attempts.Endpoint.Target.Outside is not null)
         {
             // The flags decide whether a request is retried, so only a sidecar may set them.
@@ -178,7 +179,7 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
             WrapStreamedBody(response, fields);
         }
 
-        context.OnResponseHeaders?.Invoke();
+        response.Content = context.OnResponse?.Invoke(response.Content) ?? response.Content;
         if (Buffers.IsLimited && headers.ContentLength is null or > BlockPool.SmallBlock)
         {
             response.Content = new WriteBehindContent(response.Content, context.Http.Response, Buffers);

@@ -1,23 +1,23 @@
-using System.Globalization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Telemetry.Families;
-using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.OutputCaching;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
 
-/// <summary>The output cache policy of one request: it lets the origin's headers decide what is stored.</summary>
-internal sealed class CacheExchange(RequestContext request, CacheFill fill, CacheStore store, Func<Task> forward, TimeProvider time)
-    : IOutputCachePolicy
+/// <summary>
+/// A request that the cache cannot answer by itself. It goes to the origin, whose headers decide what is stored. If a stale response has
+/// a validator, the request asks only whether that is still current, and a 304 is replaced with it.
+/// </summary>
+internal sealed class CacheExchange(RequestContext request, CacheStore store, TimeProvider time)
 {
-    /// <summary>RFC 9211.</summary>
-    public const string StatusHeader = "Cache-Status";
+    private readonly Preconditions _asked = Preconditions.Of(request.RequestHeaders);
+    private DateTimeOffset _sent;
+    private StoredResponse? _storable;
+    private RecordingContent? _recording;
+    private bool _isConfirmed;
 
-    private readonly EventLoop? _loop = EventLoop.Current;
-    private OutputCacheContext _cache = null!;
-    private DateTimeOffset? _generated;
-
+    /// <summary>The key that was looked up.</summary>
     public required string Key { get; init; }
 
     /// <summary>It may be revoked while the request waits for another one, or for the origin.</summary>
@@ -26,87 +26,101 @@ internal sealed class CacheExchange(RequestContext request, CacheFill fill, Cach
     /// <summary>Set when other requests wait for this one.</summary>
     public IDisposable? Lease { get; init; }
 
-    public bool IsHit { get; private set; }
+    public StoredResponse? Stale { get; init; }
 
-    public ValueTask CacheRequestAsync(OutputCacheContext context, CancellationToken cancellation)
-    {
-        _cache = context;
-        context.EnableOutputCaching = context.AllowCacheStorage = true;
-        context.AllowCacheLookup = Scope.IsCurrent;
-        context.AllowLocking = false;
-        context.CacheVaryByRules.CacheKeyPrefix = Key;
-        context.Tags.Add(fill.Tag);
-        context.HttpContext.Response.OnStarting(static state => ((CacheExchange)state).AddHeaders(), this);
-        return default;
-    }
+    /// <summary>The parameters of Cache-Status (RFC 9211).</summary>
+    public string Outcome => Stale is null ? "fwd=miss" : _isConfirmed ? "fwd=stale; fwd-status=304" : "fwd=stale";
 
-    public ValueTask ServeFromCacheAsync(OutputCacheContext context, CancellationToken cancellation)
-    {
-        (IsHit, _generated) = (true, store.GeneratedAt(Key));
-        return default;
-    }
+    private HttpResponse Response => request.Http.Response;
 
-    /// <summary>The middleware's next step, on a miss.</summary>
-    public async Task ForwardAsync()
+    public async Task ForwardAsync(string resource, CacheUrl url, Func<Task> forward)
     {
-        await new LoopSwitch(_loop);
-        var sent = time.GetUtcNow();
-        IsHit = _cache.AllowCacheStorage = false;
-        request.OnResponseHeaders = () => Decide(sent);
-        store.Begin(fill);
+        var entry = store.Begin(resource, url);
         try
         {
+            (Stale is null ? _asked : Preconditions.ToValidate(Stale)).ApplyTo(request.RequestHeaders);
+            (_sent, request.OnResponse) = (time.GetUtcNow(), OnResponse);
             await forward();
         }
         finally
         {
-            request.OnResponseHeaders = null;
+            request.OnResponse = null;
+            _asked.ApplyTo(request.RequestHeaders);
+            Complete(entry);
+            store.End(entry);
         }
     }
 
-    public ValueTask ServeResponseAsync(OutputCacheContext context, CancellationToken cancellation)
+    /// <summary>Runs before the gateway edits the headers, so the edits apply to hits too. After a retry it runs again.</summary>
+    private HttpContent OnResponse(HttpContent content)
     {
-        // Without a Content-Length the middleware cannot tell a truncated body from a complete one.
-        context.AllowCacheStorage &= request is { IsResponseComplete: true, Flag: ResponseFlag.None };
-        if (request.BytesRelayed > store.MaxBodyBytes)
+        (_storable, _recording) = (null, null);
+        _isConfirmed = Stale is not null && Response.StatusCode == StatusCodes.Status304NotModified;
+        if (_isConfirmed)
         {
-            store.MarkUncacheable(Key);
+            content.Dispose();
+            return new ReadOnlyMemoryContent(ServeConfirmed(Stale!));
         }
 
-        return default;
-    }
-
-    /// <summary>Runs before the middleware copies the headers and before the gateway edits them, so the edits apply to hits too.</summary>
-    private void Decide(DateTimeOffset sent)
-    {
-        var response = request.Http.Response;
-        if (Scope.IsCurrent && CacheRules.FreshnessOf(response) is var (lifetime, age) && !(response.ContentLength > store.MaxBodyBytes))
+        var headers = StoredResponse.CopyForStorage(Response.Headers);
+        if (!(Response.ContentLength > store.MaxBodyBytes) && FreshnessIfStorable(Response.StatusCode, headers) is { } freshness)
         {
-            var vary = CacheRules.VaryOf(response);
-            fill.Response = new(CacheKey.OfVariant(fill.Resource, vary, request.RequestHeaders), vary, sent - age, lifetime);
-            _cache.AllowCacheStorage = true;
-            return;
+            _storable = new StoredResponse(Response.StatusCode, headers, freshness);
+            return _recording = new RecordingContent(content, store.MaxBodyBytes, MarkUncacheable);
         }
 
-        _cache.AllowCacheStorage = false;
-        if (response.StatusCode is not StatusCodes.Status304NotModified and < StatusCodes.Status500InternalServerError)
+        if (Response.StatusCode is not StatusCodes.Status304NotModified and < StatusCodes.Status500InternalServerError)
         {
-            store.MarkUncacheable(Key);
+            MarkUncacheable();
         }
 
         Lease?.Dispose();
+        return content;
     }
 
-    private Task AddHeaders()
+    /// <summary>The 304 may bring headers, such as a cookie, that are for this client alone.</summary>
+    private ReadOnlyMemory<byte> ServeConfirmed(StoredResponse stale)
     {
-        var headers = request.Http.Response.Headers;
-        headers.Append(StatusHeader, IsHit ? "konsul; hit" : "konsul; fwd=miss");
-        if (IsHit && _generated is { } generated)
+        var (headers, now) = (stale.HeadersUpdatedBy(Response.Headers), time.GetUtcNow());
+        var freshness = FreshnessIfStorable(stale.Status, headers);
+        var confirmed = stale with { Headers = headers, Freshness = freshness ?? new Freshness(now, TimeSpan.Zero) };
+        if (freshness is null)
         {
-            // The middleware's Age leaves out the age that the response arrived with.
-            headers.Age = Math.Max(0, (long)(time.GetUtcNow() - generated).TotalSeconds).ToString(CultureInfo.InvariantCulture);
+            MarkUncacheable();
+        }
+        else
+        {
+            _storable = confirmed;
         }
 
-        return Task.CompletedTask;
+        request.Http.Features.GetRequiredFeature<IHttpResponseFeature>().ReasonPhrase = null;
+        var body = confirmed.WriteHead(_asked, Response, now);
+        request.BytesRelayed = body.Length;
+        return body;
+    }
+
+    private Freshness? FreshnessIfStorable(int status, IHeaderDictionary headers) =>
+        Scope.IsCurrent && CacheRules.IsStorable(status, headers) ? Freshness.Of(headers, _sent, time.GetUtcNow()) : null;
+
+    private void MarkUncacheable()
+    {
+        if (Stale is not null)
+        {
+            store.Remove(Key);
+        }
+
+        store.MarkUncacheable(Key);
+        Lease?.Dispose();
+    }
+
+    private void Complete(CacheEntry entry)
+    {
+        if (_storable is null || request is not { IsResponseComplete: true, Flag: ResponseFlag.None })
+        {
+            return;
+        }
+
+        entry.Response = _isConfirmed ? _storable : _recording?.ToArray() is { } body ? _storable with { Body = body } : null;
+        entry.Key = CacheKey.OfVariant(entry.Resource, CacheRules.VaryOf(_storable.Headers), request.RequestHeaders);
     }
 }

@@ -11,8 +11,6 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
 /// <summary>Cache keys are SHA-256 hashes, so that a client cannot choose their size.</summary>
 internal static class CacheKey
 {
-    public const int Length = SHA256.HashSizeInBytes * 2;
-
     /// <summary>Apps build links and redirects from these without naming them in Vary.</summary>
     private static readonly string[] OriginHeaders = ["Host", ForwardedHeaders.Proto, "X-Forwarded-Host", "X-Forwarded-Port", "Forwarded"];
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -39,24 +38,16 @@ internal static class CacheRules
         return !HeaderUtilities.ContainsCacheDirective(request.Header(HeaderNames.CacheControl), CacheControlHeaderValue.NoStoreString);
     }
 
-    /// <returns>Null for a response that must not be stored.</returns>
-    public static (TimeSpan Lifetime, TimeSpan Age)? FreshnessOf(HttpResponse response)
-    {
-        var headers = response.Headers;
-        var age = 0u;
-        return response.StatusCode is 200 or 203 or 300 or 301 or 302 or 307 or 308 or 404 or 410
-            && CacheControlHeaderValue.TryParse(headers.CacheControl.ToString(), out var control)
-            && control is { Private: false, NoStore: false, NoCache: false }
-            && (control.SharedMaxAge ?? control.MaxAge) is { } lifetime
-            && (headers.Age.Count == 0 || uint.TryParse(headers.Age.ToString(), CultureInfo.InvariantCulture, out age))
-            && age < lifetime.TotalSeconds
-            && !UnstorableHeaders.Any(headers.ContainsKey)
-            && !VaryOf(response).Contains("*")
-            && response.ContentType?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) != true
-            ? (lifetime, TimeSpan.FromSeconds(age))
-            : null;
-    }
+    /// <summary>Errors that a request's own headers can cause, and those of one instance, are never served to other clients.</summary>
+    public static bool IsStorable(int status, IHeaderDictionary headers) =>
+        status is 200 or 203 or 204 or 300 or 301 or 302 or 303 or 307 or 308 or 404 or 410
+        && !UnstorableHeaders.Any(headers.ContainsKey)
+        && !VaryOf(headers).Contains("*")
+        && !headers.ContentType.ToString().StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase);
 
-    public static string[] VaryOf(HttpResponse response) =>
-        response.Headers.Vary.ToString().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    /// <summary>Whether a request may change its target. An unknown method may (RFC 9111 section 4.4).</summary>
+    public static bool IsUnsafe(string method) => method is not ("GET" or "HEAD" or "OPTIONS" or "TRACE");
+
+    public static string[] VaryOf(IHeaderDictionary response) =>
+        response.Vary.ToString().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 }

@@ -1,21 +1,21 @@
-using System.Collections.Concurrent;
-using Microsoft.AspNetCore.OutputCaching;
 using Microsoft.Extensions.Caching.Memory;
 using Microsoft.Extensions.Internal;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
 
-/// <summary>
-/// The middleware's store, on a <see cref="MemoryCache"/>. The default store does not count keys against its limit, cannot purge by
-/// prefix, and needs the key before the response has named its Vary headers.
-/// </summary>
-internal sealed class CacheStore(long maxBytes, TimeProvider time) : IOutputCacheStore, IDisposable
+/// <summary>The stored responses, in a <see cref="MemoryCache"/> by key and in an index by URL. Thread-safe.</summary>
+internal sealed class CacheStore(long maxBytes, TimeProvider time) : IDisposable
 {
-    /// <summary>An estimate for the key, the entry and the dictionary node.</summary>
-    private const int EntryOverhead = 512;
+    /// <summary>An estimate for the key, the entry and the dictionary nodes.</summary>
+    private const int EntryOverhead = 1024;
     private static readonly TimeSpan UncacheableLifetime = TimeSpan.FromMinutes(1);
 
-    private readonly ConcurrentDictionary<string, CacheFill> _fills = new();
+    /// <summary>How long a stale response is kept for the origin to confirm.</summary>
+    private static readonly TimeSpan StaleLifetime = TimeSpan.FromHours(1);
+
+    /// <summary>Guards the index. An entry that has left it is never stored.</summary>
+    private readonly Lock _lock = new();
+    private readonly Dictionary<CacheUrl, HashSet<CacheEntry>> _byUrl = [];
     private readonly MemoryCache _cache = new(new MemoryCacheOptions
     {
         SizeLimit = maxBytes,
@@ -32,8 +32,8 @@ internal sealed class CacheStore(long maxBytes, TimeProvider time) : IOutputCach
 
     public string[] VaryOf(string resource) => _cache.Get<string[]>(resource) ?? [];
 
-    /// <returns>When the age of the stored response was zero; null without a fresh one.</returns>
-    public DateTimeOffset? GeneratedAt(string key) => _cache.Get<Entry>(key)?.Generated;
+    /// <returns>A response that is fresh or has a validator; otherwise null.</returns>
+    public StoredResponse? Find(string key) => _cache.Get<CacheEntry>(key)?.Response;
 
     public bool IsUncacheable(string key) => _cache.TryGetValue(UncacheableKey(key), out _);
 
@@ -44,74 +44,101 @@ internal sealed class CacheStore(long maxBytes, TimeProvider time) : IOutputCach
         Size = EntryOverhead,
     });
 
-    public void Begin(CacheFill fill) => _fills[fill.Tag] = fill;
+    /// <summary>Call before the request goes to the origin. <see cref="End"/> must follow.</summary>
+    public CacheEntry Begin(string resource, CacheUrl url)
+    {
+        var entry = new CacheEntry(resource, url);
+        lock (_lock)
+        {
+            if (!_byUrl.TryGetValue(url, out var entries))
+            {
+                _byUrl.Add(url, entries = []);
+            }
 
-    public void End(CacheFill fill) => _fills.TryRemove(fill.Tag, out _);
+            entries.Add(entry);
+        }
 
-    /// <summary>Also discards the matching responses that are still on their way.</summary>
-    /// <param name="matches">Gets the host and the path.</param>
+        return entry;
+    }
+
+    /// <summary>Stores the entry if it has a key and a response, unless it was invalidated on its way.</summary>
+    public void End(CacheEntry entry)
+    {
+        lock (_lock)
+        {
+            if (entry is { Key: { } key, Response: { } response } && _byUrl.GetValueOrDefault(entry.Url)?.Contains(entry) is true)
+            {
+                Store(entry, key, response);
+            }
+            else
+            {
+                Unindex(entry);
+            }
+        }
+    }
+
+    public void Remove(string key) => _cache.Remove(key);
+
+    /// <summary>Removes all variants of a URL, and discards those that are still on their way.</summary>
     /// <returns>How many stored responses were removed.</returns>
-    public int Purge(Func<string, string, bool> matches)
+    public int Invalidate(CacheUrl url)
     {
-        foreach (var fill in _fills.Values.Where(f => matches(f.Host, f.Path)))
+        lock (_lock)
         {
-            lock (fill)
+            if (!_byUrl.Remove(url, out var entries))
             {
-                fill.IsPurged = true;
+                return 0;
             }
-        }
 
-        var keys = _cache.Keys.Where(key => _cache.Get(key) is Entry entry && matches(entry.Host, entry.Path)).ToList();
-        keys.ForEach(_cache.Remove);
-        return keys.Count;
+            var stored = entries.Where(entry => entry.Key is not null && _cache.Get(entry.Key) == entry).ToList();
+            stored.ForEach(entry => _cache.Remove(entry.Key!));
+            return stored.Count;
+        }
     }
 
-    /// <summary>The middleware's key starts with ours, which already covers all that it appends.</summary>
-    public ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>
-        new(_cache.Get<Entry>(key[..CacheKey.Length])?.Value);
-
-    public ValueTask SetAsync(string key, byte[] value, string[]? tags, TimeSpan validFor, CancellationToken cancellationToken)
+    /// <inheritdoc cref="Invalidate"/>
+    public int Purge(Func<CacheUrl, bool> matches)
     {
-        if (tags is [var tag] && _fills.TryGetValue(tag, out var fill))
+        CacheUrl[] urls;
+        lock (_lock)
         {
-            lock (fill)
-            {
-                if (fill is { IsPurged: false, Response: { } response })
-                {
-                    Store(fill, response, value);
-                }
-            }
+            urls = [.. _byUrl.Keys];
         }
 
-        return default;
+        return urls.Where(matches).Sum(Invalidate);
     }
-
-    public ValueTask EvictByTagAsync(string tag, CancellationToken cancellationToken) =>
-        throw new NotSupportedException("Responses are purged by host and path.");
 
     public void Dispose() => _cache.Dispose();
 
     private static string UncacheableKey(string key) => "!" + key;
 
-    private void Store(CacheFill fill, CacheFill.Variant response, byte[] value)
+    private void Store(CacheEntry entry, string key, StoredResponse response)
     {
-        MemoryCacheEntryOptions Options(long bytes) =>
-            new() { AbsoluteExpiration = response.Generated + response.Lifetime, Size = EntryOverhead + bytes };
-
-        var entry = new Entry(value, fill.Host, fill.Path, response.Generated);
-        _cache.Set(response.Key, entry, Options(value.Length + (sizeof(char) * (fill.Host.Length + fill.Path.Length))));
-        _cache.Remove(UncacheableKey(response.Key));
-        if (response.Vary.Length > 0)
+        var expiry = response.Freshness.StaleAt + (response.HasValidator ? StaleLifetime : TimeSpan.Zero);
+        _cache.Set(key, entry, Options(response.Bytes + entry.Url.Bytes).RegisterPostEvictionCallback((_, _, _, _) => Unindex(entry)));
+        _cache.Remove(UncacheableKey(key));
+        if (CacheRules.VaryOf(response.Headers) is [_, ..] vary)
         {
-            _cache.Set(fill.Resource, response.Vary, Options(sizeof(char) * response.Vary.Sum(name => name.Length)));
+            _cache.Set(entry.Resource, vary, Options(sizeof(char) * vary.Sum(name => name.Length)));
         }
         else
         {
-            _cache.Remove(fill.Resource);
+            _cache.Remove(entry.Resource);
         }
+
+        MemoryCacheEntryOptions Options(long bytes) => new() { AbsoluteExpiration = expiry, Size = EntryOverhead + bytes };
     }
 
-    private sealed record Entry(byte[] Value, string Host, string Path, DateTimeOffset Generated);
+    private void Unindex(CacheEntry entry)
+    {
+        lock (_lock)
+        {
+            if (_byUrl.TryGetValue(entry.Url, out var entries) && entries.Remove(entry) && entries.Count == 0)
+            {
+                _byUrl.Remove(entry.Url);
+            }
+        }
+    }
 
     private sealed class Clock(TimeProvider time) : ISystemClock
     {

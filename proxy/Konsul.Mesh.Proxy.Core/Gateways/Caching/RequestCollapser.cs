@@ -3,10 +3,7 @@ using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
 
-/// <summary>
-/// Lets concurrent misses wait for one request to the origin. The middleware's own locking holds them until the first response has ended,
-/// even an endless stream, and then serves it to all of them whatever its Vary says.
-/// </summary>
+/// <summary>Lets concurrent misses wait for one request to the origin, but not for long: its response may be an endless stream.</summary>
 internal sealed class RequestCollapser(TimeProvider time)
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);

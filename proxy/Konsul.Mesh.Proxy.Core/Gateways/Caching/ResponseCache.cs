@@ -1,40 +1,35 @@
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
-using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
-using Microsoft.AspNetCore.OutputCaching;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
 
-/// <summary>An ingress gateway's response cache: ASP.NET Core's output caching middleware, run between routing and forwarding.</summary>
+/// <summary>An ingress gateway's shared HTTP cache (RFC 9111), between routing and forwarding.</summary>
+/// <remarks>
+/// ASP.NET Core's caching middleware cannot revalidate or invalidate, replaces Date, and answers conditional requests for errors with 304.
+/// </remarks>
 internal sealed class ResponseCache : IDisposable
 {
     /// <summary>The first wait may only reveal the Vary headers.</summary>
     private const int MaxWaits = 2;
 
+    /// <summary>A hit is written in pieces, because Kestrel copies each write into a buffer of its own.</summary>
+    private const int WriteSize = 32 * 1024;
+
     private readonly CacheStore _store;
     private readonly RequestCollapser _collapser;
     private readonly ResponseCacheMetrics _metrics;
     private readonly TimeProvider _time;
-    private readonly ServiceProvider _services;
-    private readonly RequestDelegate _middleware;
     private readonly IDisposable _gauge;
 
     public ResponseCache(long maxBytes, ResponseCacheMetrics metrics, TimeProvider time)
     {
         (_store, _collapser, _metrics, _time) = (new CacheStore(maxBytes, time), new RequestCollapser(time), metrics, time);
-        _services = new ServiceCollection().AddLogging().AddSingleton<IOutputCacheStore>(_store)
-            .AddOutputCache(options => options.MaximumBodySize = _store.MaxBodyBytes).BuildServiceProvider();
-        var pipeline = new ApplicationBuilder(_services);
-        pipeline.UseOutputCache().Run(static http => http.Features.GetRequiredFeature<CacheExchange>().ForwardAsync());
-        _middleware = pipeline.Build();
         _gauge = metrics.ObserveSize(() => _store.Bytes);
     }
 
@@ -48,64 +43,107 @@ internal sealed class ResponseCache : IDisposable
             return null;
         }
 
-        var authority = context.RequestHeaders.Host.ToString();
+        var (authority, url) = (context.RequestHeaders.Host.ToString(), UrlOf(context));
         return (plan, forward) => CacheScope.Of(plan.Cluster) is { } scope
-            ? SendAsync(context, authority, plan, scope, forward)
+            ? SendAsync(context, CacheKey.OfResource(context, authority, plan, scope), url, scope, forward)
             : BypassAsync(context.Http.Response, forward);
+    }
+
+    /// <summary>
+    /// Has an unsafe request, on either path, invalidate its URL before the client learns that it succeeded. Call before header edits.
+    /// </summary>
+    public void InvalidateAfter(ProxyRequest request)
+    {
+        if (!CacheRules.IsUnsafe(request.Method))
+        {
+            return;
+        }
+
+        var url = UrlOf(request);
+        request.OnStatus = status =>
+        {
+            if (status < StatusCodes.Status400BadRequest)
+            {
+                _store.Invalidate(url);
+            }
+        };
     }
 
     /// <inheritdoc cref="ProxyEngine.PurgeResponseCache"/>
     public int Purge(string? host, string? path, string? prefix)
     {
         var name = host is null ? null : HostName.Of(host);
-        return _store.Purge((h, p) =>
-            (name is null || h == name) && (path is null || p == path) && p.StartsWith(prefix ?? "", StringComparison.Ordinal));
+        return _store.Purge(url => (name is null || url.Host == name)
+            && (path is null || url.Path == path)
+            && url.Path.StartsWith(prefix ?? "", StringComparison.Ordinal));
     }
 
     public void Dispose()
     {
         _gauge.Dispose();
-        _services.Dispose();
         _store.Dispose();
     }
 
+    private static CacheUrl UrlOf(ProxyRequest request) =>
+        new(HostName.Of(request.Header("Host")), request.Path, request.Target.Query.ToString());
+
+    /// <summary>Adds Cache-Status (RFC 9211) when the response starts.</summary>
+    private static void Report(HttpResponse response, Func<string> outcome) => response.OnStarting(() =>
+    {
+        response.Headers.Append("Cache-Status", $"konsul; {outcome()}");
+        return Task.CompletedTask;
+    });
+
     private static Task BypassAsync(HttpResponse response, Func<Task> forward)
     {
-        response.OnStarting(() =>
-        {
-            response.Headers.Append(CacheExchange.StatusHeader, "konsul; fwd=bypass; detail=intentions");
-            return Task.CompletedTask;
-        });
+        Report(response, static () => "fwd=bypass; detail=intentions");
         return forward();
     }
 
-    private async Task SendAsync(RequestContext context, string authority, RequestPlan plan, CacheScope scope, Func<Task> forward)
+    private async Task SendAsync(RequestContext context, string resource, CacheUrl url, CacheScope scope, Func<Task> forward)
     {
-        var http = context.Http;
-        var fill = new CacheFill(CacheKey.OfResource(context, authority, plan, scope), HostName.Of(authority), context.Path);
-        var (key, lease) = await CollapseAsync(context, fill.Resource);
+        var (key, lease) = await CollapseAsync(context, resource);
         using var held = lease;
-        if (http.RequestAborted.IsCancellationRequested)
+        if (context.Aborted.IsCancellationRequested)
         {
             context.Flag = ResponseFlag.DC;
             return;
         }
 
-        var exchange = new CacheExchange(context, fill, _store, forward, _time) { Key = key, Scope = scope, Lease = lease };
-        http.Features.Set(exchange);
+        var stored = scope.IsCurrent ? _store.Find(key) : null;
+        if (stored is not null && IsFresh(stored))
+        {
+            lease?.Dispose();
+            _metrics.Hits.Inc();
+            await ServeAsync(context, stored);
+            return;
+        }
 
-        // The middleware takes a request's own policy from its endpoint.
-        http.SetEndpoint(new Endpoint(null, new EndpointMetadataCollection(exchange), null));
+        var stale = stored is { HasValidator: true } ? stored : null;
+        var exchange = new CacheExchange(context, _store, _time) { Key = key, Scope = scope, Lease = lease, Stale = stale };
+        Report(context.Http.Response, () => exchange.Outcome);
         try
         {
-            await _middleware(http);
+            await exchange.ForwardAsync(resource, url, forward);
         }
         finally
         {
-            _store.End(fill);
-            (exchange.IsHit ? _metrics.Hits : _metrics.Misses).Inc();
+            _metrics.Misses.Inc();
         }
     }
+
+    private async Task ServeAsync(RequestContext context, StoredResponse stored)
+    {
+        var response = context.Http.Response;
+        Report(response, static () => "hit");
+        var body = stored.WriteHead(Preconditions.Of(context.RequestHeaders), response, _time.GetUtcNow());
+        for (var sent = 0; sent < body.Length && !context.Aborted.IsCancellationRequested; sent += WriteSize)
+        {
+            await response.Body.WriteAsync(body[sent..Math.Min(body.Length, sent + WriteSize)]);
+        }
+    }
+
+    private bool IsFresh(StoredResponse? stored) => _time.GetUtcNow() < stored?.Freshness.StaleAt;
 
     /// <returns>The key to look up, and a lease if other requests are to wait for this one.</returns>
     private async ValueTask<(string Key, IDisposable? Lease)> CollapseAsync(RequestContext context, string resource)
@@ -115,7 +153,7 @@ internal sealed class ResponseCache : IDisposable
         {
             var vary = _store.VaryOf(resource);
             var key = CacheKey.OfVariant(resource, vary, context.RequestHeaders);
-            if (_store.GeneratedAt(key) is not null || _store.IsUncacheable(key))
+            if (IsFresh(_store.Find(key)) || _store.IsUncacheable(key))
             {
                 return (key, null);
             }

@@ -86,6 +86,7 @@ internal sealed class IngressPipeline(
         // A request on the fast path arrived before the checks did. A checked response may depend on who asked, so it is not cached.
         var checks = request is RequestContext ? authorizer.IngressChecks : null;
         var filter = checks is null && request is RequestContext context ? cache?.FilterFor(context, service) : null;
+        cache?.InvalidateAfter(request);
         if (sessions is not null)
         {
             await sessions.EnterAsync(((RequestContext)request).Http, port.Tls is not null);

@@ -96,7 +96,7 @@ public partial class ResponseCacheTests : IAsyncLifetime
         [
             "cache-control: max-age=60, Private", "cache-control: max-age=60, private=\"x\"", "cache-control: max-age=60, no-store",
             "cache-control: max-age=60, no-cache", "cache-control: max-age=60, s-maxage=0", "cache-control: public", "set-cookie: a=b",
-            "x-konsul-session: data", "vary: a, *", "age: 600", "age: old", "content-type: text/event-stream", "status: 500",
+            "x-konsul-session: data", "vary: a, *", "age: 600, 0", "age: 9999999999", "content-type: text/event-stream", "status: 500",
         ];
         foreach (var header in headers)
         {
@@ -267,13 +267,20 @@ public partial class ResponseCacheTests : IAsyncLifetime
     private async Task RespondAsync(string service, HttpContext http)
     {
         var (request, response, body) = (http.Request, http.Response, $"{service} {Interlocked.Increment(ref _calls)}");
-        response.Headers.CacheControl = "max-age=600";
+        response.Headers.CacheControl = request.Headers.ContainsKey("re-expires") ? default(string) : "max-age=600";
+        response.Headers.Date = _time.GetUtcNow().ToString("r", CultureInfo.InvariantCulture);
         foreach (var (name, value) in request.Headers.Where(h => h.Key.StartsWith("re-", StringComparison.Ordinal)))
         {
             response.Headers[name[3..]] = value;
         }
 
         response.StatusCode = int.Parse(request.Headers["re-status"].FirstOrDefault() ?? "200", CultureInfo.InvariantCulture);
+        if (request.Headers.IfNoneMatch == "\"current\"")
+        {
+            response.StatusCode = StatusCodes.Status304NotModified;
+            return;
+        }
+
         if (request.Path == "/stream")
         {
             await response.WriteAsync($"{body}\n");
