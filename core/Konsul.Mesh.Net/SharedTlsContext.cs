@@ -1,5 +1,7 @@
 using System.Net.Security;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 
 namespace Konsul.Mesh.Net;
 
@@ -15,6 +17,7 @@ public static unsafe class SharedTlsContext
     private const string Options = "System.Net.Security.SslAuthenticationOptions, System.Net.Security";
     private const string Context = "Microsoft.Win32.SafeHandles.SafeSslContextHandle, System.Net.Security";
 
+    private static readonly nint SslCtxCtrl = FindSslFunction("SSL_CTX_ctrl");
     private static volatile bool _isSupported = OperatingSystem.IsLinux();
 
     /// <param name="options">Must not change afterwards. ALPN is required: it is in the cache's key, and Kestrel would add it.</param>
@@ -49,6 +52,7 @@ public static unsafe class SharedTlsContext
             copy(converted, options);
             var context = GetOrCreateSslContextHandle(null, converted, allowCached: true);
             _ = SslCtxSetCaching(null, context, mode: 0, cacheSize: -1, 0, default, null, null);
+            ReleaseBuffersWhenIdle((SafeHandle)context);
             return (IDisposable)context;
         }
         catch (Exception e) when (e is MissingMemberException or TypeLoadException)
@@ -57,6 +61,25 @@ public static unsafe class SharedTlsContext
             return null;
         }
     }
+
+    /// <summary>Otherwise each connection keeps a record buffer of 16 KiB for either direction. .NET has no setting for it.</summary>
+    private static void ReleaseBuffersWhenIdle(SafeHandle context)
+    {
+        const int SslCtrlMode = 33;
+        const int SslModeReleaseBuffers = 0x10;
+        if (SslCtxCtrl != 0)
+        {
+            var control = (delegate* unmanaged<nint, int, nint, nint, nint>)SslCtxCtrl;
+            _ = control(context.DangerousGetHandle(), SslCtrlMode, SslModeReleaseBuffers, 0);
+        }
+    }
+
+    /// <returns>0 unless the runtime uses OpenSSL 3.</returns>
+    private static nint FindSslFunction(string name) =>
+        OperatingSystem.IsLinux() && SafeEvpPKeyHandle.OpenSslVersion >> 28 == 3 && NativeLibrary.TryLoad("libssl.so.3", out var library)
+        && NativeLibrary.TryGetExport(library, name, out var address)
+            ? address
+            : 0;
 
     [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
     [return: UnsafeAccessorType(Options)]

@@ -117,6 +117,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             : null;
         _tracer = options.Tracing is { } tracing ? new Tracer(tracing, metrics.Traces, clock, loggers.CreateLogger<Tracer>()) : null;
         _memory = new MemoryLimiter(options.MaxMemoryBytes, ProcessMemory.Instance, BlockPool.Instance);
+        var shares = new ConnectionShares();
         var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = clock };
         _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log);
 
@@ -156,7 +157,7 @@ public sealed partial class ProxyEngine : IAsyncDisposable
         (_clusters, _direct) = (new ClusterCompiler(Create), new DirectInstances(Create));
         _gateway = new GatewayCompiler(options, _files);
         _listeners = new ListenerSet(
-            (socket, model) => new ListenerState(socket, model, options, _sockets, pending, _memory, metrics.Bounds, clock, log),
+            (socket, model) => new ListenerState(socket, model, options, _sockets, pending, _memory, shares, metrics.Bounds, clock, log),
             options.ListenBacklog, log);
         _sweep = clock.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
         _identity.Changed += RetireStaleLinks;

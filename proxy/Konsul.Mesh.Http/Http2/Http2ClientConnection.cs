@@ -6,15 +6,31 @@ using Konsul.Mesh.Transport.Buffers;
 namespace Konsul.Mesh.Http.Http2;
 
 /// <summary>The client's end of a connection that speaks HTTP/2 from its first byte (RFC 9113 section 3.3).</summary>
+/// <remarks>
+/// It carries the calls of many clients, which the server takes for one. So it stays below the resets for which servers close a connection,
+/// and keeps an upload that the server does not read from blocking the others (docs/internals/isolation.md).
+/// </remarks>
 internal sealed class Http2ClientConnection : Http2Connection
 {
     public const int StreamWindow = 1024 * 1024;
-    private const int ConnectionWindow = 32 * 1024 * 1024;
+
+    /// <summary>Has room for the windows of all streams, so that unread responses never hold up the others.</summary>
+    private const int ConnectionWindow = MaxResets * StreamWindow;
+
+    /// <summary>The bytes by which the streams' windows may grow on a long path, in total.</summary>
+    private const int MaxWindowGrowth = 32 * 1024 * 1024;
 
     /// <summary>1xx responses per request.</summary>
     private const int MaxInterim = 32;
+
+    /// <summary>The resets that a connection sends at most, if all its streams are canceled. Netty closes it after more.</summary>
+    private const int MaxResets = 200;
+    private const int MaxReservedCredit = 128 * 1024;
     private static readonly TimeSpan SettingsTimeout = TimeSpan.FromSeconds(20);
     private readonly TaskCompletionSource _ready = new();
+
+    /// <summary>Timestamp since which the server has returned none of its full connection window.</summary>
+    private long? _stalledSince;
 
     /// <param name="stream">Owned.</param>
     /// <param name="maxHeadBytes">The size limit of a response head, and of its trailers.</param>
@@ -23,7 +39,7 @@ internal sealed class Http2ClientConnection : Http2Connection
     {
         // A client gains nothing from failing its other requests over a late frame.
         LastResetId = int.MaxValue;
-        WindowGrowthBudget = ConnectionWindow;
+        WindowGrowthBudget = MaxWindowGrowth;
 
         // Unlike a server's, it may be below the protocol's default: the SETTINGS precede every stream.
         InitialStreamWindow = BufferBudget.Shared.InitialWindow(StreamWindow, divisor: 4096, minimum: BlockPool.LargeBlock);
@@ -54,17 +70,26 @@ internal sealed class Http2ClientConnection : Http2Connection
         DeferredWork after;
         lock (Sync)
         {
-            // Streams with unread data could hold up a new one, which gets another connection instead.
-            if (IsLeaving || Streams.Count >= PeerMaxStreams || IsCongested)
+            // Uploads that have filled the server's window would hold up a new one. It gets another connection instead.
+            var isBlocked = stream.HasRequestBody && SharedCredit < SmallWrite;
+            if (IsLeaving || isBlocked || Streams.Count >= Math.Min(PeerMaxStreams, MaxResets - ResetsSent))
             {
                 return false;
             }
 
             LastId = (LastId + 1) | 1;
-            IsLeaving = LastId == int.MaxValue;
+            IsLeaving = LastId == int.MaxValue || ResetsSent >= MaxResets / 2;
             Open(stream, LastId);
             stream.HasEnded = !stream.HasRequestBody;
-            PutBlock(LastId, block, stream.HasEnded);
+
+            // A gRPC server waits for a DATA frame even if the call has no messages.
+            var endsWithData = stream is { HasEnded: true, IsGrpc: true };
+            PutBlock(LastId, block, endStream: stream.HasEnded && !endsWithData);
+            if (endsWithData)
+            {
+                Put(FrameType.Data, FrameHeader.EndStream, LastId, 0);
+            }
+
             after = Settle();
         }
 
@@ -220,8 +245,19 @@ internal sealed class Http2ClientConnection : Http2Connection
     private protected override bool CheckTimeouts(long now)
     {
         LeaveIfIdle(IdleTimeout, now);
-        IsLeaving = IsLeaving || (Lifetime > TimeSpan.Zero && HasExpired(CreatedAt, Lifetime, now));
+        CheckStall(now);
+        IsLeaving = IsLeaving || ResetsSent >= MaxResets / 2 || (Lifetime > TimeSpan.Zero && HasExpired(CreatedAt, Lifetime, now));
         return !HasSettings && HasExpired(CreatedAt, SettingsTimeout, now);
+    }
+
+    /// <summary>A window of the protocol's default size is too small to set a part aside.</summary>
+    private protected override void OnConnectionCredit(long credit)
+    {
+        _stalledSince = null;
+        if (credit > 2 * InitialWindow)
+        {
+            ReservedCredit = Math.Max(ReservedCredit, Math.Min(credit / 8, MaxReservedCredit));
+        }
     }
 
     /// <summary>An idempotent request that met the close of a reused connection can be repeated (RFC 9110 section 9.2.2).</summary>
@@ -236,6 +272,33 @@ internal sealed class Http2ClientConnection : Http2Connection
 
     private protected override IOException WriteFailure(Http2Stream stream) =>
         new("The upstream stopped reading the request body.", stream.Failure);
+
+    /// <summary>
+    /// Kestrel and others return connection credit only as the app reads, so unread uploads can take the whole window. Small messages then
+    /// live on the reserve. Once that is used up too, and the window has stood still for long, the stream that holds the most of it is reset.
+    /// </summary>
+    private void CheckStall(long now)
+    {
+        if (SharedCredit > 0 || !HasExpired(_stalledSince ??= now, BufferMonitor.StallTimeout, now))
+        {
+            return;
+        }
+
+        IsLeaving = true;
+        var isExhausted = SharedCredit + ReservedCredit == 0;
+        var bystanders = Streams.Values.Where(s => s is { HasEnded: false, Write: null or { Unsent.IsEmpty: true } or { IsSmall: true } });
+        if (!bystanders.Any())
+        {
+            // The server may return credit only once all of it is used.
+            ReservedCredit = 0;
+        }
+        else if (isExhausted && bystanders.Any(s => s.Write is { IsQueued: true, Unsent.IsEmpty: false })
+            && Streams.Values.Where(s => s.Write is not { IsSmall: true, Unsent.IsEmpty: false }).MaxBy(UnreturnedCredit) is { } holder
+            && UnreturnedCredit(holder) > SmallWrite)
+        {
+            ResetStream(holder, Http2ErrorCode.Cancel, new IOException("The stalled upload was reset, because it blocked other requests."));
+        }
+    }
 
     private void ReceiveHead(Http2ClientStream stream, HeaderList fields, bool endStream)
     {

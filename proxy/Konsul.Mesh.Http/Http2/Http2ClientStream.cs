@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Http.Http2;
 public sealed class Http2ClientStream : Http2Stream
 {
     /// <param name="method">Matters only for a request without a body.</param>
-    /// <param name="hasRequestBody">False if HEADERS ends the stream.</param>
+    /// <param name="hasRequestBody">False if the request ends with its head.</param>
     internal Http2ClientStream(HttpMethod method, bool hasRequestBody)
     {
         IsHead = method == HttpMethod.Head;
@@ -29,6 +29,9 @@ public sealed class Http2ClientStream : Http2Stream
     internal bool IsRepeatable { get; }
 
     internal bool HasRequestBody { get; }
+
+    /// <summary>Matters only for a request without a body.</summary>
+    internal bool IsGrpc { get; init; }
 
     /// <summary>1xx responses that were not taken yet; null if they are discarded.</summary>
     internal Queue<(int Status, List<HeaderField> Fields)>? Interim { get; set; }

@@ -70,7 +70,8 @@ public abstract partial class Http2Connection
             taken += FrameHeader.Size + frame.Length;
         }
 
-        PruneSendQueue();
+        Prune(_sendQueue);
+        Prune(_smallQueue);
         SendQueued();
         return taken;
     }
@@ -231,6 +232,15 @@ public abstract partial class Http2Connection
         if (FindReceiving(frame.Stream) is not { } stream)
         {
             GiveCredit(null, payload.Length);
+            return;
+        }
+
+        if (stream.IsDisposed)
+        {
+            // The rest of a declined upload, which may end short of its length.
+            GiveCredit(null, payload.Length);
+            stream.HasPeerEnded = frame.Has(FrameHeader.EndStream);
+            RemoveIfEnded(stream);
             return;
         }
 

@@ -10,10 +10,14 @@ public abstract partial class Http2Connection
     /// <summary>Acknowledgements, credits and refusals that may queue up for a peer that does not read (CVE-2019-9512 to 9515).</summary>
     private const int MaxUnsentReplies = 10_000;
     private const int SettingSize = 6;
+    private protected const int SmallWrite = 4 * 1024;
     private readonly FlushBuffer _output = new();
 
     /// <summary>Streams that have data to send and credit for it.</summary>
     private readonly Queue<Http2Stream> _sendQueue = new();
+
+    /// <summary>The same for the writes that may use <see cref="ReservedCredit"/>. They go first.</summary>
+    private readonly Queue<Http2Stream> _smallQueue = new();
     private long _credit = InitialWindow;
     private long _initialCredit = InitialWindow;
     private int _unsentReplies;
@@ -23,6 +27,15 @@ public abstract partial class Http2Connection
 
     /// <summary>Bytes that wait for the next flush.</summary>
     private protected int Unflushed => _output.Count;
+
+    /// <summary>The part of the peer's connection window that only small writes may use.</summary>
+    private protected long ReservedCredit { get; set; }
+
+    /// <summary>The connection credit that any write may use; zero or less if there is none.</summary>
+    private protected long SharedCredit => _credit - ReservedCredit;
+
+    /// <summary>The RST_STREAM frames that this end has sent.</summary>
+    private protected int ResetsSent { get; private set; }
 
     /// <summary>
     /// Bytes of DATA that the next flush can still take. Room is left for other frames, which would otherwise make the buffer grow.
@@ -45,15 +58,17 @@ public abstract partial class Http2Connection
                 PutData(stream, default, endStream: true);
             }
 
-            while (_sendQueue.Count == 0 && TrySend(stream, ref data, endStream))
+            var isSmall = ReservedCredit > 0 && data.Length <= SmallWrite;
+            while (QueueOf(isSmall).Count == 0 && TrySend(stream, ref data, endStream, isSmall))
             {
                 // One frame per iteration.
             }
 
             if (!data.IsEmpty)
             {
-                result = (stream.Write ??= new PendingWrite()).Begin(data, endStream);
+                result = (stream.Write ??= new PendingWrite()).Begin(data, endStream, isSmall);
                 Enqueue(stream);
+                CheckSoon();
             }
 
             after = Settle();
@@ -145,6 +160,7 @@ public abstract partial class Http2Connection
     private protected void PutReset(int stream, Http2ErrorCode code)
     {
         LastResetId = Math.Max(LastResetId, stream);
+        ResetsSent++;
         BinaryPrimitives.WriteInt32BigEndian(Put(FrameType.Reset, 0, stream, sizeof(int)), (int)code);
     }
 
@@ -190,9 +206,10 @@ public abstract partial class Http2Connection
     }
 
     /// <summary>Sends one frame from the start of the data.</summary>
-    private bool TrySend(Http2Stream stream, ref ReadOnlyMemory<byte> data, bool endStream)
+    private bool TrySend(Http2Stream stream, ref ReadOnlyMemory<byte> data, bool endStream, bool isSmall)
     {
-        var count = (int)Math.Min(Math.Min(data.Length, FrameHeader.MaxLength), Math.Max(0, Math.Min(stream.Credit, _credit)));
+        var credit = Math.Min(stream.Credit, CreditFor(isSmall));
+        var count = (int)Math.Min(Math.Min(data.Length, FrameHeader.MaxLength), Math.Max(0, credit));
         count = Math.Min(count, OutputRoom);
         if (count <= 0)
         {
@@ -204,14 +221,24 @@ public abstract partial class Http2Connection
         return true;
     }
 
+    private Queue<Http2Stream> QueueOf(bool isSmall) => isSmall ? _smallQueue : _sendQueue;
+
+    private long CreditFor(bool isSmall) => isSmall ? _credit : SharedCredit;
+
     /// <summary>Continues the pending writes, round robin by frame.</summary>
     private void SendQueued()
     {
-        while (_credit > 0 && OutputRoom > 0 && _sendQueue.TryDequeue(out var stream))
+        SendQueued(isSmall: true);
+        SendQueued(isSmall: false);
+    }
+
+    private void SendQueued(bool isSmall)
+    {
+        while (CreditFor(isSmall) > 0 && OutputRoom > 0 && QueueOf(isSmall).TryDequeue(out var stream))
         {
             var write = stream.Write!;
             var data = write.Unsent;
-            var isComplete = TrySend(stream, ref data, write.EndsStream) && data.IsEmpty;
+            var isComplete = TrySend(stream, ref data, write.EndsStream, isSmall) && data.IsEmpty;
             (write.Unsent, write.IsQueued) = (isComplete ? default : data, false);
             if (isComplete)
             {
@@ -229,18 +256,18 @@ public abstract partial class Http2Connection
         if (stream is { Credit: > 0, Write: { IsQueued: false, Unsent.IsEmpty: false } write })
         {
             write.IsQueued = true;
-            _sendQueue.Enqueue(stream);
+            QueueOf(write.IsSmall).Enqueue(stream);
         }
     }
 
-    /// <summary>Drops closed streams from the queue, where they would pile up while the connection has no credit.</summary>
-    private void PruneSendQueue()
+    /// <summary>Drops closed streams from a queue, where they would pile up while the connection has no credit.</summary>
+    private void Prune(Queue<Http2Stream> queue)
     {
-        for (var left = _sendQueue.Count > 2 * Streams.Count ? _sendQueue.Count : 0; left > 0; left--)
+        for (var left = queue.Count > 2 * Streams.Count ? queue.Count : 0; left > 0; left--)
         {
-            if (_sendQueue.Dequeue() is { IsClosed: false } stream)
+            if (queue.Dequeue() is { IsClosed: false } stream)
             {
-                _sendQueue.Enqueue(stream);
+                queue.Enqueue(stream);
             }
         }
     }

@@ -58,7 +58,7 @@ public abstract partial class Http2Connection
     }
 
     /// <summary>For a new deadline, which may be earlier than the one the timer is set for.</summary>
-    private void CheckSoon()
+    private protected void CheckSoon()
     {
         if (!_isCheckedSoon && !_isClosed)
         {

@@ -20,9 +20,6 @@ public abstract partial class Http2Connection
     /// <summary>Bytes by which the streams' windows may still grow, in total.</summary>
     private protected int WindowGrowthBudget { get; set; }
 
-    /// <summary>Whether unread data fills more than half of the connection window.</summary>
-    private protected bool IsCongested => _window.Unread > _window.Size / 2;
-
     /// <summary>This end's SETTINGS_INITIAL_WINDOW_SIZE.</summary>
     private protected int InitialStreamWindow { get; init; }
 
@@ -45,6 +42,14 @@ public abstract partial class Http2Connection
         RunDeferred(after);
         return true;
     }
+
+    /// <param name="credit">All that this end may now send.</param>
+    private protected virtual void OnConnectionCredit(long credit)
+    {
+    }
+
+    /// <summary>The bytes sent on a stream for which the peer has returned no credit.</summary>
+    private protected long UnreturnedCredit(Http2Stream stream) => _initialCredit - stream.Credit;
 
     /// <param name="stream">Null if it receives no more.</param>
     /// <param name="count">Bytes that were read or discarded.</param>
@@ -128,6 +133,7 @@ public abstract partial class Http2Connection
         if (id == 0)
         {
             _credit = credit > 0 ? AddCredit(_credit, credit) : throw Violation("WINDOW_UPDATE frame with an increment of 0.");
+            OnConnectionCredit(_credit);
         }
         else if (Find(id) is { } stream)
         {

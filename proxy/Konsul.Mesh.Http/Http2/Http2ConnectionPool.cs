@@ -67,7 +67,11 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
 
         var block = HpackWriter.Begin();
         block.WriteRequest(headText);
-        var stream = new Http2ClientStream(MethodOf(headText), hasRequestBody: !endStream) { Interim = keepsInterim ? [] : null };
+        var stream = new Http2ClientStream(MethodOf(headText), hasRequestBody: !endStream)
+        {
+            Interim = keepsInterim ? [] : null,
+            IsGrpc = endStream && headText.StartsWith("POST "u8) && headText.IndexOf(": application/grpc"u8) >= 0,
+        };
         return TryOpen(connections, stream, block);
     }
 
@@ -178,6 +182,8 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         var stream = new Http2ClientStream(request.Method, hasRequestBody: content is not null)
         {
             Interim = request.GetInformationalWriter() is null ? null : [],
+            IsGrpc = content is null && request.Method == HttpMethod.Post
+                && request.Content?.Headers.ContentType?.MediaType?.StartsWith("application/grpc", StringComparison.Ordinal) is true,
             Continue = waitsForContinue ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously) : null,
         };
         return TryOpen(connections, stream, RequestHeaderBlock.Of(request, length, IsHttps));

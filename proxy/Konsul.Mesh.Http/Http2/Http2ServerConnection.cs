@@ -10,6 +10,12 @@ namespace Konsul.Mesh.Http.Http2;
 public sealed class Http2ServerConnection : Http2Connection
 {
     private static readonly TimeSpan ChurnInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a client has to end an upload that got an error. curl 7.88 drops a response that arrives with a reset.</summary>
+    private static readonly TimeSpan DeclinedUploadGrace = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Those uploads, with the timestamps of their responses.</summary>
+    private readonly Dictionary<Http2Stream, long> _declined = [];
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Stack<CancellationTokenSource> _spareSources = new();
     private readonly Http2ServerOptions _options;
@@ -156,13 +162,24 @@ public sealed class Http2ServerConnection : Http2Connection
     private protected override void OnReleased(Http2Stream stream)
     {
         _handlers--;
+        if (stream.HasEnded)
+        {
+            // A response pays for trailers that crossed it.
+            _discardedHeaders?.Refund();
+        }
+
         CompleteIfOver();
         if (((Http2ServerStream)stream).TakeAbortSource() is { } source)
         {
             _spareSources.Push(source);
         }
 
-        if (!stream.IsClosed)
+        if (IsPublic && stream is Http2ServerStream { IsClosed: false, HasEnded: true, IsDeclined: true })
+        {
+            _declined.Add(stream, Time.GetTimestamp());
+            CheckSoon();
+        }
+        else if (!stream.IsClosed)
         {
             // NO_ERROR asks the client to stop its upload and keep the response (RFC 9113 section 8.1).
             var code = stream.HasEnded ? Http2ErrorCode.None : Http2ErrorCode.Internal;
@@ -198,6 +215,7 @@ public sealed class Http2ServerConnection : Http2Connection
             _spareSources.Clear();
         }
 
+        ResetDeclined(now);
         LeaveIfIdle(_options.IdleTimeout, now);
         return false;
     }
@@ -214,6 +232,18 @@ public sealed class Http2ServerConnection : Http2Connection
         (int)Math.Min(int.MaxValue, options.MaxHeadBytes + ((long)HpackField.Punctuation * options.MaxHeaderCount));
 
     private bool IsTooLarge(HeaderList fields) => fields.Size > _options.MaxHeadBytes || fields.Count > _options.MaxHeaderCount;
+
+    private void ResetDeclined(long now)
+    {
+        foreach (var (stream, since) in _declined)
+        {
+            if (stream.IsClosed || HasExpired(since, DeclinedUploadGrace, now))
+            {
+                _declined.Remove(stream);
+                ResetStream(stream, Http2ErrorCode.None, new IOException("The stream was disposed."));
+            }
+        }
+    }
 
     private void CompleteIfOver()
     {

@@ -33,6 +33,9 @@ public sealed class Http2ServerStream : Http2Stream
     /// <summary>Whether the handler was given the stream.</summary>
     internal bool IsDelivered { get; private set; }
 
+    /// <summary>Whether the response is a redirect or an error, after which a client stops its upload.</summary>
+    internal bool IsDeclined { get; private set; }
+
     internal bool IsAborted { get; private set; }
 
     /// <summary>
@@ -45,7 +48,9 @@ public sealed class Http2ServerStream : Http2Stream
     {
         var block = HpackWriter.Begin();
         block.WriteResponse(headText);
-        Connection.WriteBlock(this, block.Written, endStream, isInterim: headText["HTTP/1.1 ".Length] == '1');
+        var statusClass = headText["HTTP/1.1 ".Length];
+        IsDeclined |= statusClass >= '3';
+        Connection.WriteBlock(this, block.Written, endStream, isInterim: statusClass == '1');
     }
 
     /// <summary>Under the lock, on disposal.</summary>

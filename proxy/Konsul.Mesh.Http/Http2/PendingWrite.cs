@@ -12,15 +12,18 @@ internal sealed class PendingWrite : IValueTaskSource
 
     public bool EndsStream { get; private set; }
 
+    /// <summary>Whether it may use the connection's reserved credit.</summary>
+    public bool IsSmall { get; private set; }
+
     /// <summary>Whether the stream is in the connection's send queue.</summary>
     public bool IsQueued { get; set; }
 
     public Exception? Failure { get; set; }
 
-    public ValueTask Begin(ReadOnlyMemory<byte> data, bool endsStream)
+    public ValueTask Begin(ReadOnlyMemory<byte> data, bool endsStream, bool isSmall)
     {
         _source.Reset();
-        (Unsent, EndsStream) = (data, endsStream);
+        (Unsent, EndsStream, IsSmall) = (data, endsStream, isSmall);
         return new ValueTask(this, _source.Version);
     }
 

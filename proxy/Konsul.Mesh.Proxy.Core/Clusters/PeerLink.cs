@@ -81,6 +81,9 @@ internal sealed class PeerLink
 
     public PeerCredentials Credentials { get; }
 
+    /// <summary>For TCP connections that need a TLS connection each.</summary>
+    public DialQueue Dedicated => LazyInitializer.EnsureInitialized(ref field, static () => new DialQueue());
+
     /// <summary>Connections opened or tried so far. A request during which it grew has waited for a handshake.</summary>
     public int Dials => Volatile.Read(ref _dials);
 
@@ -101,14 +104,14 @@ internal sealed class PeerLink
     /// <summary>
     /// Opens a kmux stream for a TCP connection, or a dedicated connection if the peer lacks kmux or bulk traffic is expected.
     /// </summary>
-    /// <exception cref="DialException">The peer cannot be reached.</exception>
-    public async ValueTask<Stream> ConnectTcpAsync(bool isDedicated, CancellationToken cancellation)
+    /// <inheritdoc cref="DialQueue.DialAsync"/>
+    public async ValueTask<Stream> ConnectTcpAsync(bool isDedicated, Func<bool> hasLeft)
     {
         if (_tcp is { LacksKmux: false } && !isDedicated)
         {
             try
             {
-                return await _tcp.OpenAsync(cancellation);
+                return await _tcp.OpenAsync(default);
             }
             catch (UnprocessedException)
             {
@@ -120,7 +123,7 @@ internal sealed class PeerLink
             }
         }
 
-        return await DialAsync(TlsRules.KonsulTcp, cancellation);
+        return await Dedicated.DialAsync(() => DialAsync(TlsRules.KonsulTcp, default).AsTask(), hasLeft);
     }
 
     /// <summary>Counts a request as pending if the endpoint has no open connection.</summary>

@@ -106,15 +106,20 @@ public sealed record ProxyEngineOptions
     public int RetryBufferBytes { get; init; } = 64 * 1024;
 
     /// <summary>
-    /// Token bucket size for a client's canceled requests. Refills by 10% per second and by one per completed request. Default 1000.
+    /// Token bucket size for an HTTP/2 connection's canceled requests. Refills by 10% per second and by one per completed request. On a
+    /// kmux link, the canceled streams per round trip. Default 1000.
     /// </summary>
     public int MaxCanceledRequests { get; init; } = 1000;
 
     /// <summary>
     /// Token bucket size for streams that an external HTTP/2 client resets within two seconds of opening them. Refills by 10% per second.
-    /// Default 200.
+    /// Default: twice <see cref="MaxStreamsPerConnection"/>, so that a client can cancel all its streams.
     /// </summary>
-    public int MaxEarlyResets { get; init; } = 200;
+    public int MaxEarlyResets
+    {
+        get => field > 0 ? field : (int)Math.Min(int.MaxValue, 2L * MaxStreamsPerConnection);
+        init;
+    }
 
     /// <summary>
     /// Token bucket size for an external HTTP/2 client's control and empty frames. Refills by 10% per second. Default 10000.

@@ -17,12 +17,14 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
 {
     /// <summary>Peers choose these ports, so their pools are bounded.</summary>
     private const int MaxUnlistedPorts = 64;
+    private const int MaxConnectAttempts = 10;
 
     private readonly Lock _lock = new();
     private volatile InboundListener[] _listed = [];
     private volatile InboundListener? _inbound;
     private volatile Pair[] _pairs = [];
     private volatile string _lastError = "";
+    private int _connected;
 
     /// <summary>Why the last connection attempt to a listed port failed; empty if it succeeded.</summary>
     public string LastError => _lastError;
@@ -40,26 +42,39 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         : inbound.Protocol == ServiceProtocol.Auto && isFromHttp2 ? For(inbound).Http2Probe.IsSupportedAsync(cancellation)
         : new(false);
 
+    /// <summary>
+    /// A burst of connections overflows the app's accept queue, and the kernel then drops the excess for a second. An app that has accepted
+    /// other connections in the meantime is busy and not hung, so it gets another timeout.
+    /// </summary>
     /// <exception cref="DialException">The connection was refused or timed out.</exception>
     public async ValueTask<SocketStream> ConnectAsync(string address, int port, CancellationToken cancellation)
     {
-        using var limit = new CancellationTokenSource(ConnectTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
         EndPoint target = address.StartsWith('/') ? new UnixDomainSocketEndPoint(address)
             : IPAddress.TryParse(address, out var ip) ? new IPEndPoint(ip, port) : new DnsEndPoint(address, port);
-        try
+        for (var attempt = 1; ; attempt++)
         {
-            var app = await ConnectEitherFamilyAsync(target, either.Token);
-            SocketTuning.Apply(app);
-            Report(port, "");
-            return app;
-        }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            var reason = $"Cannot connect to the app at {target}: {(limit.IsCancellationRequested ? "timeout" : e.Message)}";
-            Report(port, reason);
-            throw new DialException(reason, e);
+            var connectedBefore = Volatile.Read(ref _connected);
+            using var limit = new CancellationTokenSource(ConnectTimeout, time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+            try
+            {
+                var app = await ConnectEitherFamilyAsync(target, either.Token);
+                Interlocked.Increment(ref _connected);
+                SocketTuning.Apply(app);
+                Report(port, "");
+                return app;
+            }
+            catch (Exception e) when (e is SocketException or OperationCanceledException)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                var isBusy = limit.IsCancellationRequested && Volatile.Read(ref _connected) != connectedBefore;
+                if (!isBusy || attempt == MaxConnectAttempts)
+                {
+                    var reason = $"Cannot connect to the app at {target}: {(limit.IsCancellationRequested ? "timeout" : e.Message)}";
+                    Report(port, reason);
+                    throw new DialException(reason, e);
+                }
+            }
         }
     }
 

@@ -22,7 +22,6 @@ using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
-using Microsoft.AspNetCore.Connections.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
@@ -35,6 +34,12 @@ internal sealed class InboundHandler(
 {
     private readonly InboundTraffic _traffic = new(metrics);
     private readonly RenewalServer _renewals = new(identity, options.HandshakeTimeout, time);
+    private readonly MuxLimits _linkLimits = new()
+    {
+        MaxStreams = Math.Clamp(options.MaxStreamsPerConnection, MuxLimits.MinStreams, ushort.MaxValue),
+        MaxCanceled = options.MaxCanceledRequests,
+    };
+
     private long _lastId;
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
@@ -68,7 +73,7 @@ internal sealed class InboundHandler(
             var serving = alpn == TlsRules.Kmux ? ServeHttpLinkAsync(peer, tls)
                 : alpn == TlsRules.KmuxTcp ? ServeTcpLinkAsync(peer, tls)
                 : alpn == TlsRules.HealthCheck ? ServeHealthCheckAsync(peer, tls)
-                : ServeConnectionAsync(peer, tls);
+                : ServeWithinShareAsync(peer, tls);
             await serving;
         }
         finally
@@ -88,8 +93,7 @@ internal sealed class InboundHandler(
     private async Task ServeHttpLinkAsync(Peer peer, Stream tls)
     {
         ConnectionState? state = null;
-        using var link = new MuxHttpServer(
-            http, peer.Client, tls, NextId(), options.MaxStreamsPerConnection, time, s => Renew(state!, s));
+        using var link = new MuxHttpServer(http, peer.Client, tls, NextId(), _linkLimits, time, s => Renew(state!, s));
         state = StateOf(peer, isHttp: true, link.Dispose, isLink: true);
         using var registration = authorizer.Register(state, peer.Session);
         Count(state);
@@ -99,7 +103,12 @@ internal sealed class InboundHandler(
     private async Task ServeTcpLinkAsync(Peer peer, Stream tls)
     {
         ConnectionState? state = null;
-        using var link = new MuxTcpServer(http, peer.Listener, tls, time, s => Renew(state!, s)) { ExpectsReply = peer.ExpectsReply };
+        var limits = _linkLimits with { MaxStreams = MuxLimits.MinStreams };
+        using var link = new MuxTcpServer(http, peer.Listener, tls, limits, time, s => Renew(state!, s))
+        {
+            ExpectsReply = peer.ExpectsReply,
+            Client = peer.KeyFor(TlsRules.KmuxTcp),
+        };
         state = StateOf(peer, isHttp: false, link.Dispose);
         using var registration = authorizer.Register(state, peer.Session);
         peer.Pending.Dispose();
@@ -121,6 +130,15 @@ internal sealed class InboundHandler(
                 await ServeHttpAsync(peer, stream, sniffer);
             }
         }
+    }
+
+    /// <summary>A caller that gets the failure reply tries another instance.</summary>
+    private async Task ServeWithinShareAsync(Peer peer, SslStream tls)
+    {
+        using var share = peer.Listener.Gate.TryAddPeer(peer.KeyFor(TlsRules.ProtocolOf(tls)), ConnectionShares.TlsCost, peer.Client.Reset);
+        await (share is null
+            ? ConnectReply.SendAsync(peer.ExpectsReply ? tls : null, ConnectReply.Failed).AsTask()
+            : ServeConnectionAsync(peer, tls));
     }
 
     /// <summary>
@@ -197,7 +215,7 @@ internal sealed class InboundHandler(
         // Only our proxies can renew the certificate of an open connection. One that began with an old certificate gains nothing.
         if (isHttp2 && stream is not MuxStream && !peer.Session.IsExpiring(time.GetUtcNow()))
         {
-            state.RequestReconnect = () => connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+            state.RequestReconnect = () => state.Drain?.Invoke();
         }
 
         using var registration = authorizer.Register(state, peer.Session);
@@ -266,7 +284,7 @@ internal sealed class InboundHandler(
         }
     }
 
-    /// <summary>Each renewal costs a chain validation, so it draws on the budget that limits floods of canceled requests.</summary>
+    /// <summary>Each renewal costs a chain validation, so a link may make no more of them than a connection may cancel requests.</summary>
     private void Renew(ConnectionState link, MuxStream stream)
     {
         if (link.Cancellations.TryTake())
@@ -320,5 +338,8 @@ internal sealed class InboundHandler(
             ExternalService?.Model.Config.Protocol ?? Listener.Model.AppFor(Sni)?.Protocol ?? Listener.Model.Protocol;
 
         public bool IsDeclaredHttp => Protocol is not (ServiceProtocol.Tcp or ServiceProtocol.Auto);
+
+        /// <summary>A peer's idle TCP connections do not count against its connections for requests.</summary>
+        public ClientKey KeyFor(SslApplicationProtocol alpn) => ClientKey.Of(Client) with { Peer = Session.Peer, Protocol = alpn };
     }
 }

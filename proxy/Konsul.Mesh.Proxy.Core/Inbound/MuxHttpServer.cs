@@ -23,35 +23,30 @@ internal sealed class MuxHttpServer : IDisposable
     /// <param name="socket">Not owned.</param>
     /// <param name="tls">The decrypted stream; owned.</param>
     /// <param name="id">For Kestrel's logs.</param>
-    /// <param name="maxStreams">Concurrent streams that the peer may open.</param>
     /// <param name="renew">Serves a certificate renewal stream.</param>
     public MuxHttpServer(
-        KestrelHost http, SocketStream socket, Stream tls, string id, int maxStreams, TimeProvider time, Action<MuxStream> renew)
+        KestrelHost http, SocketStream socket, Stream tls, string id, MuxLimits limits, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _socket, _id, _time) = (http, socket, id, time);
-        var limits = new MuxLimits { MaxStreams = Math.Clamp(maxStreams, MuxLimits.MinStreams, ushort.MaxValue) };
         _link = new MuxConnection(tls, MuxOptions.Default with { Limits = limits }, time, Accept) { AcceptRenewal = renew };
     }
 
     /// <summary>Aborts the link.</summary>
     public void Dispose() => _link.Dispose();
 
-    public Task ServeAsync(ConnectionState peer, RequestPipeline pipeline)
+    public async Task ServeAsync(ConnectionState peer, RequestPipeline pipeline)
     {
         (_peer, _pipeline) = (peer, pipeline);
-        return _http.ServeAsync(_link);
+        await _http.ServeAsync(_link);
+        if (_link.Failure == MuxCode.Flood)
+        {
+            peer.Listener.CountFlood();
+        }
     }
 
     private void Accept(MuxStream stream)
     {
-        // Each stream costs a token. Completed requests and time refill the bucket.
-        if (!_peer!.Cancellations.TryTake())
-        {
-            Dispose();
-            return;
-        }
-
         var connection = new StreamConnection(stream, _socket, string.Create(CultureInfo.InvariantCulture, $"{_id}-{++_streams}"), _time);
-        _ = _http.ServeAsync(connection, _peer, isHttp2: false, _pipeline);
+        _ = _http.ServeAsync(connection, _peer!, isHttp2: false, _pipeline);
     }
 }

@@ -17,10 +17,10 @@ internal sealed class MuxTcpServer : IDisposable
     /// <param name="listener">Counts the streams.</param>
     /// <param name="tls">The decrypted connection; owned.</param>
     /// <param name="renew">Serves a certificate renewal stream.</param>
-    public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, TimeProvider time, Action<MuxStream> renew)
+    public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, MuxLimits limits, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _listener) = (http, listener);
-        _link = new MuxConnection(tls, MuxOptions.Default, time, stream => _ = ServeAsync(stream))
+        _link = new MuxConnection(tls, MuxOptions.Default with { Limits = limits }, time, stream => _ = ServeAsync(stream))
         {
             Kind = MuxStream.Tcp,
             AcceptRenewal = renew,
@@ -30,19 +30,27 @@ internal sealed class MuxTcpServer : IDisposable
     /// <summary>Whether the peer waits for a <see cref="ConnectReply"/> on each stream.</summary>
     public bool ExpectsReply { get; init; }
 
+    /// <summary>Whose share of the memory the streams take.</summary>
+    public required ClientKey Client { get; init; }
+
     /// <summary>Aborts the link.</summary>
     public void Dispose() => _link.Dispose();
 
     /// <param name="serve">Serves one stream to its end.</param>
-    public Task ServeAsync(Func<Stream, Task> serve)
+    public async Task ServeAsync(Func<Stream, Task> serve)
     {
         _serve = serve;
-        return _listener.ServeUncountedAsync(() => _http.ServeAsync(_link));
+        await _listener.ServeUncountedAsync(() => _http.ServeAsync(_link));
+        if (_link.Failure == MuxCode.Flood)
+        {
+            _listener.CountFlood();
+        }
     }
 
     private async Task ServeAsync(MuxStream stream)
     {
-        if (!await _listener.TryServeAsync(() => _serve!(stream), SendPendingAsync))
+        using var share = _listener.Gate.TryAddPeer(Client, ConnectionShares.PlainCost, stream.Reset);
+        if (share is null || !await _listener.TryServeAsync(() => _serve!(stream), SendPendingAsync))
         {
             stream.Refuse();
         }

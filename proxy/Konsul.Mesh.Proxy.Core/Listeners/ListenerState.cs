@@ -23,6 +23,7 @@ internal sealed class ListenerState
     private readonly TimeProvider _time;
     private readonly int _maxConnections;
     private readonly int _maxCanceledRequests;
+    private readonly int _maxStreams;
     private readonly int _backlog;
     private readonly ILogger _log;
     private volatile ListenerModel _model;
@@ -44,11 +45,12 @@ internal sealed class ListenerState
     /// <summary>Takes a listening socket. Clients wait in its backlog until <see cref="Start"/>.</summary>
     public ListenerState(
         Socket socket, ListenerModel model, ProxyEngineOptions options, SocketTransport sockets,
-        PendingConnections pending, MemoryLimiter memory, BoundMetrics bounds, TimeProvider time, ILogger log)
+        PendingConnections pending, MemoryLimiter memory, ConnectionShares shares, BoundMetrics bounds, TimeProvider time, ILogger log)
     {
         _socket = socket;
         _maxConnections = options.MaxConnectionsPerListener;
         _maxCanceledRequests = options.MaxCanceledRequests;
+        _maxStreams = options.MaxStreamsPerConnection;
         _backlog = options.ListenBacklog;
         _time = time;
         _arrivals = pending;
@@ -56,6 +58,7 @@ internal sealed class ListenerState
         _bounds = bounds;
         _memory = memory;
         _buffers = options.Buffers;
+        Gate = new MemoryGate(options.Buffers, shares, bounds, time);
         _log = log;
         _model = model;
         Address = (IPEndPoint)socket.LocalEndPoint!;
@@ -63,6 +66,8 @@ internal sealed class ListenerState
     }
 
     public IPEndPoint Address { get; }
+
+    public MemoryGate Gate { get; }
 
     public ListenerModel Model
     {
@@ -81,6 +86,9 @@ internal sealed class ListenerState
 
     /// <summary>The limit on the requests that one client connection may cancel.</summary>
     public TokenBucket CreateCancellationLimit() => TokenBucket.ForFlood(_maxCanceledRequests, _time);
+
+    /// <summary>The limit on those that it may cancel after that: the streams that were open, and as many on their way.</summary>
+    public TokenBucket CreateLateCancellationLimit() => TokenBucket.ForFlood((int)Math.Min(int.MaxValue, 2L * _maxStreams), _time);
 
     /// <summary>Counts a connection that is closed for flooding.</summary>
     public void CountFlood() => _bounds.Floods.Inc();
@@ -214,9 +222,11 @@ internal sealed class ListenerState
             }
 
             var number = Interlocked.Increment(ref _accepted);
-            await WaitForBuffersAsync(accepting.Token);
-            if (!TryEnter(hasBuffers: !(Model.AcceptsPeers && LinkLimiter.Shared.IsFull), descriptors.Admits(connection.Handle)))
+            var share = await Gate.EnterAsync(this, handler, connection, accepting.Token);
+            var hasMemory = share is not null && !(Model.AcceptsPeers && LinkLimiter.Shared.IsFull);
+            if (!TryEnter(hasMemory, descriptors.Admits(connection.Handle)))
             {
+                share?.Dispose();
                 connection.Dispose();
                 continue;
             }
@@ -225,19 +235,20 @@ internal sealed class ListenerState
             var hasInherited = number > _backlog + 1L;
             if (handler.BeginsOnLoop && EventLoop.Current is not null)
             {
-                _ = ServeAsync(handler, connection, _arrivals.Add(), hasInherited);
+                _ = ServeAsync(handler, connection, _arrivals.Add(), share!, hasInherited);
                 continue;
             }
 
             (connection as LoopStream)?.Spread();
             ThreadPool.UnsafeQueueUserWorkItem(
-                static work => _ = work.Listener.ServeAsync(work.Handler, work.Client, work.Arrival, work.HasInherited),
-                (Listener: this, Handler: handler, Client: connection, Arrival: _arrivals.Add(), HasInherited: hasInherited),
+                static work => _ = work.Listener.ServeAsync(work.Handler, work.Client, work.Arrival, work.Share, work.HasInherited),
+                (Listener: this, Handler: handler, Client: connection, Arrival: _arrivals.Add(), Share: share!, HasInherited: hasInherited),
                 preferLocal: false);
         }
     }
 
-    private async Detached ServeAsync(IConnectionHandler handler, SocketStream client, PendingConnections.Entry arrival, bool hasInherited)
+    private async Detached ServeAsync(
+        IConnectionHandler handler, SocketStream client, PendingConnections.Entry arrival, IDisposable share, bool hasInherited)
     {
         try
         {
@@ -259,6 +270,7 @@ internal sealed class ListenerState
 
         arrival.Dispose();
         client.Dispose();
+        share.Dispose();
         Leave();
     }
 
@@ -272,28 +284,6 @@ internal sealed class ListenerState
         else
         {
             _log.LogError(e, "Listener {Listener}: unhandled connection error", _model.Name);
-        }
-    }
-
-    /// <summary>While the accept loop waits here, further clients stay in the backlog, where they cost this process nothing.</summary>
-    private async ValueTask WaitForBuffersAsync(CancellationToken stopping)
-    {
-        while (Model.Exposed.IsEmpty && !_stopped)
-        {
-            // A peer's handshake would time out in the queue, and its requests queue by themselves.
-            if (Model.AcceptsPeers && !_buffers.IsExhausted)
-            {
-                return;
-            }
-
-            if (!_buffers.StopsAccepting && await _buffers.Admission.EnterAsync(holdsData: false, stopping))
-            {
-                // Its socket is counted instead.
-                _buffers.Admission.Leave();
-                return;
-            }
-
-            await Task.Delay(AcceptPause, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -15,6 +15,7 @@ using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -29,6 +30,23 @@ internal sealed class OutboundHandler(
     private long _lastId;
 
     public bool BeginsOnLoop => true;
+
+    /// <summary>An upload has filled its socket by the time that it leaves the backlog, and TCP has no requests.</summary>
+    public bool QueuesItsRequest(ListenerModel model, SocketStream client)
+    {
+        Span<byte> received = stackalloc byte[BlockPool.SmallBlock];
+        try
+        {
+            var count = client.Peek(received);
+            return count > 0 && count < received.Length && model.Protocol != ServiceProtocol.Tcp
+                && (model.IsHttp || ProtocolDetector.Classify(received[..count]) is DetectedProtocol.Http1 or DetectedProtocol.Http2);
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            // The client has left.
+            return true;
+        }
+    }
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {

@@ -19,6 +19,7 @@ internal sealed class ConnectionState
     private volatile IntentionDecision? _decision;
     private volatile ResolvedApp? _app;
     private TokenBucket? _cancellations;
+    private TokenBucket? _lateCancellations;
 
     /// <param name="remote">The client's address.</param>
     /// <param name="isHttp">Whether requests are authorized individually. Otherwise a denial closes the connection.</param>
@@ -93,6 +94,9 @@ internal sealed class ConnectionState
     /// <summary>Sends GOAWAY to an HTTP/2 peer before its certificate expires; null once used, and on other connections.</summary>
     public Action? RequestReconnect { get; set; }
 
+    /// <summary>Sends GOAWAY, so that the client moves to a new connection and loses no call. Set on HTTP/2 connections.</summary>
+    public Action? Drain { get; set; }
+
     public ActiveRequests Requests { get; } = new();
 
     /// <summary>
@@ -104,17 +108,30 @@ internal sealed class ConnectionState
 
     public void Abort() => _abort();
 
-    /// <summary>Updates <see cref="Cancellations"/>, and aborts the connection when it is exhausted.</summary>
+    /// <summary>
+    /// Updates <see cref="Cancellations"/>. An HTTP/2 connection may carry many clients' calls, so one that exhausts them is drained. It is
+    /// aborted only if it goes on canceling more streams than could have been open or on their way. A link paces its own streams, and a
+    /// canceled HTTP/1.1 request ends its connection anyway.
+    /// </summary>
     public void RequestEnded(bool isCanceled)
     {
+        if (Drain is not { } drain)
+        {
+            return;
+        }
+
         if (!isCanceled)
         {
             _cancellations?.Refund();
         }
         else if (!Cancellations.TryTake())
         {
-            Listener.CountFlood();
-            _abort();
+            drain();
+            if (!LazyInitializer.EnsureInitialized(ref _lateCancellations, Listener.CreateLateCancellationLimit).TryTake())
+            {
+                Listener.CountFlood();
+                _abort();
+            }
         }
     }
 

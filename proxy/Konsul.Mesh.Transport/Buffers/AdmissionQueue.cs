@@ -2,7 +2,12 @@ using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Buffers;
 
-/// <summary>Delays new requests and connections, in order of arrival, while the buffer budget has no room for them.</summary>
+/// <summary>Delays new requests and connections while the buffer budget has no room for them.</summary>
+/// <remarks>
+/// They wait in order of arrival, and fill only a part of the budget. The rest is for those that overtake the queue. A request does not say
+/// how large its response will be, so its flow decides. Any flow may have two requests in progress while the budget lasts, and so cannot be
+/// starved by another. One whose responses have been small may have more, until the budget is overdrawn.
+/// </remarks>
 public sealed class AdmissionQueue(BufferBudget budget)
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
@@ -13,14 +18,35 @@ public sealed class AdmissionQueue(BufferBudget budget)
     /// <summary>The length of the queue while the budget is exceeded.</summary>
     private const int MinCapacity = 256;
 
+    /// <summary>With more memory for each request in progress, a spent budget has another cause.</summary>
+    private const int MemoryPerRequest = 128 * 1024;
+
+    private const int RequestsPerFlow = 2;
+    private const int RequestsPerSmallFlow = 32;
+
+    /// <summary>Flows with the same hash share an entry, so clients cannot grow the table.</summary>
+    private readonly RequestFlow?[] _flows = new RequestFlow?[1024];
     private readonly LinkedList<Waiter> _waiters = [];
     private TimeSpan _now;
+    private int _active;
 
     public int Count => _waiters.Count;
 
+    /// <summary>Whether a connection may overtake the queue in order to present its request, which then queues in its place.</summary>
+    public bool HasRoomForWaiter => budget.Held + budget.Expected < budget.Size && Count < Capacity / 2;
+
     private long Capacity => budget.Held > budget.Size ? MinCapacity : budget.Size / BudgetPerWaiter;
 
-    private bool HasRoom => budget.HasRoomFor(budget.Expected);
+    private bool HasRoom => budget.HasRoomFor(budget.Expected) && !HasTooManyRequests;
+
+    /// <summary>Idle requests, such as event streams, hold no buffers, but enough of them would end the process.</summary>
+    private bool HasTooManyRequests => budget.IsSpent && Volatile.Read(ref _active) > budget.MemoryLimit / MemoryPerRequest;
+
+    public RequestFlow FlowOf(int hash)
+    {
+        ref var flow = ref _flows[(uint)hash % _flows.Length];
+        return flow ?? Interlocked.CompareExchange(ref flow, new RequestFlow(), null) ?? flow;
+    }
 
     /// <summary>Waits for room. The caller continues on its event loop.</summary>
     /// <param name="holdsData">
@@ -28,33 +54,56 @@ public sealed class AdmissionQueue(BufferBudget budget)
     /// </param>
     /// <param name="cancellation">Ends the wait with false.</param>
     /// <returns>Whether it was admitted. If so, <see cref="Leave"/> must follow.</returns>
-    public ValueTask<bool> EnterAsync(bool holdsData, CancellationToken cancellation)
+    public ValueTask<bool> EnterAsync(bool holdsData, CancellationToken cancellation) => EnterAsync(flow: null, holdsData, cancellation);
+
+    /// <inheritdoc cref="EnterAsync(bool, CancellationToken)"/>
+    public ValueTask<bool> EnterAsync(RequestFlow? flow, bool holdsData, CancellationToken cancellation)
     {
         if (!budget.IsLimited)
         {
             return new ValueTask<bool>(true);
         }
 
-        if (holdsData ? !budget.IsOverdrawn : Count == 0 && HasRoom)
+        if (holdsData ? !budget.IsOverdrawn : (Count == 0 && HasRoom) || MayOvertake(flow))
         {
-            budget.AddStarting(1);
+            Admit(flow, 1);
             return new ValueTask<bool>(true);
         }
 
-        return holdsData || Count >= Capacity ? new ValueTask<bool>(false) : WaitAsync(cancellation);
+        return holdsData || Count >= Capacity ? new ValueTask<bool>(false) : WaitAsync(flow, mayOvertake: null, cancellation);
     }
 
-    public void Leave()
+    /// <summary>Waits for a connection's turn. It takes no room, because its socket is counted instead.</summary>
+    /// <param name="mayOvertake">Asked from any thread while the connection waits.</param>
+    /// <returns>False if the queue is full, or the wait has timed out or was canceled.</returns>
+    public async ValueTask<bool> PassAsync(Func<bool> mayOvertake, CancellationToken cancellation)
+    {
+        if (!budget.IsLimited || (Count == 0 && HasRoom) || mayOvertake())
+        {
+            return true;
+        }
+
+        var isAdmitted = Count < Capacity && await WaitAsync(flow: null, mayOvertake, cancellation);
+        if (isAdmitted)
+        {
+            Leave();
+        }
+
+        return isAdmitted;
+    }
+
+    /// <param name="flow">The one that it entered with.</param>
+    public void Leave(RequestFlow? flow = null)
     {
         if (!budget.IsLimited)
         {
             return;
         }
 
-        budget.AddStarting(-1);
+        Admit(flow, -1);
         if (Count > 0)
         {
-            Advance(TimeSpan.Zero);
+            AdmitInOrder();
         }
     }
 
@@ -65,30 +114,66 @@ public sealed class AdmissionQueue(BufferBudget budget)
         lock (_waiters)
         {
             _now += elapsed;
-            while (_waiters.First?.Value is { } first)
+            for (var node = _waiters.First; node is not null;)
             {
-                var (fits, waited) = (HasRoom, _now - first.Since);
+                (var current, node) = (node, node.Next);
+                if (MayOvertake(current.Value.Flow) || current.Value.MayOvertake?.Invoke() is true)
+                {
+                    EndWait(current, isAdmitted: true);
+                }
+            }
+
+            return AdmitInOrder();
+        }
+    }
+
+    private bool MayOvertake(RequestFlow? flow) => flow switch
+    {
+        null => false,
+        { IsSmall: true } => flow.Active < RequestsPerSmallFlow && budget.Excess + budget.Expected < 0,
+        _ => flow.Active < RequestsPerFlow && budget.Used + budget.Expected < budget.Size && !HasTooManyRequests,
+    };
+
+    private void Admit(RequestFlow? flow, int requests)
+    {
+        budget.AddStarting(requests);
+        Interlocked.Add(ref _active, requests);
+        flow?.Add(requests);
+    }
+
+    private TimeSpan AdmitInOrder()
+    {
+        lock (_waiters)
+        {
+            while (_waiters.First is { } first)
+            {
+                var (fits, waited) = (HasRoom, _now - first.Value.Since);
                 if (!fits && waited < Timeout)
                 {
                     return waited;
                 }
 
-                budget.AddStarting(fits ? 1 : 0);
-                _waiters.RemoveFirst();
-                first.SetResult(fits);
+                EndWait(first, isAdmitted: fits);
             }
 
             return TimeSpan.Zero;
         }
     }
 
-    private async ValueTask<bool> WaitAsync(CancellationToken cancellation)
+    private void EndWait(LinkedListNode<Waiter> node, bool isAdmitted)
+    {
+        Admit(node.Value.Flow, isAdmitted ? 1 : 0);
+        _waiters.Remove(node);
+        node.Value.SetResult(isAdmitted);
+    }
+
+    private async ValueTask<bool> WaitAsync(RequestFlow? flow, Func<bool>? mayOvertake, CancellationToken cancellation)
     {
         var loop = EventLoop.Current;
         LinkedListNode<Waiter> node;
         lock (_waiters)
         {
-            node = _waiters.AddLast(new Waiter(_now));
+            node = _waiters.AddLast(new Waiter(_now, flow, mayOvertake));
         }
 
         var registration = cancellation.UnsafeRegister(_ => Cancel(node), null);
@@ -109,8 +194,13 @@ public sealed class AdmissionQueue(BufferBudget budget)
         }
     }
 
-    private sealed class Waiter(TimeSpan since) : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Waiter(TimeSpan since, RequestFlow? flow, Func<bool>? mayOvertake)
+        : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public TimeSpan Since => since;
+
+        public RequestFlow? Flow => flow;
+
+        public Func<bool>? MayOvertake => mayOvertake;
     }
 }

@@ -11,6 +11,12 @@ public sealed class BufferBudget
     /// <summary>The smallest size of reads and windows.</summary>
     public const int MinChunk = 8 * 1024;
 
+    /// <summary>About what an idle socket holds, in the kernel and in this process.</summary>
+    public const int SocketCost = 10 * 1024;
+
+    /// <summary>About what TLS adds to that. Most of it is OpenSSL's.</summary>
+    public const int TlsCost = 40 * 1024;
+
     /// <summary>Set aside for each new socket, and twice for each new request, until its real usage shows.</summary>
     private const int StartCost = 64 * 1024;
 
@@ -25,6 +31,7 @@ public sealed class BufferBudget
     private long _receiveGrowth;
     private int _starting;
     private int _sockets;
+    private int _tlsSessions;
 
     public BufferBudget() => Admission = new AdmissionQueue(this);
 
@@ -61,6 +68,9 @@ public sealed class BufferBudget
 
     /// <summary>Whether further connections would take the memory that the open ones need to finish.</summary>
     public bool StopsAccepting => Size < MemoryLimit / 6 && Volatile.Read(ref _sockets) > ManySockets;
+
+    /// <summary>Whether connections, however idle, have left only the least that their calls need. Further ones would end the process.</summary>
+    public bool IsFull => Size < MemoryLimit / 12 && ConnectionBytes > MemoryLimit / 8;
 
     /// <summary>Whether connections should move data in small chunks, so that a stalled one holds little.</summary>
     public bool IsConstrained => Held + Expected > Size / 2;
@@ -102,6 +112,12 @@ public sealed class BufferBudget
     internal long KernelOverhead => (1024 + (4L * Volatile.Read(ref _sockets))) * 1024;
 
     internal long Expected => (long)Math.Max(0, Volatile.Read(ref _starting)) * StartCost;
+
+    /// <summary>Whether the rest of the process has taken the whole budget, so that only its floor is left.</summary>
+    internal bool IsSpent => Volatile.Read(ref _size) < 0;
+
+    /// <summary>An estimate of the part of the process's memory that its connections hold besides their buffers.</summary>
+    private long ConnectionBytes => ((long)Volatile.Read(ref _sockets) * SocketCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsCost);
 
     /// <summary>A small budget keeps a larger part free, for the garbage of busy transfers.</summary>
     private long AdmissionLimit => Math.Max(Size / 2, Math.Min(Size - (MemoryLimit / 8), Size * 3 / 4));
@@ -145,6 +161,8 @@ public sealed class BufferBudget
         Interlocked.Add(ref _sockets, count);
         Interlocked.Add(ref _starting, count);
     }
+
+    internal void AddTlsSessions(int count) => Interlocked.Add(ref _tlsSessions, count);
 
     /// <summary>Slower once buffers fill up, because the recent requests are then likely to need theirs too.</summary>
     internal void DecayStarting()

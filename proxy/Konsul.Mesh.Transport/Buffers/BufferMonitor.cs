@@ -112,6 +112,6 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         // The runtime lets promoted garbage reach the limit. Collect it while there is room to compact, but not for gen0's size alone.
         var free = memoryLimit - unbudgeted - budget.Held;
         var hasGarbage = free < memoryLimit / 3 && unbudgeted - pool.KeptBytes - _leastSinceRelease > Math.Max(memoryLimit / 8, free);
-        return hasGarbage || (isNearLimit && hasGrown && isDue) || (isBlocked && _sinceRelease >= StallTimeout / 2);
+        return hasGarbage || ((isNearLimit || budget.IsFull) && hasGrown && isDue) || (isBlocked && _sinceRelease >= StallTimeout / 2);
     }
 }

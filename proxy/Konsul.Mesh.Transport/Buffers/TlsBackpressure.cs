@@ -10,6 +10,7 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
 
     /// <summary>About what a stalled upload holds: OpenSSL's state, records, and a full receive buffer or HTTP/2 window.</summary>
     private const int Cost = 384 * 1024;
+    private const int OvertakingHandshakes = 4;
 
     /// <summary>Longer than the monitor takes to reset a stalled socket, and shorter than the timeout of Kestrel's pings.</summary>
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(2);
@@ -58,14 +59,17 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
     /// <summary>Passes through the admission queue, so that stalled streams are reset for a handshake as they are for a request.</summary>
     private async ValueTask<bool> HasRoomAsync(CancellationToken cancellation)
     {
-        if (!await budget.Admission.EnterAsync(holdsData: false, cancellation))
+        if (!await budget.Admission.PassAsync(MayOvertake, cancellation))
         {
             return false;
         }
 
-        budget.Admission.Leave();
-        return Volatile.Read(ref _reserved) is var reserved && (reserved == 0 || budget.HasRoomFor(budget.Expected + reserved));
+        var reserved = Volatile.Read(ref _reserved);
+        return reserved == 0 || budget.HasRoomFor(budget.Expected + reserved) || MayOvertake();
     }
+
+    /// <summary>A few handshakes go on while requests queue, because only its request shows whether a client needs much.</summary>
+    private bool MayOvertake() => Volatile.Read(ref _reserved) < OvertakingHandshakes * Cost && budget.Admission.HasRoomForWaiter;
 
     private async Task ReserveAsync(Task firstRequest)
     {

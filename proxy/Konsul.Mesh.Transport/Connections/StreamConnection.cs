@@ -43,7 +43,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <param name="stream">The plaintext or decrypted stream; owned.</param>
     /// <param name="id">For Kestrel's logs.</param>
     /// <param name="shared">Whether many streams write to it at the same time (HTTP/2).</param>
-    /// <param name="input">Read instead of <paramref name="stream"/> when the input is inspected first.</param>
+    /// <param name="input">Inspects <paramref name="stream"/>. It is read in its place, and also written if it is shared.</param>
     public StreamConnection(SocketStream socket, Stream stream, string id, bool shared, TimeProvider time, Stream? input = null)
         : this(socket, socket, stream, id, shared, time, input)
     {
@@ -54,7 +54,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <param name="link">The socket of the link; not owned.</param>
     /// <param name="id">For Kestrel's logs.</param>
     /// <param name="shared">Whether many streams write to it at the same time (HTTP/2).</param>
-    /// <param name="input">Read instead of <paramref name="stream"/> when the input is inspected first.</param>
+    /// <param name="input">Inspects <paramref name="stream"/>. It is read in its place, and also written if it is shared.</param>
     public StreamConnection(MuxStream stream, SocketStream link, string id, TimeProvider time, bool shared = false, Stream? input = null)
         : this(null, link, stream, id, shared, time, input)
     {
@@ -82,7 +82,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
             Movable = shared || input is not null ? null : onLoop,
             HalfClose = shared ? null : new HalfClose(time),
         };
-        _gathering = shared ? new GatheringPipeWriter(stream, onLoop?.Loop) : null;
+        _gathering = shared ? new GatheringPipeWriter(input ?? stream, onLoop?.Loop) : null;
         Transport = this;
     }
 

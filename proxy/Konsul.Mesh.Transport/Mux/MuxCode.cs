@@ -15,7 +15,7 @@ public enum MuxCode : byte
     /// <summary>The peer sent more than it had credit for.</summary>
     Overrun,
 
-    /// <summary>The peer provokes replies without reading them.</summary>
+    /// <summary>The peer provokes replies, or cancels streams, without reading.</summary>
     Flood,
 
     /// <summary>The TCP connection that the stream carries was reset. Data sent before the reset remains readable.</summary>

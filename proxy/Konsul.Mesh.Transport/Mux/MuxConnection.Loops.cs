@@ -88,6 +88,9 @@ public sealed partial class MuxConnection
         {
             switch (item.Type)
             {
+                case MuxEventType.Opened when item.Stream is { IsOver: true, HasPeerEnded: false, Received.Count: 0 }:
+                    // The client has already canceled it.
+                    break;
                 case MuxEventType.Opened:
                     var stream = new MuxStream(this, item.Stream!);
                     if (item.Count == Kind)

@@ -22,6 +22,9 @@ internal readonly record struct MuxFrame(MuxFrameType Type, byte Detail, ushort 
     /// <summary>A <see cref="Detail"/> flag that marks a PING as a reply.</summary>
     public const byte Ack = 1;
 
+    /// <summary>What a PING carries in place of a stream ID, and its reply echoes.</summary>
+    public int Nonce => (Slot << 16) | Generation;
+
     public static MuxFrame Read(ReadOnlySpan<byte> head) => new(
         (MuxFrameType)head[0],
         head[1],

@@ -14,6 +14,9 @@ public sealed record MuxLimits
     /// <summary>Streams that the other end may have open at the same time, 1,000 to 65,535. Default 1,000.</summary>
     public int MaxStreams { get; init; } = MinStreams;
 
+    /// <summary>Further streams that it may open within one round trip, in place of those that it cancels. Default 1,000.</summary>
+    public int MaxCanceled { get; init; } = 1000;
+
     /// <summary>The largest base window, in bytes. Only a high bandwidth-delay product extends it. Default 1 MiB.</summary>
     public int MaxCredit { get; init; } = 1024 * 1024;
 

@@ -95,8 +95,7 @@ internal sealed partial class MuxState
         switch (_frame.Type)
         {
             case MuxFrameType.Open when !IsCaller && _slots.TryAccept(_frame.Slot, _frame.Generation, _limits.MaxStreams) is { } opened:
-                opened.Received.Attach(_limits.Buffers, opened);
-                events.Add(new MuxEvent(MuxEventType.Opened, opened, _frame.Detail));
+                Accept(opened, _frame.Detail, events);
                 break;
             case MuxFrameType.Open:
                 Violate(MuxCode.Violation);
@@ -114,6 +113,9 @@ internal sealed partial class MuxState
                 break;
             case MuxFrameType.Ping when _frame.Detail != MuxFrame.Ack:
                 Append(_frame with { Detail = MuxFrame.Ack });
+                break;
+            case MuxFrameType.Ping when _opens.TryEndRound(_frame):
+                AcceptDelayed(events);
                 break;
             case MuxFrameType.Ping:
                 _bulk.PingAcknowledged(Now);
@@ -171,6 +173,11 @@ internal sealed partial class MuxState
                 Remove(stream);
                 stream.IsUnprocessed |= _frame.Detail == (byte)MuxCode.Refused;
                 Break(stream, (MuxCode)_frame.Detail, events);
+                if (stream.Received.Count == 0)
+                {
+                    _delayed.Remove(stream);
+                }
+
                 break;
         }
     }

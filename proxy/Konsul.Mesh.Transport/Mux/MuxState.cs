@@ -16,6 +16,10 @@ internal sealed partial class MuxState
     private readonly MuxSlots _slots = new();
     private readonly FlushBuffer _output = new();
     private readonly BulkWindow _bulk = new();
+    private readonly OpenCounter _opens = new();
+
+    /// <summary>Streams and their kinds that are announced only when the round trip ends.</summary>
+    private readonly Dictionary<MuxStreamState, byte> _delayed = [];
     private int _maxStreams = MuxLimits.MinStreams;
     private bool _peerSupportsRelease;
 
@@ -53,16 +57,18 @@ internal sealed partial class MuxState
 
     public IEnumerable<MuxStreamState> Streams => _slots.All;
 
-    /// <returns>Null at the stream limit, or if the link is draining or closed.</returns>
+    /// <returns>Null at the stream limit, if the server is too far behind, or if the link is draining or closed.</returns>
     public MuxStreamState? TryOpen(byte kind)
     {
-        if ((IsLeaving && kind != MuxStream.Renewal) || Failure is not null || _slots.TryOpen(_maxStreams) is not { } stream)
+        var isClosedToRequests = IsLeaving || _opens.Count >= 2 * _maxStreams;
+        if ((isClosedToRequests && kind != MuxStream.Renewal) || Failure is not null || _slots.TryOpen(_maxStreams) is not { } stream)
         {
             return null;
         }
 
         stream.Received.Attach(_limits.Buffers, stream);
         Put(MuxFrameType.Open, stream, kind);
+        CountOpen();
         return stream;
     }
 
@@ -125,6 +131,53 @@ internal sealed partial class MuxState
             Remove(stream);
             Break(stream, code, events);
         }
+
+        foreach (var stream in _delayed.Keys)
+        {
+            stream.Received.Clear();
+        }
+
+        _delayed.Clear();
+    }
+
+    private void CountOpen()
+    {
+        if (_opens.Add() is { } ping)
+        {
+            Append(ping);
+        }
+    }
+
+    /// <summary>
+    /// Announces a stream that the client has opened, or delays it if the client has opened too many in this round trip. A delayed stream
+    /// that is canceled costs nothing. A client that paces itself as <see cref="TryOpen"/> does stays far from the flood limits.
+    /// </summary>
+    private void Accept(MuxStreamState stream, byte kind, List<MuxEvent> events)
+    {
+        stream.Received.Attach(_limits.Buffers, stream);
+        CountOpen();
+        var excess = (long)_opens.Count - _limits.MaxStreams - _limits.MaxCanceled;
+        if (excess <= 0)
+        {
+            events.Add(new MuxEvent(MuxEventType.Opened, stream, kind));
+            return;
+        }
+
+        _delayed.Add(stream, kind);
+        if (excess > 10 * _limits.MaxStreams || _delayed.Count > 2 * _limits.MaxStreams)
+        {
+            Violate(MuxCode.Flood);
+        }
+    }
+
+    private void AcceptDelayed(List<MuxEvent> events)
+    {
+        foreach (var (stream, kind) in _delayed)
+        {
+            events.Add(new MuxEvent(MuxEventType.Opened, stream, kind));
+        }
+
+        _delayed.Clear();
     }
 
     private void Violate(MuxCode code)

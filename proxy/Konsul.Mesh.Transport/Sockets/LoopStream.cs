@@ -4,11 +4,12 @@ using System.Runtime.InteropServices;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
+using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>A connection on an event loop. It enters the loop's epoll set only when an operation first has to wait.</summary>
-public sealed class LoopStream : SocketStream, IReadinessHandler
+public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
 {
     private static int _last;
 
@@ -109,6 +110,8 @@ public sealed class LoopStream : SocketStream, IReadinessHandler
             throw new IOException("Unable to write to the connection without blocking.");
         }
     }
+
+    void ITlsCarrier.OnSecured() => Buffers?.OnSecured();
 
     public override int Peek(Span<byte> buffer) => _receive.Peek(buffer);
 

@@ -28,6 +28,7 @@ internal sealed class SocketBuffers : BufferHolder
     private int _transferred;
     private int _counted;
     private int _maxUnsent;
+    private int _tlsSessions;
     private bool? _isLocal;
 
     public SocketBuffers(SocketStream socket, BufferBudget budget)
@@ -92,9 +93,20 @@ internal sealed class SocketBuffers : BufferHolder
         }
     }
 
+    /// <summary>Charges the socket's TLS state to the budget until it closes.</summary>
+    public void OnSecured()
+    {
+        _budget.AddTlsSessions(1);
+        if (Interlocked.Increment(ref _tlsSessions) <= 0)
+        {
+            _budget.AddTlsSessions(-1);
+        }
+    }
+
     public void OnClosed()
     {
         _budget.AddSockets(-1);
+        _budget.AddTlsSessions(-Interlocked.Exchange(ref _tlsSessions, int.MinValue));
         Receive.OnClosed();
     }
 

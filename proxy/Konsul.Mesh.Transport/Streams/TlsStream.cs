@@ -26,9 +26,7 @@ public class TlsStream : SslStream
 
     /// <param name="inner">Owned.</param>
     public TlsStream(Stream inner)
-        : this(inner, new RecordStream(inner))
-    {
-    }
+        : this(inner, new RecordStream(inner)) => (inner as ITlsCarrier)?.OnSecured();
 
     private TlsStream(Stream inner, RecordStream records)
         : base(records, leaveInnerStreamOpen: false) => (Transport, _records) = (inner, records);

@@ -1,13 +1,13 @@
 using System.Runtime.CompilerServices;
-using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Transport.Streams;
 using Prometheus;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 
-/// <summary>Passes the input of an untrusted HTTP/2 client through an <see cref="Http2FloodGuard"/>.</summary>
+/// <summary>Passes the traffic of an untrusted HTTP/2 client through an <see cref="Http2FloodGuard"/>.</summary>
 /// <param name="stream">Not owned.</param>
 /// <param name="floods">Counts connections closed for flooding.</param>
-internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Counter.Child floods) : ReadOnlyStream
+internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Counter.Child floods) : DuplexStream
 {
     private bool _isCounted;
 
@@ -26,5 +26,11 @@ internal sealed class FloodGuardStream(Stream stream, Http2FloodGuard guard, Cou
 
         CountFlood();
         throw new IOException("HTTP/2 flood: too many resets, control frames or empty frames.");
+    }
+
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        guard.OnSending(buffer.Span);
+        return stream.WriteAsync(buffer, cancellationToken);
     }
 }

@@ -30,6 +30,7 @@ internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificatio
         _fastPath = new FastPathStreams(state, pipeline, RequestClose);
         var limits = state.Listener.Model.Ingress is null ? Http2Host.LimitsOf(options) : Http2Host.PublicLimitsOf(options);
         _connection = new Http2ServerConnection(socket, limits, time, Accept);
+        state.Drain = RequestClose;
     }
 
     /// <summary>Canceled when the proxy drains.</summary>

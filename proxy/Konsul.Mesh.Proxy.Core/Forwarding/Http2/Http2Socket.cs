@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 /// </summary>
 /// <param name="client">Owned.</param>
 /// <param name="stream">The plaintext or decrypted stream; not owned.</param>
-/// <param name="input">Read instead of <paramref name="stream"/> when the input is inspected first.</param>
+/// <param name="input">Used instead of <paramref name="stream"/> when the traffic is inspected.</param>
 internal sealed class Http2Socket(SocketStream client, Stream stream, Stream? input) : DuplexStream
 {
     private readonly Stream _input = input ?? stream;
@@ -55,7 +55,7 @@ internal sealed class Http2Socket(SocketStream client, Stream stream, Stream? in
     }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        stream.WriteAsync(buffer, cancellationToken);
+        _input.WriteAsync(buffer, cancellationToken);
 
     public void Abort() => client.Dispose();
 

@@ -76,6 +76,11 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         using var affinity = new ConnectionAffinity(_time);
         connection.Features.Set(state);
         connection.Features.Set(affinity);
+        if (isHttp2)
+        {
+            state.Drain = () => connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        }
+
         connection.Transport = isHttp2 ? connection : new RequestLineReader(connection);
         var isAccepted = (isHttp2 ? _transport.Http2 : _transport.Http1).TryEnqueue(connection);
         await (isAccepted ? connection.Done : connection.DisposeAsync().AsTask());

@@ -1,4 +1,8 @@
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.Model.Traffic;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Traffic;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
@@ -41,10 +45,22 @@ internal abstract class RequestPipeline(ForwardingServices services)
         return reply;
     }
 
+    /// <summary>A flow is a calling service, a destination and a route, such as <c>GET /orders/{id}</c>.</summary>
+    private static int FlowHash(ProxyRequest request)
+    {
+        var path = request.GetPath(stackalloc char[RouteLimiter.MaxLength]);
+        var route = RouteTemplate.Of(request.Method, path, request.IsGrpc, stackalloc char[RouteLimiter.MaxLength]);
+        return HashCode.Combine(
+            RuntimeHelpers.GetHashCode(request.Connection.Traffic),
+            RuntimeHelpers.GetHashCode(request.Destination.Cluster),
+            string.GetHashCode(route));
+    }
+
     private async PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
     {
         var buffers = services.Options.Buffers;
-        if (!await buffers.Admission.EnterAsync(request.IsStreamed && !request.IsGrpc, request.Aborted))
+        var flow = buffers.Admission.FlowOf(FlowHash(request));
+        if (!await buffers.Admission.EnterAsync(flow, request.IsStreamed && !request.IsGrpc, request.Aborted))
         {
             return Reject(request, LocalReply.Overloaded(request, request.BodyLength != 0, buffers));
         }
@@ -55,7 +71,8 @@ internal abstract class RequestPipeline(ForwardingServices services)
         }
         finally
         {
-            buffers.Admission.Leave();
+            flow.IsSmall = request.BytesRelayed is { } bytes ? bytes <= RequestFlow.SmallResponse : flow.IsSmall;
+            buffers.Admission.Leave(flow);
         }
     }
 }

@@ -80,7 +80,7 @@ internal sealed class TcpProxy(
     /// <summary>Opens a connection to any endpoint and closes it.</summary>
     public async Task<bool> CanConnectAsync(ClusterState cluster)
     {
-        var (endpoint, stream, _) = await DialAsync(cluster, null, null, sendsFirst: false);
+        var (endpoint, stream, _) = await DialAsync(cluster, client: null, traffic: null, pinned: null, sendsFirst: false);
         using var owned = stream;
         endpoint?.Load.End();
         return endpoint is not null;
@@ -92,7 +92,7 @@ internal sealed class TcpProxy(
         Stream? replyTo)
     {
         var (endpoint, upstream, noEndpoint) =
-            await DialAsync(cluster, traffic, pinned, sendsFirst: !read.IsEmpty);
+            await DialAsync(cluster, client, traffic, pinned, sendsFirst: !read.IsEmpty);
         if (endpoint is null || upstream is null)
         {
             await ConnectReply.SendAsync(replyTo, ConnectReply.Failed);
@@ -125,7 +125,7 @@ internal sealed class TcpProxy(
         }
     }
 
-    private async ValueTask<Stream> ConnectAsync(EndpointState endpoint, PeerCredentials credentials, TcpSession? traffic)
+    private async ValueTask<Stream> ConnectAsync(EndpointState endpoint, PeerCredentials credentials, Stream? client, TcpSession? traffic)
     {
         // A released link stays open until its last stream ends.
         var link = endpoint.AcquireLink(credentials);
@@ -134,8 +134,8 @@ internal sealed class TcpProxy(
         try
         {
             stream = traffic?.UpstreamSni is { } sni && endpoint.Cluster == traffic.Cluster
-                ? await endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sni: sni)
-                : await link.ConnectTcpAsync(endpoint.Volume.IsLarge, default);
+                ? await link.Dedicated.DialAsync(() => endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sni: sni), HasLeft)
+                : await link.ConnectTcpAsync(endpoint.Volume.IsLarge, HasLeft);
             var isConfirmed = await ConnectReply.ReceiveAsync(stream, time);
             traffic?.MayBeDenied = !isConfirmed;
             return stream;
@@ -151,11 +151,13 @@ internal sealed class TcpProxy(
         {
             link.Release();
         }
+
+        bool HasLeft() => client is not null && new RelayEnd(client).Connection is { } socket && TcpInfo.Of(socket).IsClosed;
     }
 
     /// <summary>Tries endpoints until one connects, and counts the connection in its load. The caller must end that count.</summary>
     private async Task<(EndpointState? Endpoint, Stream? Stream, ResponseFlag Flag)> DialAsync(
-        ClusterState cluster, TcpSession? traffic, EndpointState? pinned, bool sendsFirst)
+        ClusterState cluster, Stream? client, TcpSession? traffic, EndpointState? pinned, bool sendsFirst)
     {
         if (identity.Current is not { } credentials)
         {
@@ -172,7 +174,7 @@ internal sealed class TcpProxy(
             try
             {
                 var stream = endpoint.Target.Outside is null
-                    ? await ConnectAsync(endpoint, credentials, traffic)
+                    ? await ConnectAsync(endpoint, credentials, client, traffic)
                     : await endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sendsFirst: sendsFirst);
                 var now = time.GetTimestamp();
                 if (stream is not MuxStream)
@@ -187,6 +189,11 @@ internal sealed class TcpProxy(
 
                 endpoint.AllowConcurrency();
                 return (endpoint, stream, ResponseFlag.None);
+            }
+            catch (OperationCanceledException)
+            {
+                endpoint.Load.End();
+                return (null, null, ResponseFlag.DC);
             }
             catch (DialException e)
             {

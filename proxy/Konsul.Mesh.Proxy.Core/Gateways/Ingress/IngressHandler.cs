@@ -22,6 +22,8 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
     private readonly HandshakeLimiter _handshakes = new(options, time);
     private readonly TlsBackpressure _backpressure = new(options.Buffers, time);
 
+    public bool QueuesItsRequest(ListenerModel model, SocketStream client) => outbound.QueuesItsRequest(model, client);
+
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         // TCP_USER_TIMEOUT would also reset a client that pauses reading.

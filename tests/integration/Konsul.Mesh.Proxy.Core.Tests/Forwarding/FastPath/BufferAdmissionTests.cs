@@ -11,6 +11,9 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
 public sealed class BufferAdmissionTests
 {
+    /// <summary>A route whose responses are not known to be small.</summary>
+    private const string Unknown = "GET /files/1 HTTP/1.1\r\nHost: x\r\n\r\n";
+
     private readonly CertFactory _certs = new();
     private readonly BufferBudget _budget = new();
 
@@ -27,19 +30,43 @@ public sealed class BufferAdmissionTests
         await client.RequestAsync(Get);
         _budget.AddHeld(_budget.Size);
 
-        await client.WriteAsync(Get);
+        await client.WriteAsync(Unknown);
         await QueuedAsync(1);
         _budget.Admission.Advance(AdmissionQueue.Timeout);
         var shed = (await client.ReadAsync())!;
         Assert.Equal((503, "OM"), (shed.Status, shed["x-konsul-response-flags"]));
 
         using var late = await pair.ConnectAsync();
-        await late.WriteAsync(Get);
-        await client.WriteAsync(Get);
+        await late.WriteAsync(Unknown);
+        await client.WriteAsync(Unknown);
         await QueuedAsync(2);
         _budget.AddHeld(-_budget.Size);
         _budget.Admission.Advance(TimeSpan.Zero);
         Assert.Equal((200, 200), ((await client.ReadAsync())!.Status, (await late.ReadAsync())!.Status));
+    }
+
+    [Theory]
+    [MemberData(nameof(EveryLane))]
+    public async Task SmallCall_OnANewConnection_OvertakesQueuedTransfers(Lane lane)
+    {
+        await using var pair = await LanePair.StartAsync(
+            _certs, Options(lane) with { Buffers = _budget }, (request, sidecar) => sidecar.WriteAsync(request["host"] == "slow" ? "" : Ok));
+        var transfers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => pair.ConnectAsync()));
+        await Task.WhenAll(transfers.Select(client => client.RequestAsync(Get)));
+        _budget.AddHeld(_budget.Size * 7 / 8);
+        await Task.WhenAll(transfers.Select(client => client.WriteAsync("GET /files/1 HTTP/1.1\r\nHost: slow\r\n\r\n")));
+        await QueuedAsync(1);
+
+        using var small = await pair.ConnectAsync();
+        var response = small.RequestAsync(Get);
+        await Eventually.HoldsAsync("the small call ends", () =>
+        {
+            _budget.Admission.Advance(TimeSpan.Zero);
+            return Task.FromResult(response.IsCompleted);
+        });
+
+        Assert.Equal((200, 1), ((await response)?.Status, _budget.Admission.Count));
+        Array.ForEach(transfers, client => client.Dispose());
     }
 
     [Theory]
@@ -51,7 +78,7 @@ public sealed class BufferAdmissionTests
             using var client = await pair.ConnectAsync();
             await client.RequestAsync(Get);
             _budget.AddHeld(_budget.Size);
-            await client.WriteAsync(Get);
+            await client.WriteAsync(Unknown);
             using var late = await pair.ConnectAsync();
             await QueuedAsync(2);
 

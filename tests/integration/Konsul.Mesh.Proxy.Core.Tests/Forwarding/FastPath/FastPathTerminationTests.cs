@@ -175,7 +175,7 @@ public sealed class FastPathTerminationTests
     [Fact]
     public async Task MoreRequestsAtOnceThanALinkHasStreams_OpenOneMoreLinkAndKeepBoth()
     {
-        await using var pair = await StartAsync(Options(Lane.Fast) with { MaxCanceledRequests = 5000 });
+        await using var pair = await StartAsync(Options(Lane.Fast));
         for (var round = 0; round < 2; round++)
         {
             List<(MessageStream Client, MessageStream App)> open = [];

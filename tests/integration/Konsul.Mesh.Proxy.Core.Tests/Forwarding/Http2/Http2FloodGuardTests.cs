@@ -70,7 +70,7 @@ public sealed class Http2FloodGuardTests
     [InlineData(5000, 10_000)]
     public void Accepts_ResetsOfRequests_ManyOnlyOnceTheRequestsAreOld(int ageMs, int accepted)
     {
-        var guard = new Http2FloodGuard(new ProxyEngineOptions(), _time);
+        var guard = new Http2FloodGuard(new ProxyEngineOptions { MaxEarlyResets = 200 }, _time);
         guard.Accepts(Preface);
         _time.Advance(TimeSpan.FromMilliseconds(1500));
         for (var i = 0; i < 10_001; i++)
@@ -81,5 +81,24 @@ public sealed class Http2FloodGuardTests
         _time.Advance(TimeSpan.FromMilliseconds(ageMs));
 
         Assert.Equal(accepted, Enumerable.Range(0, 10_001).TakeWhile(i => guard.Accepts(Http2Wire.Frame(Http2Wire.Reset, 0, (2 * i) + 1, 0, 0, 0, 8))).Count());
+    }
+
+    [Theory]
+    [InlineData(Http2Wire.Reset, 4, Http2Wire.EndStream)]
+    [InlineData(Http2Wire.Ping, 8, 0)]
+    public void Accepts_FramesThatResponsesHavePaidFor_WithoutLimitButNotSavedUp(byte type, int length, byte responseFlags)
+    {
+        var guard = new Http2FloodGuard(new() { MaxStreamsPerConnection = 50, MaxEarlyResets = 1, MaxUselessFrames = 1 }, _time);
+        var (frame, response) = (Http2Wire.Frame(type, 0, 1, new byte[length]), Http2Wire.Frame(Http2Wire.Data, responseFlags, 1, 0));
+        guard.Accepts(Preface);
+        for (var i = 0; i < 1000; i++)
+        {
+            guard.OnSending(response);
+            Assert.True(guard.Accepts(frame));
+        }
+
+        guard.OnSending([.. Enumerable.Repeat(response, 1000).SelectMany(bytes => bytes)]);
+
+        Assert.Equal(101, Enumerable.Range(0, 1000).TakeWhile(_ => guard.Accepts(frame)).Count());
     }
 }

@@ -1,0 +1,7 @@
+namespace Konsul.Mesh.Transport.Streams;
+
+/// <summary>A connection that accounts for the memory of the <see cref="TlsStream"/> that it carries.</summary>
+internal interface ITlsCarrier
+{
+    void OnSecured();
+}
