@@ -67,6 +67,9 @@ test-cluster: ## server clusters under crashes, partitions and disk faults
 test-clients: ## third-party Consul, etcd and DNS clients
 	@eng/test.sh clients
 
+test-neighbors: ## steady clients beside others that cancel, reconnect, stall, idle or flood
+	@eng/test.sh neighbors
+
 test-proxyless: ## Go, Python and Node gRPC over xDS, and Traefik over the SPIFFE Workload API
 	@eng/test.sh proxyless
 

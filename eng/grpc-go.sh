@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds tests/support/grpc-apps/app.go into artifacts/grpc-apps, against the gRPC for Go of Debian 13's backports.
-# Debian 13's own version lacks xDS. Delete the cache folder grpc-go to get a newer one.
+# Builds tests/support/grpc-apps/app.go and gRPC's interoperability programs into artifacts/grpc-apps, from Debian 13's backports.
+# Debian 13's own gRPC for Go lacks xDS. Delete the cache folder grpc-go to get a newer one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=eng/k8s/tools.sh
@@ -19,4 +19,6 @@ install_go
 unpack_packages "$sources" "trixie trixie-backports" packages
 export GOPATH=$sources/usr/share/gocode GO111MODULE=off GOTOOLCHAIN=local CGO_ENABLED=0
 go build -o artifacts/grpc-apps/app tests/support/grpc-apps/app.go
+go build -o artifacts/grpc-apps/interop-client google.golang.org/grpc/interop/client
+go build -o artifacts/grpc-apps/interop-server google.golang.org/grpc/interop/server
 go vet tests/support/grpc-apps/app.go

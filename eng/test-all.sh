@@ -43,6 +43,7 @@ wait
 
 # These assert deadlines or that no request fails, so they run alone.
 suite soak MINUTES=1
+suite test-neighbors
 suite test-proxyless
 suite e2e-wan
 finish

@@ -32,7 +32,12 @@ public sealed class SidecarProcess : IAsyncDisposable
 
     /// <summary>A real <c>konsul-proxy gateway</c>: <c>--kind ingress --service way-in …</c>.</summary>
     public static Task<SidecarProcess> StartGatewayAsync(string name, string folder, string grpcAddress, params string[] options) =>
-        LaunchAsync(Programs.Folder, "gateway", name, folder, grpcAddress, ["admin", "agent"], options);
+        StartGatewayFromAsync(Programs.Folder, name, folder, grpcAddress, options);
+
+    /// <summary>Starts a gateway of the build in <paramref name="programs"/>.</summary>
+    public static Task<SidecarProcess> StartGatewayFromAsync(
+        string programs, string name, string folder, string grpcAddress, params string[] options) =>
+        LaunchAsync(programs, "gateway", name, folder, grpcAddress, ["admin", "agent"], options);
 
     /// <summary>A real <c>konsul-proxy xds</c>.</summary>
     public static Task<SidecarProcess> StartXdsAsync(string name, string folder, string grpcAddress, params string[] options) =>

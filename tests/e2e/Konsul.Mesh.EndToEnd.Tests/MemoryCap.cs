@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Konsul.Mesh.EndToEnd.Tests.Soak;
+namespace Konsul.Mesh.EndToEnd.Tests;
 
 /// <summary>A cgroup (v1 or v2) with a memory limit and no swap, as a container has.</summary>
 internal sealed class MemoryCap : IDisposable

@@ -1,0 +1,32 @@
+using System.Globalization;
+using Konsul.Mesh.TestKit.Neighbors;
+
+namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
+
+/// <summary>A client can lose only its own calls. SEED selects another order and timing of the neighbors.</summary>
+public sealed class NeighborTests
+{
+    private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("SEED") ?? "1", CultureInfo.InvariantCulture);
+
+    public static MatrixTheoryData<NeighborRoute, string> Paths => new(Enum.GetValues<NeighborRoute>(), ["fast", "pipeline"]);
+
+    [Theory]
+    [MemberData(nameof(Paths))]
+    public async Task Bystanders_WhateverTheirNeighborsDo_LoseNoCall(NeighborRoute route, string lane)
+    {
+        await using var mesh = await NeighborMesh.StartAsync(route, lane);
+        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(5));
+        await using var bystanders = new Bystanders(mesh.Ports);
+        await bystanders.NextCallsAsync();
+
+        foreach (var (behavior, runAsync) in new NeighborClients(mesh.Ports, Seed, limit.Token).Behaviors())
+        {
+            var ownFailure = await Record.ExceptionAsync(runAsync);
+            await bystanders.NextCallsAsync();
+
+            var context = $"Seed {Seed}, neighbors that {behavior}";
+            Assert.True(bystanders.Failures.Count == 0, $"{context}:\n{string.Join('\n', bystanders.Failures)}");
+            Assert.True(ownFailure is null, $"{context} failed themselves: {ownFailure}");
+        }
+    }
+}
