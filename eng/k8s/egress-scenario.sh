@@ -44,6 +44,12 @@ finish() {
   echo "$passed passed, $failed failed"
 }
 
+# NAMESPACE: the copy is read back, because `kubectl exec` can lose a short standard input on a busy node.
+copy_ca() {
+  kubectl -n "$1" exec -i web -c web -- sh -c 'cat >/tmp/ca.crt' <"$work/tls.crt" &&
+    kubectl -n "$1" exec web -c web -- cat /tmp/ca.crt | cmp - "$work/tls.crt"
+}
+
 deploy() {
   local namespace
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=outside \
@@ -56,7 +62,7 @@ deploy() {
     within 30 kubectl -n $namespace run web --labels app=web --image konsul-mesh/e2e-apps:test \
       --overrides '{"spec": {"terminationGracePeriodSeconds": 1}}' --command -- sleep 86400
     kubectl -n $namespace wait --for condition=Ready --timeout 180s pod/web
-    kubectl -n $namespace exec -i web -c web -- sh -c 'cat >/tmp/ca.crt' <"$work/tls.crt"
+    within 30 copy_ca $namespace
   done
   outside wait --for condition=Ready --timeout 180s pod/outside
   system rollout status --timeout 180s deployment/konsul-terminating-gateway

@@ -81,7 +81,7 @@ public sealed class RawRequestTests : IAsyncLifetime
 
     [Theory]
     [InlineData("GET", "Connection: x-secret, x-third\r\nx-secret: 1\r\nx-other: 2\r\n\r\n", "x-other: 2")]
-    [InlineData("GET", "Connection: x-secret, keep-alive\r\nx-secret: 1\r\n\r\n", "x-secret: 1")] // the HTTP engine keeps only keep-alive of such a list
+    [InlineData("GET", "Connection: x-secret, keep-alive\r\nx-secret: 1\r\n\r\n", "")]
     [InlineData("POST", "Content-Length: +5\r\n\r\nhello", "content-length: 5 | hello")]
     [InlineData("GET", "x-forwarded-client-cert: URI=spiffe://liar\r\n\r\n", "")]
     [InlineData("GET", "x_forwarded_client_cert: URI=spiffe://liar\r\nx-forwarded_client-cert: URI=spiffe://liar\r\n\r\n", "")]

@@ -16,7 +16,7 @@ public sealed class ResponseHeadTests
         { "HTTP/1.1 200 Very good\r\nTransfer-Encoding: Chunked\r\n\r\n", "200 Chunked -1 keep Very good" },
         { "HTTP/1.1 204 No Content\r\n\r\n", "204 None -1 keep No Content" },
         { "HTTP/1.1 304 Not Modified\r\nContent-Length: 5\r\nETag: \"x\"\r\n\r\n", "304 None 5 keep Not Modified [Content-Length=5] [ETag=\"x\"]" },
-        { "HTTP/1.1 200 OK\r\nConnection: x, Close\r\nContent-Length: 1\r\n\r\n", "200 Length 1 close [Content-Length=1]" },
+        { "HTTP/1.1 200 OK\r\nConnection: x, Close\r\nContent-Length: 1\r\n\r\n", "200 Length 1 close [Connection=x, Close] [Content-Length=1]" },
         { "HTTP/1.0 200 OK\r\nContent-Length: 1\r\n\r\n", "200 Length 1 close [Content-Length=1]" },
         { "HTTP/1.0 200 OK\r\nConnection: keep-alive\r\nContent-Length: 1\r\n\r\n", "200 Length 1 keep [Content-Length=1]" },
         { "HTTP/1.1 200 OK\r\nX-Own: \t a b\t \r\nX-Empty:\r\nContent-Length: 1\r\n\r\n", "200 Length 1 keep [X-Own=a b] [X-Empty=] [Content-Length=1]" },
