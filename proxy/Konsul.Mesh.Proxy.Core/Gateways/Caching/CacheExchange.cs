@@ -14,7 +14,7 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
     private readonly Preconditions _asked = Preconditions.Of(request.RequestHeaders);
     private DateTimeOffset _sent;
     private StoredResponse? _storable;
-    private RecordingContent? _recording;
+    private Func<byte[]?>? _recordedBody;
     private bool _isConfirmed;
 
     /// <summary>The key that was looked up.</summary>
@@ -54,7 +54,7 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
     /// <summary>Runs before the gateway edits the headers, so the edits apply to hits too. After a retry it runs again.</summary>
     private HttpContent OnResponse(HttpContent content)
     {
-        (_storable, _recording) = (null, null);
+        (_storable, _recordedBody) = (null, null);
         _isConfirmed = Stale is not null && Response.StatusCode == StatusCodes.Status304NotModified;
         if (_isConfirmed)
         {
@@ -66,7 +66,9 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
         if (!(Response.ContentLength > store.MaxBodyBytes) && FreshnessIfStorable(Response.StatusCode, headers) is { } freshness)
         {
             _storable = new StoredResponse(Response.StatusCode, headers, freshness);
-            return _recording = new RecordingContent(content, store.MaxBodyBytes, MarkUncacheable);
+            var recording = new RecordingContent(content, store.MaxBodyBytes, MarkUncacheable);
+            _recordedBody = recording.ToArray;
+            return recording;
         }
 
         if (Response.StatusCode is not StatusCodes.Status304NotModified and < StatusCodes.Status500InternalServerError)
@@ -120,7 +122,7 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
             return;
         }
 
-        entry.Response = _isConfirmed ? _storable : _recording?.ToArray() is { } body ? _storable with { Body = body } : null;
+        entry.Response = _isConfirmed ? _storable : _recordedBody?.Invoke() is { } body ? _storable with { Body = body } : null;
         entry.Key = CacheKey.OfVariant(entry.Resource, CacheRules.VaryOf(_storable.Headers), request.RequestHeaders);
     }
 }
