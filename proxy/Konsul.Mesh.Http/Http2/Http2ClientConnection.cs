@@ -275,7 +275,7 @@ internal sealed class Http2ClientConnection : Http2Connection
 
     /// <summary>
     /// Kestrel and others return connection credit only as the app reads, so unread uploads can take the whole window. Small messages then
-    /// live on the reserve. Once that is used up too, and the window has stood still for long, the stream that holds the most of it is reset.
+    /// live on the reserve. Once that is used up too, and the window has stood still for long, the stream that holds the most is reset.
     /// </summary>
     private void CheckStall(long now)
     {

@@ -174,7 +174,7 @@ public sealed class Http2ServerConnection : Http2Connection
             _spareSources.Push(source);
         }
 
-        if (IsPublic && stream is Http2ServerStream { IsClosed: false, HasEnded: true, IsDeclined: true })
+        if (stream is Http2ServerStream { IsClosed: false, HasEnded: true, IsDeclined: true })
         {
             _declined.Add(stream, Time.GetTimestamp());
             CheckSoon();

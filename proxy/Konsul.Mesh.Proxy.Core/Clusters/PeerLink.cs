@@ -30,6 +30,7 @@ internal sealed class PeerLink
     private readonly Lazy<(Http2ConnectionPool Pool, HttpMessageInvoker Invoker)> _http2;
     private readonly Lazy<(Http1ConnectionPool Pool, HttpMessageInvoker Invoker)> _http1;
     private readonly Lazy<HttpMessageInvoker> _external;
+    private readonly Lazy<DialQueue> _dedicated;
     private int _references = 1;
     private int _dials;
     private volatile bool _isOpen;
@@ -68,6 +69,7 @@ internal sealed class PeerLink
             };
             return (handler, _links is null ? Counted(handler) : new HttpMessageInvoker(handler));
         });
+        _dedicated = new(() => new DialQueue(options.Buffers, time));
         _external = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Create(options, ConnectHttp1Async));
         _http1 = new(() =>
         {
@@ -82,7 +84,7 @@ internal sealed class PeerLink
     public PeerCredentials Credentials { get; }
 
     /// <summary>For TCP connections that need a TLS connection each.</summary>
-    public DialQueue Dedicated => LazyInitializer.EnsureInitialized(ref field, static () => new DialQueue());
+    public DialQueue Dedicated => _dedicated.Value;
 
     /// <summary>Connections opened or tried so far. A request during which it grew has waited for a handshake.</summary>
     public int Dials => Volatile.Read(ref _dials);
@@ -173,6 +175,11 @@ internal sealed class PeerLink
         _muxed?.Dispose();
         _links?.Dispose();
         _tcp?.Dispose();
+        if (_dedicated.IsValueCreated)
+        {
+            _dedicated.Value.Dispose();
+        }
+
         (_http2.IsValueCreated ? Http2 : null)?.Dispose();
         (_http1.IsValueCreated ? Http1 : null)?.Dispose();
         (_external.IsValueCreated ? External : null)?.Dispose();

@@ -136,9 +136,11 @@ internal static class HeaderRules
     /// <summary>Removes the fields of a response that its Connection header names.</summary>
     public static void RemoveNamedByConnection(FieldList fields)
     {
-        if (fields.ValueOf("Connection") is { } connection)
+        if (fields.ValueOf("Connection") is { } connection && NamedByConnection(connection) is { } names)
         {
-            NamedByConnection(connection)?.ForEach(fields.Remove);
+            // Without these, a cache further on would take one user's response for everyone's.
+            names.RemoveAll(name => Is(name, "cache-control") || Is(name, "vary") || Is(name, "set-cookie"));
+            names.ForEach(fields.Remove);
         }
     }
 

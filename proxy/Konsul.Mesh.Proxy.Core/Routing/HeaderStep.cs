@@ -32,6 +32,7 @@ internal sealed class HeaderStep
         var templates = _set.Concat(_add).Select(e => e.Value).Distinct()
             .Select(value => (value, Template: new HeaderTemplate(value))).Where(value => value.Template.HasVariables).ToDictionary();
         _templates = templates.Count > 0 ? templates : null;
+        VariableHeaders = [.. _set.Concat(_add).Where(e => templates.ContainsKey(e.Value)).Select(e => e.Key)];
         IsVerbatim = _templates is null && _remove.Concat(_set.Concat(_add).Select(e => e.Key))
                 .All(name => HttpSyntax.IsToken(name) && !Significant.Contains(name) && !HeaderRules.IsHopByHop(name))
             && _set.Concat(_add).All(e => e.Value is [not ' ', ..] and [.., not ' ']
@@ -42,6 +43,9 @@ internal sealed class HeaderStep
 
     /// <summary>Whether the edited lines can go to the next hop as they are, as the fast path needs.</summary>
     public bool IsVerbatim { get; }
+
+    /// <summary>The headers whose values depend on the request.</summary>
+    public string[] VariableHeaders { get; }
 
     /// <summary>Equal for steps that make the same edits.</summary>
     public string Fingerprint => field ??=

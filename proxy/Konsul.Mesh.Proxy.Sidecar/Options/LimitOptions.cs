@@ -38,7 +38,8 @@ internal static class LimitOptions
             "Ingress: burst of unanswered HTTP/2 streams that a client may reset within two seconds of opening (rapid reset); "
                 + "default: twice --max-streams",
             null, (o, n) => o with { MaxEarlyResets = n }),
-        Count("max-useless-frames", "Ingress: burst of HTTP/2 control frames and empty frames that a client may send, net of response frames",
+        Count("max-useless-frames",
+            "Ingress: burst of HTTP/2 control frames and empty frames that a client may send, net of response frames",
             Defaults.MaxUselessFrames, (o, n) => o with { MaxUselessFrames = n }),
         Count("max-app-connections", "Maximum active HTTP/1.1 connections to the app; further requests are queued; default: unlimited",
             null, (o, n) => o with { MaxLocalConnections = n }),

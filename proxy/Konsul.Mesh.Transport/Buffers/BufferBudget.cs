@@ -69,7 +69,7 @@ public sealed class BufferBudget
     /// <summary>Whether further connections would take the memory that the open ones need to finish.</summary>
     public bool StopsAccepting => Size < MemoryLimit / 6 && Volatile.Read(ref _sockets) > ManySockets;
 
-    /// <summary>Whether connections, however idle, have left only the least that their calls need. Further ones would end the process.</summary>
+    /// <summary>Whether connections, however idle, have left only the least that their calls need. More would end the process.</summary>
     public bool IsFull => Size < MemoryLimit / 12 && ConnectionBytes > MemoryLimit / 8;
 
     /// <summary>Whether connections should move data in small chunks, so that a stalled one holds little.</summary>

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Transport.Buffers;
 
-/// <summary>Requests that are alike, such as those of one caller to one route. The <see cref="AdmissionQueue"/> is fair among flows.</summary>
+/// <summary>Requests that are alike, such as those of one caller to one route. Admission is fair among flows.</summary>
 public sealed class RequestFlow
 {
     /// <summary>The largest response that counts as small, in bytes.</summary>

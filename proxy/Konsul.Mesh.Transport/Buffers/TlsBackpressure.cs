@@ -19,6 +19,9 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
     private readonly SemaphoreSlim _turn = new(1);
     private long _reserved;
 
+    /// <summary>Whether the connections carry requests, which queue by themselves. TCP connections do not.</summary>
+    public bool HasRequests { get; init; } = true;
+
     /// <summary>
     /// Waits for room, in order of arrival, and reserves it until <paramref name="firstRequest"/> completes. Reservations delay only other
     /// handshakes, never requests on open connections.
@@ -69,7 +72,8 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
     }
 
     /// <summary>A few handshakes go on while requests queue, because only its request shows whether a client needs much.</summary>
-    private bool MayOvertake() => Volatile.Read(ref _reserved) < OvertakingHandshakes * Cost && budget.Admission.HasRoomForWaiter;
+    private bool MayOvertake() =>
+        HasRequests && Volatile.Read(ref _reserved) < OvertakingHandshakes * Cost && budget.Admission.HasRoomForWaiter;
 
     private async Task ReserveAsync(Task firstRequest)
     {

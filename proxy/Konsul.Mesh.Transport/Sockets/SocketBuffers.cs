@@ -20,6 +20,9 @@ internal sealed class SocketBuffers : BufferHolder
     private const int TcpNotSentLowWater = 25;
     private const int DefaultReceiveBuffer = ReceiveBuffer.DefaultSize;
 
+    /// <summary>About what SslStream's buffers and their garbage take while many streams are read at once.</summary>
+    private const int TlsReadCost = 128 * 1024;
+
     /// <summary>Shorter than the time for which an empty socket is sampled, so that its last samples see it idle.</summary>
     private static readonly TimeSpan IdleAfter = TimeSpan.FromMilliseconds(500);
 
@@ -27,6 +30,7 @@ internal sealed class SocketBuffers : BufferHolder
     private readonly BufferBudget _budget;
     private int _transferred;
     private int _counted;
+    private int _reserved;
     private int _maxUnsent;
     private int _tlsSessions;
     private bool? _isLocal;
@@ -127,8 +131,17 @@ internal sealed class SocketBuffers : BufferHolder
             Receive.Adjust(unread, capacity, isIdle: StalledFor >= IdleAfter);
         }
 
+        ReserveForTls(isBacklogged: unread >= BufferHolders.MinBytes && StalledFor > TimeSpan.Zero);
         _budget.AddHeld(unread + unacknowledged - _counted);
         return _counted = unread + unacknowledged;
+    }
+
+    /// <summary>Once its reader resumes, a TLS stream allocates outside the pool. New requests must leave room for that.</summary>
+    private void ReserveForTls(bool isBacklogged)
+    {
+        var reserved = isBacklogged && Volatile.Read(ref _tlsSessions) > 0 ? TlsReadCost : 0;
+        _budget.AddCredit(reserved - _reserved);
+        _reserved = reserved;
     }
 
     /// <summary>Autotuning grows a buffer to megabytes, which a peer on this host does not need. The kernel doubles the value.</summary>

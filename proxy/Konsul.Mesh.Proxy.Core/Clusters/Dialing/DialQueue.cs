@@ -1,14 +1,21 @@
 using System.Threading.Channels;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 
 /// <summary>
 /// Limits the concurrent handshakes of TCP connections to one peer. A burst of clients waits here, where no connect timeout runs and one
-/// that leaves costs nothing. At the peer it would time out the handshakes of everyone else.
+/// that leaves costs nothing. At the peer it would time out the handshakes of everyone else. Under a memory limit, a handshake also waits
+/// for the memory that its connection may come to hold.
 /// </summary>
-internal sealed class DialQueue
+internal sealed class DialQueue(BufferBudget buffers, TimeProvider time) : IDisposable
 {
     public const int MaxConcurrent = 64;
+
+    /// <summary>How long after its handshake a connection's buffers take to show in the budget.</summary>
+    private static readonly TimeSpan SettleTime = TimeSpan.FromMilliseconds(100);
+
+    private readonly TlsBackpressure _backpressure = new(buffers, time) { HasRequests = false };
 
     /// <summary>Holds an item for each dial in progress. Unlike a semaphore, it promises to serve its waiters in order.</summary>
     private readonly Channel<bool> _dialing = Channel.CreateBounded<bool>(MaxConcurrent);
@@ -18,14 +25,20 @@ internal sealed class DialQueue
 
     /// <param name="hasLeft">Whether the client has reset its connection. Asked only after a wait.</param>
     /// <exception cref="DialException">The dial failed, or the one that it waited for did.</exception>
-    /// <exception cref="OperationCanceledException">The client has left.</exception>
+    /// <exception cref="OperationCanceledException">The client has left, or no memory became free.</exception>
     public async ValueTask<Stream> DialAsync(Func<Task<Stream>> dial, Func<bool> hasLeft)
     {
         var turn = _dialing.Writer.WriteAsync(true);
         var hasWaited = !turn.IsCompleted;
         await turn;
+        var settled = new TaskCompletionSource();
         try
         {
+            if (buffers.IsLimited)
+            {
+                await _backpressure.BeginHandshakeAsync(settled.Task);
+            }
+
             if (hasWaited && hasLeft())
             {
                 throw new OperationCanceledException("The client left before its connection was opened.");
@@ -37,12 +50,27 @@ internal sealed class DialQueue
                 throw new DialException(failure.Message, failure);
             }
 
-            return await RecordAsync(dial());
+            var stream = await RecordAsync(dial());
+            _ = SettleAsync(settled);
+            return stream;
+        }
+        catch
+        {
+            settled.SetResult();
+            throw;
         }
         finally
         {
             _dialing.Reader.TryRead(out _);
         }
+    }
+
+    public void Dispose() => _backpressure.Dispose();
+
+    private async Task SettleAsync(TaskCompletionSource settled)
+    {
+        await Task.Delay(buffers.IsLimited ? SettleTime : TimeSpan.Zero, time);
+        settled.SetResult();
     }
 
     private async Task<Stream> RecordAsync(Task<Stream> dialing)

@@ -19,13 +19,15 @@ internal static class CacheKey
     /// <param name="plan">Where the request was routed.</param>
     public static string OfResource(RequestContext context, string authority, RequestPlan plan, CacheScope scope)
     {
+        var (serviceEdits, routeEdits) = (context.Destination.Ingress?.RequestHeaders, plan.Steps?.RequestHeaders);
         var rewritten = context.Http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         string?[] parts =
         [
             context.Connection.Listener.Model.Name, authority, context.Target.Text,
-            plan.Cluster.Model.Config.Name, scope.Id, rewritten, plan.Steps?.RequestHeaders?.Fingerprint,
+            plan.Cluster.Model.Config.Name, scope.Id, rewritten, serviceEdits?.Fingerprint, routeEdits?.Fingerprint,
         ];
-        return OfVariant(string.Join('\n', parts), OriginHeaders, context.RequestHeaders);
+        string[] headers = [.. OriginHeaders, .. serviceEdits?.VariableHeaders ?? [], .. routeEdits?.VariableHeaders ?? []];
+        return OfVariant(string.Join('\n', parts), headers, context.RequestHeaders);
     }
 
     public static string OfVariant(string resource, string[] vary, IHeaderDictionary request)

@@ -46,7 +46,8 @@ internal sealed record StoredResponse(int Status, IHeaderDictionary Headers, Fre
     {
         var updated = CopyForStorage(Headers);
         updated.Remove(HeaderNames.Age);
-        foreach (var (name, values) in CopyForStorage(notModified).Where(h => !BodyHeaders.Contains(h.Key, StringComparer.OrdinalIgnoreCase)))
+        var updates = CopyForStorage(notModified).Where(h => !BodyHeaders.Contains(h.Key, StringComparer.OrdinalIgnoreCase));
+        foreach (var (name, values) in updates)
         {
             updated[name] = values;
         }

@@ -156,7 +156,8 @@ public sealed class IdleConnectionTests(ITestOutputHelper output) : IAsyncLifeti
     private async Task<int> AddCallerAsync(string name, params string[] options)
     {
         var port = FreePorts.Next();
-        await _mesh.AddSidecarAsync(name, name, _mesh.Keep(await FakeApp.SayingAsync(name)).Port, ["--upstream", $"api:{port}", .. options]);
+        await _mesh.AddSidecarAsync(
+            name, name, _mesh.Keep(await FakeApp.SayingAsync(name)).Port, ["--upstream", $"api:{port}", .. options]);
         return port;
     }
 }

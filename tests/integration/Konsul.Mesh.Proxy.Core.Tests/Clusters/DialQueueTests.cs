@@ -1,12 +1,16 @@
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Clusters;
 
-public sealed class DialQueueTests
+public sealed class DialQueueTests : IDisposable
 {
-    private readonly DialQueue _queue = new();
+    private readonly BufferBudget _budget = new();
+    private readonly DialQueue _queue;
     private readonly TaskCompletionSource<Stream> _handshakes = new();
     private int _dials;
+
+    public DialQueueTests() => _queue = new DialQueue(_budget, TimeProvider.System);
 
     [Fact]
     public async Task Waiter_WhoseClientHasLeft_CostsNoHandshake()
@@ -32,6 +36,20 @@ public sealed class DialQueueTests
         Assert.Equal(DialQueue.MaxConcurrent, _dials);
         Assert.Same(Stream.Null, await _queue.DialAsync(() => Task.FromResult(Stream.Null), () => false));
     }
+
+    [Fact]
+    public async Task Burst_UnderATightBudget_DialsOnlyWhatFits()
+    {
+        _budget.Resize(memoryLimit: 64 << 20, otherBytes: 40 << 20);
+
+        var dials = Enumerable.Range(0, DialQueue.MaxConcurrent).Select(_ => DialAsync(hasLeft: false)).ToList();
+
+        Assert.InRange(_dials, 1, DialQueue.MaxConcurrent / 2);
+        _handshakes.SetResult(Stream.Null);
+        Assert.All(await Task.WhenAll(dials), stream => Assert.Same(Stream.Null, stream));
+    }
+
+    public void Dispose() => _queue.Dispose();
 
     private async Task<Stream> DialAsync(bool hasLeft) => await _queue.DialAsync(
         () =>

@@ -143,6 +143,23 @@ public partial class ResponseCacheTests : IAsyncLifetime
         Assert.Equal(first, await Task.WhenAll(requests.Select(r => GetAsync(r[0], r[1..]))));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Key_HasTheValuesOfHeadersThatAreEditedWithVariables(bool isOnRoute)
+    {
+        var edit = new HeaderModifiers { Set = Map("x-user", "%REQ(x-who)%") };
+        await (isOnRoute
+            ? RouteAsync(new RouteRule { Shares = [new(Api, RouteShare.Whole) { RequestHeaders = edit }] })
+            : OpenAsync(AnyHost with { RequestHeaders = edit }));
+        var first = await GetAsync("/", "x-who: a");
+        await StoredAsync(1);
+
+        Assert.NotEqual(first, await GetAsync("/", "x-who: b"));
+        Assert.NotEqual(first, await GetAsync("/"));
+        Assert.Equal(first, await GetAsync("/", "x-who: a"));
+    }
+
     [Fact]
     public async Task Split_EachServiceKeepsItsShareAndItsResponse()
     {

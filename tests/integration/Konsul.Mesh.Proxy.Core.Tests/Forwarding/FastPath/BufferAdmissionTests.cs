@@ -50,7 +50,8 @@ public sealed class BufferAdmissionTests
     public async Task SmallCall_OnANewConnection_OvertakesQueuedTransfers(Lane lane)
     {
         await using var pair = await LanePair.StartAsync(
-            _certs, Options(lane) with { Buffers = _budget }, (request, sidecar) => sidecar.WriteAsync(request["host"] == "slow" ? "" : Ok));
+            _certs, Options(lane) with { Buffers = _budget },
+            (request, sidecar) => sidecar.WriteAsync(request["host"] == "slow" ? "" : Ok));
         var transfers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => pair.ConnectAsync()));
         await Task.WhenAll(transfers.Select(client => client.RequestAsync(Get)));
         _budget.AddHeld(_budget.Size * 7 / 8);

@@ -82,10 +82,12 @@ public sealed class OrdinaryClientTests
     }
 
     /// <summary>curl 7.88 drops a response that arrives together with a reset.</summary>
-    [Fact]
-    public async Task Upload_ThatTheAppDeclines_IsResetOnlyAfterItsClientHasHadTheResponse()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Upload_ThatTheAppDeclines_IsResetOnlyAfterItsClientHasHadTheResponse(bool isIngress)
     {
-        await using var pair = await Http2Pair.StartAsync(isIngress: true, Lane.Fast, time: _time);
+        await using var pair = await Http2Pair.StartAsync(isIngress, Lane.Fast, time: _time);
         using var client = await pair.ConnectAsync();
         await client.SendAsync([.. Request(1, endStream: false), .. Frame(Data, 0, 1, "body"u8)]);
         await (await pair.AcceptAsync()).App.WriteAsync("HTTP/1.1 413 Content Too Large\r\nContent-Length: 0\r\n\r\n");
