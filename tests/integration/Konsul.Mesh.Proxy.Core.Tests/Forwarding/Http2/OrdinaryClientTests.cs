@@ -78,7 +78,11 @@ public sealed class OrdinaryClientTests
 
         Assert.Equal(Number(0), (await client.ReadAsync(GoAway)).Payload[4..]);
         await app.WriteAsync(Http2Pair.Ok);
-        Assert.False(await client.IsRefusedAsync(1));
+
+        // Kestrel's final GOAWAY can overtake the response.
+        const byte Status200 = 0x88;
+        var (stream, head) = await client.ReadAsync(Headers);
+        Assert.Equal((1, Status200), (stream, head[0]));
     }
 
     /// <summary>curl 7.88 drops a response that arrives together with a reset.</summary>
