@@ -58,4 +58,15 @@ public sealed record Rollout
 
     /// <summary>The namespace whose limits it counts toward.</summary>
     public string Tenant => QualifiedName.NamespaceOf(Entries[0].Name);
+
+    /// <summary>Drops what only a running rollout needs.</summary>
+    public Rollout Ended(RolloutStatus status, string reason, DateTimeOffset now) => this with
+    {
+        Status = status,
+        Reason = reason,
+        EndedAt = now,
+        Entries = [.. Entries.Select(entry => entry with { Previous = null })],
+        Baselines = [],
+        KnownNacks = [],
+    };
 }

@@ -54,6 +54,22 @@ public sealed class RolloutVerbTests
     }
 
     [Theory]
+    [InlineData("running", true)]
+    [InlineData("passed", false)]
+    public async Task Apply_UnchangedEntry_IsWrittenIfARolloutCouldUndoIt(string status, bool isWritten)
+    {
+        const string Key = "\"Kind\":\"service-defaults\",\"Name\":\"api\"";
+        using var cli = new ScriptedCli($$"""[{"Status":"{{status}}","Entries":[{ {{Key}} }]}]""", "true")
+        {
+            Defaults = $$"""[{ {{Key}},"Protocol":"http","ModifyIndex":7}]""",
+        };
+
+        var run = await cli.RunAsync("config apply FILE");
+
+        Assert.Equal((0, isWritten), (run.Code, cli.Requests.Exists(r => r.Line == "PUT /v1/config?cas=7")));
+    }
+
+    [Theory]
     [InlineData(0, "passed promoted unchanged planned")]
     [InlineData(1, "reverted superseded aborted failed unheard-of")]
     [InlineData(2, "inconclusive")]

@@ -44,7 +44,10 @@ internal static class ConfigApplyCommand
         var steps = await PlanAsync(run);
         var dry = run.Value(RolloutOptions.DryRun);
         var changes = steps.Where(s => s.Lines.Count > 0).ToList();
-        foreach (var step in dry ? [] : changes)
+
+        // An unchanged entry is written too if a rollout could undo it.
+        var watched = dry || changes.Count == steps.Count ? [] : await RolloutCommands.WatchedEntriesAsync(run);
+        foreach (var step in dry ? [] : steps.Where(s => s.Lines.Count > 0 || watched.Contains(s.Key)))
         {
             await WriteAsync(run, step);
         }

@@ -39,6 +39,20 @@ internal static class RolloutCommands
             .Runs(environment, run => EndAsync(run, "promote", "promoted", "passed")),
     };
 
+    /// <summary>KIND/NAME of the entries that running rollouts watch; none if the servers are too old for rollouts.</summary>
+    public static async Task<HashSet<string>> WatchedEntriesAsync(Invocation run)
+    {
+        try
+        {
+            var running = (await FetchAsync(run, "?ns=*")).Where(rollout => rollout.IsRunning);
+            return [.. running.SelectMany(rollout => rollout.Json.Items("Entries")).Select(e => $"{e.Text("Kind")}/{e.Text("Name")}")];
+        }
+        catch (CliException e) when (e.Status == 404)
+        {
+            return [];
+        }
+    }
+
     private static async Task<CommandResult> ListAsync(Invocation run)
     {
         var rollouts = await FetchAsync(run, "");

@@ -23,6 +23,8 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
     /// <summary>Clients and reverse proxies limit the size of response headers.</summary>
     private const int MaxWarnings = 10;
 
+    private readonly EntryWrites _writes = new(state, time);
+
     public IEnumerable<ApiRoute> Routes =>
     [
         new ApiRoute("/v1/config") { MaxBody = MaxEntry, IsShared = true, AllNamespaces = true }.Put(RouteRule.Handler, PutAsync),
@@ -36,7 +38,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         var entry = Read(body.Span, context, ConfigPermissions.RequireWrite);
         var stamp = RevisionNames.StampOf(context, state);
         var command = CommandOf(entry, time.GetUtcNow()) with { Cas = CasParameter.Of(context.Query), Stamp = stamp };
-        var result = await state.WriteAsync(context.Access, command, context.Aborted);
+        var result = await _writes.WriteAsync(context, command, (entry.Kind, entry.Name));
         if (result.CasHeld)
             Warn(context, state.View, entry);
         await context.BoolAsync(result.CasHeld);
@@ -97,7 +99,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
             throw ApiException.BadRequest(Both);
         var cas = CasParameter.Of(context.Query);
         var command = new DeleteConfigEntry { Kind = kind, Name = name, Cas = cas, Stamp = RevisionNames.StampOf(context, state) };
-        var result = await state.WriteAsync(context.Access, command, context.Aborted);
+        var result = await _writes.WriteAsync(context, command, (kind, name));
         if (cas is not null)
         {
             await context.BoolAsync(result.CasHeld);

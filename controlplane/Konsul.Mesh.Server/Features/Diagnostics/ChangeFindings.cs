@@ -50,6 +50,9 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
         return intervals.FindAll(interval => interval.Calls > 0);
     }
 
+    /// <summary>A user's text must not pass for advice, whose commands stand in backticks.</summary>
+    private static string Quoted(string text) => $"\"{DisplayText.Of(text, 128).Replace('`', '\'').Replace('"', '\'')}\"";
+
     /// <summary>Compares the minute of calls after a revision with the one before it.</summary>
     private IEnumerable<Rise> Rises(Revision revision, List<Interval> intervals)
     {
@@ -79,8 +82,9 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
     private string Describe(Rise rise)
     {
         var (revision, stamp) = (rise.Revision, rise.Revision.Stamp);
-        var actor = HistoryEndpoints.ActorName(access, facts.View, stamp.Actor) is [_, ..] name ? DisplayText.Of(name) : stamp.Actor;
-        string[] notes = [isPrimary ? $"revision {revision.Number}" : "", stamp.Name, stamp.Reason, actor.Length > 0 ? $"by {actor}" : ""];
+        var actor = HistoryEndpoints.ActorName(access, facts.View, stamp.Actor) is [_, ..] name ? Quoted(name) : stamp.Actor;
+        var (number, label) = (isPrimary ? $"revision {revision.Number}" : "", stamp.Name.Length > 0 ? Quoted(stamp.Name) : "");
+        string[] notes = [number, label, stamp.Reason, actor.Length > 0 ? $"by {actor}" : ""];
         var argument = revision.Name.Contains('*') ? $"'{revision.Name}'" : revision.Name;
         var effect = rise.Before is { } before
             ? FormattableString.Invariant($"Failed or rejected calls rose from {before:0%} to {rise.After:0%}")

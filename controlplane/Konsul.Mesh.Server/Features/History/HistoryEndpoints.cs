@@ -24,6 +24,8 @@ internal sealed class HistoryEndpoints(ReplicatedState state, BlockingQueries qu
 {
     private const string MissingKey = "Must provide both a kind and name";
 
+    private readonly EntryWrites _writes = new(state, time);
+
     public IEnumerable<ApiRoute> Routes =>
     [
         new ApiRoute("/v1/mesh/history/") { IsShared = true, ReadsPrimary = true, AllNamespaces = true }.Get(RouteRule.Handler, GetAsync),
@@ -78,12 +80,12 @@ internal sealed class HistoryEndpoints(ReplicatedState state, BlockingQueries qu
         var (current, target) = (revisions[^1], Target(revisions, context.Query.Value("to")));
         var stamp = RevisionNames.StampOf(context, state) with { Reason = $"rollback to revision {target.Number}" };
         var index = current.Entry?.ModifyIndex ?? 0;
-        Command command = target.Entry is { } entry
+        ConfigCommand command = target.Entry is { } entry
             ? ConfigEndpoints.CommandOf(entry, time.GetUtcNow()) with { Cas = index, Stamp = stamp }
             : new DeleteConfigEntry { Kind = kind, Name = name, Cas = index, Stamp = stamp };
         var isStale = CasParameter.Of(context.Query) is { } cas && cas != (ulong)current.Number;
         if (isStale
-            || ((current.Entry ?? target.Entry) is not null && !(await state.WriteAsync(context.Access, command, context.Aborted)).CasHeld))
+            || ((current.Entry ?? target.Entry) is not null && !(await _writes.WriteAsync(context, command, (kind, name))).CasHeld))
             throw new ApiException(409, $"{kind}/{name} was modified concurrently");
 
         var view = state.View;

@@ -11,6 +11,7 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
@@ -22,6 +23,8 @@ namespace Konsul.Mesh.Server.Features.Intentions;
 internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries queries, IntentionAction defaultAction, TimeProvider time) : IEndpoints
 {
     private const string NotFound = "Intention not found";
+
+    private readonly EntryWrites _writes = new(state, time);
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -82,7 +85,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         var body = await context.DecodeAsync(IntentionRequest.Shape);
         RequireSame("SourceName", body.Source(source), source);
         RequireSame("DestinationName", body.Destination(destination), destination);
-        await state.WriteAsync(context.Access, new UpsertIntention { Intention = New(body, source, destination) }, context.Aborted);
+        await WriteAsync(context, new UpsertIntention { Intention = New(body, source, destination) }, destination);
         NameWarnings.Add(context, state.View, [source, destination]);
         await context.BoolAsync(true);
     }
@@ -90,7 +93,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
     private async Task DeleteExactAsync(ApiContext context)
     {
         var (source, destination) = Pair(context);
-        await state.WriteAsync(context.Access, new DeleteIntention { SourceName = source, DestinationName = destination }, context.Aborted);
+        await WriteAsync(context, new DeleteIntention { SourceName = source, DestinationName = destination }, destination);
         await context.BoolAsync(true);
     }
 
@@ -109,8 +112,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         RequireWrite(context, known.DestinationName);
         var (source, destination) = (body.Source(known.SourceName), body.Destination(known.DestinationName));
         RequireWrite(context, destination);
-        await state.WriteAsync(
-            context.Access, new UpsertIntention { Intention = New(body, source, destination) with { Id = id } }, context.Aborted);
+        await WriteAsync(context, new UpsertIntention { Intention = New(body, source, destination) with { Id = id } }, destination);
         await context.BoolAsync(true);
     }
 
@@ -120,6 +122,9 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         await state.WriteAsync(context.Access, new DeleteIntention { Id = id }, context.Aborted);
         await context.BoolAsync(true);
     }
+
+    private async Task WriteAsync(ApiContext context, ConfigCommand command, string destination) =>
+        await _writes.WriteAsync(context, command, (ServiceIntentions.KindWord, destination));
 
     private async Task MatchAsync(ApiContext context)
     {

@@ -28,25 +28,35 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
         .Select(s => s.Summarize()),
     ];
 
+    /// <summary>
+    /// A canary is compared with the stable subset, and the whole service with the time before, in case the canary breaks both. These are
+    /// the latter's baselines. Those with a destination are the stable subset's, and each step replaces them.
+    /// </summary>
+    public static ImmutableArray<Baseline> BaselinesOfCanary(Sample before) =>
+        BaselinesOf(before with { Groups = [.. before.Groups.Where(series => series.Group.Destination is null)] });
+
     /// <param name="seconds">For how long the sample's calls were reported.</param>
     public static Assessment Of(Rollout rollout, Sample sample, double seconds)
     {
         // The last step has no stable calls, and keeps those of the step before.
         if (rollout.Canary is { Weight: < 100 } split)
-            rollout = rollout with { Baselines = [.. Subset(sample, split, split.Stable).Select(series => series.Summarize())] };
+        {
+            var stable = Subset(sample, split, split.Stable).Select(series => series.Summarize());
+            rollout = rollout with { Baselines = [.. rollout.Baselines.Except(StableBaselines(rollout)), .. stable] };
+        }
+
         var totals = rollout.Canary is { } plan ? Subset(sample, plan, plan.Canary) : [.. sample.Groups.Where(s => s.Group.IsTotal)];
-        var pairs = (rollout.Canary is null ? Pairs(rollout, sample) : CanaryPairs(rollout, totals)).ToList();
+        var pairs = (rollout.Canary is null ? Pairs(rollout, sample) : CanaryPairs(rollout, sample, totals)).ToList();
         var results = pairs.SelectMany(
             pair => RegressionTest.Compare(pair.Baseline, pair.Series, pairs.Count, pair.OnlySevere),
-            (pair, result) => (pair.Series.Group, Result: result)).ToList();
-        var reference = rollout.Canary is { } canary ? $"on {canary.Stable}" : "before";
+            (pair, result) => (pair.Series.Group, Result: IsAcrossRelease(pair) ? AllowForDrift(result) : result)).ToList();
         var evidence = results.Where(r => r.Result.Verdict > Verdict.Healthy || IsSummary(r.Group, r.Result))
             .OrderByDescending(r => (r.Result.Verdict, r.Result.After.Rate - r.Result.Before.Rate))
             .ThenBy(r => (r.Group.Source is null, r.Group.IsTotal))
             .DistinctBy(r => (r.Group, r.Result.Metric)).DistinctBy(r => (r.Group.Scope, r.Group.Route, r.Result))
             .Select(r => new Evidence(
                 r.Group, r.Result.Metric, r.Result.Verdict == Verdict.Regression,
-                $"{r.Result.After} {r.Result.Outcome}, against {r.Result.Before} {reference}"));
+                $"{r.Result.After} {r.Result.Outcome}, against {r.Result.Before} {ReferenceOf(r.Group)}"));
         rollout = rollout with
         {
             Calls = totals.Sum(series => series.Calls),
@@ -58,15 +68,43 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
             rollout, Shortage(rollout, totals, seconds) ?? Silenced(rollout, sample, seconds)
                 ?? (isDoubtful ? "Calls are worse than usual, but not clearly because of the change." : null));
 
+        bool IsAcrossRelease(Pair pair) => rollout.Canary is not null && pair.Series.Group.Destination is null;
+
         bool IsSummary(CallGroup group, RegressionTest.Result result) =>
-            (group.IsTotal || rollout.Canary is not null) && (result.Metric is "errors" or "latency" || result.After.Bad > 0);
+            (rollout.Canary is null ? group.IsTotal : group.Destination is not null)
+            && (result.Metric is "errors" or "latency" || result.After.Bad > 0);
+
+        string ReferenceOf(CallGroup group) =>
+            rollout.Canary is { } canary && group.Destination is not null ? $"on {canary.Stable}" : "before";
+    }
+
+    /// <summary>
+    /// A release can take hours, in which a service drifts from what it did before. So only a severe rise in its failures reverts the
+    /// release, a clear one keeps the step from passing, and its latency does not count.
+    /// </summary>
+    private static RegressionTest.Result AllowForDrift(RegressionTest.Result result)
+    {
+        if (result.Verdict != Verdict.Regression || result.Metric == "latency")
+            return result with { Verdict = Verdict.Healthy };
+        var isSevere = result.After.Rate - result.Before.Rate >= RegressionTest.SevereRise;
+        return isSevere ? result : result with { Verdict = Verdict.Doubtful };
     }
 
     private static List<Sample.Series> Subset(Sample sample, CanaryPlan plan, string subset) =>
         [.. sample.Groups.Where(series => series.Group.Destination == plan.Service && series.Group.Subset == subset)];
 
-    private static IEnumerable<Pair> CanaryPairs(Rollout rollout, List<Sample.Series> canaries) =>
-        canaries.Join(rollout.Baselines, s => s.Group.Datacenter, b => b.Group.Datacenter, (s, b) => new Pair(s, b, OnlySevere: false));
+    private static IEnumerable<Baseline> StableBaselines(Rollout rollout) => rollout.Baselines.Where(b => b.Group.Destination is not null);
+
+    private static IEnumerable<Pair> CanaryPairs(Rollout rollout, Sample sample, List<Sample.Series> canaries)
+    {
+        var withStable = canaries.Join(
+            StableBaselines(rollout), s => s.Group.Datacenter, b => b.Group.Datacenter, (s, b) => new Pair(s, b, OnlySevere: false));
+
+        // Each step is another chance for a burst that has nothing to do with the canary, so failures must outlast one.
+        var wholeService = sample with { Groups = [.. sample.Groups.Where(series => series.Group.Destination is null)] };
+        var withBefore = Pairs(rollout, wholeService).Where(pair => pair.Series.Intervals.Count > RegressionTest.BurstIntervals);
+        return withStable.Concat(withBefore);
+    }
 
     private static IEnumerable<Pair> Pairs(Rollout rollout, Sample sample)
     {
@@ -115,7 +153,7 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     {
         if (rollout.Canary is { } plan)
         {
-            var stable = rollout.Baselines.Sum(baseline => baseline.Total.Calls);
+            var stable = StableBaselines(rollout).Sum(baseline => baseline.Total.Calls);
             return stable >= MinCallsBefore && rollout.Calls >= MinCallsAfter ? null
                 : $"Too little traffic: a step needs {MinCallsAfter} calls on {plan.Canary} and {MinCallsBefore} on {plan.Stable}.";
         }

@@ -25,6 +25,11 @@ internal sealed class CanaryRequest
         .Add("Canary", static (ref r, d, p) => d._canary = JsonValues.String(ref r, p))
         .Add("Steps", static (ref r, d, p) => d._steps = JsonValues.List(ref r, p, JsonValues.Int));
 
+    private ImmutableArray<int> AllSteps => _steps is [.., 100] ? _steps : _steps.Add(100);
+
+    public bool Matches(CanaryPlan plan) =>
+        _canary == plan.Canary && (_stable.Length == 0 || _stable == plan.Stable) && AllSteps.SequenceEqual(plan.Steps);
+
     public string ServiceIn(string ns) => QualifiedName.Check(_service) is { } reason
         ? throw ApiException.BadRequest($"Canary.Service {reason}")
         : QualifiedName.Resolve(ns, _service);
@@ -32,7 +37,7 @@ internal sealed class CanaryRequest
     /// <exception cref="ApiException">400: the steps or subsets are invalid.</exception>
     public CanaryPlan ToPlan(string service, ConfigView config)
     {
-        var steps = _steps is [.., 100] ? _steps : _steps.Add(100);
+        var steps = AllSteps;
         if (steps is not [> 0, _, ..] || steps.Length > MaxSteps || !steps.SequenceEqual(steps.Distinct().Order()))
             throw ApiException.BadRequest($"Steps must be at most {MaxSteps} ascending percentages, the first from 1 to 99");
         if (config.Resolver(service) is not { Subsets.Count: > 1 } resolver)

@@ -10,6 +10,12 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 /// </summary>
 internal static class RegressionTest
 {
+    /// <summary>A burst, such as that of a crashed instance, can touch two intervals.</summary>
+    public const int BurstIntervals = 2;
+
+    /// <summary>A rise of this size is a regression after one interval.</summary>
+    public const double SevereRise = 0.25;
+
     /// <summary>Four standard deviations, because the test is repeated for each metric and report.</summary>
     private const double CriticalG = 16;
 
@@ -20,12 +26,6 @@ internal static class RegressionTest
 
     /// <summary>More comes from bursts, which are discounted otherwise.</summary>
     private const double MaxDispersion = 4;
-
-    /// <summary>A rise of this size is a regression after one interval.</summary>
-    private const double SevereRise = 0.25;
-
-    /// <summary>A burst, such as that of a crashed instance, can touch two intervals.</summary>
-    private const int BurstIntervals = 2;
 
     /// <summary>The baseline drops its worst interval in this many, so that an earlier burst does not raise the limit.</summary>
     private const int IntervalsPerOutlier = 20;

@@ -92,9 +92,13 @@ internal sealed class RolloutEndpoints(ServerContext server, RolloutPlanner plan
         var command = action == "abort"
             ? RolloutSteps.Restore(rollout, RolloutStatus.Aborted, "Aborted on request.", server.Time.GetUtcNow())
             : RolloutSteps.Promote(rollout, _state.View.Config, server.Time.GetUtcNow());
-        foreach (var write in command.Changes?.Writes ?? [])
+
+        // A promotion changes only the resolver's default subset, so what else the resolver refers to needs no permission.
+        foreach (var write in command.Changes?.Writes.Where(w => action == "abort" || w.Entry is not ServiceResolver) ?? [])
             ConfigPermissions.RequireWrite(context.Access, write.Entry);
         await _state.ProposeAsync(command with { Stamp = (command.Stamp ?? new()) with { Actor = context.Access.Actor } }, context.Aborted);
+        foreach (var warning in planner.Outages(rollout, _state.View))
+            context.Warn(warning);
         await RespondAsync(context, command.Rollout);
     }
 
@@ -108,7 +112,10 @@ internal sealed class RolloutEndpoints(ServerContext server, RolloutPlanner plan
         var (view, now) = (_state.View, server.Time.GetUtcNow());
         if (view.Rollouts.Find(request.Id) is not null)
         {
-            await RespondAsync(context, Find(context, view, request.Id));
+            var earlier = Find(context, view, request.Id);
+            if (!RepeatedRequest.Matches(earlier, request, entries, view))
+                throw new ApiException(409, $"The ID {request.Id} belongs to a rollout of another change. Use a new ID.");
+            await RespondAsync(context, earlier);
             return;
         }
 

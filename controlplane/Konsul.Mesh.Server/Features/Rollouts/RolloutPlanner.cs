@@ -57,7 +57,7 @@ internal sealed class RolloutPlanner(ServerContext server, SampleCollector sampl
             sample = sample with { Notes = [.. sample.Notes, "Too few calls were reported before the change, so it cannot pass."] };
         rollout = rollout with
         {
-            Baselines = rollout.Canary is null ? Assessment.BaselinesOf(sample) : [],
+            Baselines = rollout.Canary is null ? Assessment.BaselinesOf(sample) : Assessment.BaselinesOfCanary(sample),
             KnownNacks = [.. sample.Nacks.Select(nack => nack.Group.Source!).Distinct()],
             Notes = [.. sample.Notes],
             StartedAt = now,
@@ -66,16 +66,30 @@ internal sealed class RolloutPlanner(ServerContext server, SampleCollector sampl
         return (new() { Rollout = rollout, Changes = changes, Stamp = RolloutSteps.StampOf(rollout) }, after);
     }
 
-    /// <summary>A service that runs only in other datacenters is not checked.</summary>
+    /// <summary>A warning for each subset that the calls to a rollout's services go to, and that has no healthy instance.</summary>
+    public IEnumerable<string> Outages(Rollout rollout, StateView view) =>
+        from service in rollout.Entries.Select(entry => entry.Name).Distinct()
+        from subset in EmptySubsets(service, view)
+        select $"Calls now go to the subset {subset} of {service}, which has no healthy instance in {server.Datacenter}";
+
     private void RequireInstances(CanaryPlan plan, StateView after)
     {
-        var resolver = new UpstreamResolver(after, discovery);
-        var empty = resolver.Default(plan.Service).Clusters.FirstOrDefault(cluster => cluster.Service == plan.Service
-            && (cluster.SubsetName == plan.Canary || cluster.SubsetName == plan.Stable) && cluster.IsIn(server.Datacenter)
-            && resolver.Health(cluster, RemoteView.Empty).Healthy == 0);
-        if (empty is not null && after.Catalog.HasService(plan.Service))
-            throw ApiException.BadRequest(
-                $"The subset {empty.SubsetName} of {plan.Service} has no healthy instance in {server.Datacenter}");
+        if (EmptySubsets(plan.Service, after).FirstOrDefault(subset => subset == plan.Canary || subset == plan.Stable) is { } empty)
+            throw ApiException.BadRequest($"The subset {empty} of {plan.Service} has no healthy instance in {server.Datacenter}");
+    }
+
+    /// <summary>Of those that the service's routes lead to. A service that runs only in other datacenters has none.</summary>
+    private IEnumerable<string> EmptySubsets(string service, StateView view)
+    {
+        if (!view.Catalog.HasService(service))
+            return [];
+
+        var resolver = new UpstreamResolver(view, discovery);
+        return
+            from cluster in resolver.Default(service).Clusters
+            where cluster.Service == service && !string.IsNullOrEmpty(cluster.SubsetName) && cluster.IsIn(server.Datacenter)
+            where resolver.Health(cluster, RemoteView.Empty).Healthy == 0
+            select cluster.SubsetName;
     }
 
     /// <summary>Finds the observed calls that the change denies, and the entries that must stay to keep them denied.</summary>

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -31,7 +32,8 @@ internal static class RolloutSteps
         return rollout.Canary switch
         {
             null => End(rollout, RolloutStatus.Passed, "The affected calls did not regress.", now),
-            { Weight: 100 } plan => End(rollout, RolloutStatus.Promoted, $"{plan.Canary} receives all calls of the split.", now),
+            { Weight: 100 } plan => WithDefaultSubset(
+                End(rollout, RolloutStatus.Promoted, $"{plan.Canary} receives all calls of the split.", now), config, now),
             var plan => Shift(rollout with { Calls = 0, Evidence = [] }, config, plan.Step + 1, now),
         };
     }
@@ -43,21 +45,12 @@ internal static class RolloutSteps
     public static SetRollout Promote(Rollout rollout, ConfigView config, DateTimeOffset now)
     {
         var command = rollout.Canary is { } plan ? Shift(rollout, config, plan.Steps.Length - 1, now) : new() { Rollout = rollout };
-        return command with { Rollout = End(command.Rollout, RolloutStatus.Promoted, "Promoted on request.", now).Rollout };
+        var promoted = command.Rollout.Ended(RolloutStatus.Promoted, "Promoted on request.", now);
+        return WithDefaultSubset(command with { Rollout = promoted }, config, now);
     }
 
-    public static SetRollout End(Rollout rollout, RolloutStatus status, string reason, DateTimeOffset now) => new()
-    {
-        Rollout = rollout with
-        {
-            Status = status,
-            Reason = reason,
-            EndedAt = now,
-            Entries = [.. rollout.Entries.Select(entry => entry with { Previous = null })],
-            Baselines = [],
-            KnownNacks = [],
-        },
-    };
+    public static SetRollout End(Rollout rollout, RolloutStatus status, string reason, DateTimeOffset now) =>
+        new() { Rollout = rollout.Ended(status, reason, now) };
 
     public static SetRollout Restore(Rollout rollout, RolloutStatus status, string reason, DateTimeOffset now)
     {
@@ -101,6 +94,29 @@ internal static class RolloutSteps
 
     public static RevisionStamp StampOf(Rollout rollout) =>
         rollout.Stamp with { Reason = rollout.Canary is { } plan ? $"canary at {plan.Weight}%" : "guarded change" };
+
+    /// <summary>Peers, and routes that name no subset, follow the resolver's default, so a promotion moves it to the canary.</summary>
+    private static SetRollout WithDefaultSubset(SetRollout promotion, ConfigView config, DateTimeOffset now)
+    {
+        var rollout = promotion.Rollout;
+        if (rollout.Canary is not { } plan || config.Resolver(plan.Service) is not { } resolver || resolver.DefaultSubset != plan.Stable)
+            return promotion;
+        if (resolver.Meta.ContainsKey(KubernetesCatalog.ResourceKey))
+        {
+            var advice = $" Kubernetes manages the resolver: set its defaultSubset to {plan.Canary} there.";
+            return promotion with { Rollout = rollout with { Reason = rollout.Reason + advice } };
+        }
+
+        // As one of the rollout's entries, the resolver is not written if it has been edited meanwhile.
+        var entry = new RolloutEntry(resolver.Kind, resolver.Name, resolver.ModifyIndex, Previous: null);
+        var write = ConfigEndpoints.CommandOf(resolver with { DefaultSubset = plan.Canary }, now);
+        return new()
+        {
+            Rollout = rollout with { Entries = rollout.Entries.Add(entry) },
+            Changes = new([.. promotion.Changes?.Writes ?? [], write], []),
+            Stamp = rollout.Stamp with { Reason = "rollout promoted" },
+        };
+    }
 
     private static SetRollout Shift(Rollout rollout, ConfigView config, int step, DateTimeOffset now)
     {

@@ -16,14 +16,18 @@ public sealed class DecisionTests(ITestOutputHelper output)
 
         Assert.InRange(outcomes[RolloutStatus.Reverted].Count(), 0, 9);
         Assert.InRange(outcomes[RolloutStatus.Passed].Count(), 900, 1000);
+    }
 
-        static NoisyTraffic Mixed(Random random) => new(random, 3 * Math.Pow(50, random.NextDouble()))
-        {
-            ErrorRate = random.GetItems([0, 0.001, 0.01, 0.05], 1)[0],
-            DenialRate = random.GetItems([0, 0, 0.02], 1)[0],
-            ClientErrorRate = random.GetItems([0, 0.02, 0.2], 1)[0],
-            MedianSeconds = 0.001 * Math.Pow(500, random.NextDouble()),
-        };
+    [Fact]
+    public void Decide_HarmlessCanariesInNoisyTraffic_RevertsUnderOnePercent()
+    {
+        var random = new Random(46);
+
+        var outcomes = Enumerable.Range(0, 1000).Select(_ => Release(Mixed(random))).CountBy(status => status).ToDictionary();
+
+        output.WriteLine(string.Join(", ", outcomes));
+        Assert.InRange(outcomes.GetValueOrDefault(RolloutStatus.Reverted), 0, 9);
+        Assert.InRange(outcomes[RolloutStatus.Promoted], 900, 1000);
     }
 
     [Fact]
@@ -60,7 +64,48 @@ public sealed class DecisionTests(ITestOutputHelper output)
         Assert.Equal(20, outcomes[RolloutStatus.Passed].Count());
     }
 
+    private static NoisyTraffic Mixed(Random random) => new(random, 3 * Math.Pow(50, random.NextDouble()))
+    {
+        ErrorRate = random.GetItems([0, 0.001, 0.01, 0.05], 1)[0],
+        DenialRate = random.GetItems([0, 0, 0.02], 1)[0],
+        ClientErrorRate = random.GetItems([0, 0.02, 0.2], 1)[0],
+        MedianSeconds = 0.001 * Math.Pow(500, random.NextDouble()),
+    };
+
     private static Sample SampleOf(List<CallCounts> intervals) => new([new(Total, intervals, 5 * intervals.Count)], [], []);
+
+    /// <summary>Runs a canary through the default steps. Both subsets share the traffic's drift and incidents.</summary>
+    private static RolloutStatus Release(NoisyTraffic traffic)
+    {
+        var config = new StateStore().View.Config;
+        var rollout = new Rollout
+        {
+            Id = "",
+            Stamp = new(),
+            Entries = [new("service-splitter", "api", 0, null)],
+            Canary = new("api", "v1", "v2", [10, 25, 50, 100]),
+            Duration = TimeSpan.FromMinutes(1),
+            Scopes = [new("api", null, ["api"], ["api"])],
+            Baselines = Assessment.BaselinesOfCanary(SampleOf([.. Enumerable.Range(0, 60).Select(_ => traffic.Next())])),
+        };
+        List<CallCounts> total = [], stable = [], canary = [];
+        while (rollout.IsRunning)
+        {
+            total.Add(traffic.Next());
+            var split = traffic.Split(total[^1], rollout.Canary!.Weight / 100d);
+            stable.Add(split.Stable);
+            canary.Add(split.Canary);
+            var seconds = 5 * total.Count;
+            var sample = new Sample(
+                [new(Total, total, seconds), new(Subset("v1"), stable, seconds), new(Subset("v2"), canary, seconds)], [], []);
+            if (RolloutSteps.Next(Assessment.Of(rollout, sample, seconds), config, TimeSpan.FromSeconds(seconds), default) is { } next)
+                (rollout, total, stable, canary) = (next.Rollout, [], [], []);
+        }
+
+        return rollout.Status;
+
+        static CallGroup Subset(string name) => Total with { Destination = "api", Subset = name };
+    }
 
     /// <returns>The seconds until each decision, if the first whole interval begins as late as it can.</returns>
     private ILookup<RolloutStatus, int> Run(int changes, Func<Random, NoisyTraffic> create, Action<NoisyTraffic> change)

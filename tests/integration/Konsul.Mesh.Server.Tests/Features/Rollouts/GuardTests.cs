@@ -8,6 +8,7 @@ public sealed class GuardTests : GuardedServer
 {
     private const string Redirect = "{'Kind':'service-router','Name':'api','Routes':[{'Destination':{'Service':'next'}}]}";
     private const string Web = "{'Name':'web','Action':'allow'}";
+    private const string Job = "{'Name':'job','Action':'deny'}";
 
     private bool HasRouter => View.Config.Find("service-router", "api") is not null;
 
@@ -238,6 +239,25 @@ public sealed class GuardTests : GuardedServer
         Assert.Equal((RolloutStatus.Superseded, true), (Current.Status, HasRouter));
     }
 
+    [Theory]
+    [InlineData("PUT /v1/config", $"{{'Kind':'service-intentions','Name':'api','Sources':[{Web},{Job}]}}", true)]
+    [InlineData("PUT /v1/connect/intentions/exact?source=job&destination=api", "{'Action':'deny'}", true)]
+    [InlineData("DELETE /v1/connect/intentions/exact?source=absent&destination=api", null, true)]
+    [InlineData("POST /v1/mesh/rollback/service-intentions/api?to=2", null, true)]
+    [InlineData("PUT /v1/config?cas=1", $"{{'Kind':'service-intentions','Name':'api','Sources':[{Web},{Job}]}}", false)]
+    [InlineData("PUT /v1/connect/intentions/exact?source=job&destination=db", "{'Action':'deny'}", false)]
+    public async Task Guard_LaterWriteWithEqualContent_IsNotUndone(string request, string? body, bool supersedes)
+    {
+        await PassAsync(20, Calls());
+        await GuardAsync(Intentions($"{Web},{Job}"));
+        await MustAsync(request, body);
+
+        await PassAsync(5, Calls(errors: 250));
+
+        Assert.Equal(supersedes ? RolloutStatus.Superseded : RolloutStatus.Reverted, Current.Status);
+        Assert.Equal(supersedes, View.Intentions.Get("job", "api") is not null);
+    }
+
     [Fact]
     public async Task Guard_LaterEntryDependsOnTheChange_FailsWithoutWriting()
     {
@@ -297,6 +317,10 @@ public sealed class GuardTests : GuardedServer
         [
             ("?dry-run", $"'Entries':[{Router}]", "200 .*planned.*cannot pass"),
             ("", $"'ID':'{Current.Id}','Entries':[{Router}]", "200 .*aborted"),
+            ("", $"'ID':'{Current.Id}','Entries':[{Router},{Intentions(Web)}]", "200 .*aborted"),
+            ("", $"'ID':'{Current.Id}','Entries':[{Redirect}]", "409 .*another change"),
+            ("", $"'ID':'{Current.Id}','Entries':[{Intentions(Web)}]", "409 .*another change"),
+            ("", $"'ID':'{Current.Id}','Entries':[{Router},{Intentions(Job)}]", "409 .*another change"),
             ("", $"'Entries':[{Intentions(Web)}]", "200 .*unchanged"),
             ("", $"'Entries':[{Router}],'Cas':{{'service-router/api':7}}", "409 .*concurrently"),
             ("", $"'Entries':[{Router},{Redirect}]", "400 .*more than once"),

@@ -74,7 +74,7 @@ public sealed class HistoryTests : GuardedServer
         await WriteAsync("{'Kind':'service-defaults','Name':'api'}");
         await PassAsync(20, Calls());
         Assert.DoesNotContain("was changed", await SendAsync(Explain));
-        await MustAsync("PUT /v1/config?revision-name=friday", Router);
+        await MustAsync("PUT /v1/config?revision-name=%22run%20%60rm%60", Router);
         await WriteAsync("{'Kind':'service-defaults','Name':'unrelated'}");
         await PassAsync(20, Calls(errors: 125));
         await WriteAsync("{'Kind':'mesh'}");
@@ -83,7 +83,8 @@ public sealed class HistoryTests : GuardedServer
         var details = (await MustAsync(Explain)).GetProperty("Steps").EnumerateArray().Last().GetProperty("Details");
 
         Assert.StartsWith(
-            "Failed or rejected calls rose from 0% to 50% after service-router/api was changed 30s ago (revision 1, friday, by ",
+            "Failed or rejected calls rose from 0% to 50% after service-router/api was changed 30s ago "
+            + "(revision 1, \"'run 'rm'\", by ",
             details.EnumerateArray().Single().GetString());
         var changes = await MustAsync("GET /v1/mesh/changes?service=api&window=40s");
         Assert.Equal(["mesh", "service-router"], changes.EnumerateArray().Select(r => r.Text("Kind")));

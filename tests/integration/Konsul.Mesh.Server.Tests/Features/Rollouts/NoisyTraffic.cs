@@ -39,6 +39,21 @@ internal sealed class NoisyTraffic(Random random, double perSecond)
         return new(calls, errors, denied, Binomial(calls - denied - errors, ClientErrorRate * Drift(4, sigma: 0.3)), [.. latency]);
     }
 
+    /// <summary>Sends each call to the canary with a probability, whatever its outcome.</summary>
+    public (CallCounts Stable, CallCounts Canary) Split(CallCounts all, double share)
+    {
+        var (errors, denied, clientErrors) = (Part(all.Errors), Part(all.Denied), Part(all.ClientErrors));
+        var successes = Part(all.Calls - all.Errors - all.Denied - all.ClientErrors);
+        var calls = successes + errors + denied + clientErrors;
+        var canary = new CallCounts(calls, errors, denied, clientErrors, [.. all.Latency.Select(Part)]);
+        var stable = new CallCounts(
+            all.Calls - canary.Calls, all.Errors - errors, all.Denied - denied, all.ClientErrors - clientErrors,
+            [.. all.Latency.Zip(canary.Latency, (whole, part) => whole - part)]);
+        return (stable, canary);
+
+        long Part(long count) => Binomial((int)count, share);
+    }
+
     /// <summary>Jumps from one success to the next.</summary>
     private int Binomial(int trials, double probability)
     {
