@@ -112,13 +112,13 @@ public sealed class Http2StreamTests : IDisposable
         var writing = stream.WriteAsync(new byte[300_000], endStream: true).AsTask();
         using (var served = await AcceptAsync())
         {
-            served.WriteHead("HTTP/1.1 413 \r\n\r\n"u8, endStream: true);
+            served.WriteHead("HTTP/1.1 202 \r\n\r\n"u8, endStream: true);
         }
 
         await Assert.ThrowsAsync<IOException>(() => writing);
         await stream.WaitForHeadAsync();
 
-        Assert.Equal(413, stream.Status);
+        Assert.Equal(202, stream.Status);
     }
 
     [Theory]
