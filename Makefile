@@ -46,7 +46,7 @@ test-fast: ## unit tests
 test-integration: ## components on real sockets and disks, and the stored data of every release
 	@eng/test.sh integration
 
-test-simulation: ## a sample of the deterministic cluster simulation
+test-simulation: ## a sample of the cluster simulation, and the other long seeded tests
 	@eng/test.sh simulation
 
 test-smoke: ## mTLS, load balancing and intentions through real programs

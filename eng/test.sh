@@ -145,12 +145,15 @@ started=()
 for suite in "${suites[@]}"; do
   if [ "$suite" = simulation ]; then
     start simulation $simulation
+    for project in $(git grep --untracked -lF 'Trait("Suite", "simulation")' -- 'tests/*.cs' | cut -d/ -f3 | sort -u); do
+      start "simulation-${project#Konsul.Mesh.}" "$project" -trait Suite=simulation
+    done
   elif [ "$suite" = comparison ]; then
     start comparison $comparison
   elif [ -d "tests/$suite" ] && [ "$suite" != e2e ]; then
     # Largest first, so that the small projects fill the end.
     for project in $(du -s tests/"$suite"/*.Tests | sort -rn | cut -d/ -f3 | grep -vxF $simulation); do
-      start "${project#Konsul.Mesh.}" "$project"
+      start "${project#Konsul.Mesh.}" "$project" -trait- Suite=simulation
     done
   else
     read -rd '' -a options < <(filter "$suite")

@@ -22,6 +22,7 @@ public sealed class CrashTests(ITestOutputHelper output)
     /// <summary>One run; at every operation three power cuts are looked at, and one more in the middle of the recovery from it.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Suite", "simulation")]
     public void PowerCut_AtEveryOperation_LeavesTheStateBeforeOrAfter(int seed)
     {
         var options = OptionsFor(seed);

@@ -46,6 +46,7 @@ public sealed class KnownBugTests
 
     /// <summary>rafter 34, qdrant 1329, nebula 2419: a suffix was cut and not replaced, or replaced only in memory.</summary>
     [Fact]
+    [Trait("Suite", "simulation")]
     public void C11_CrashBetweenTruncateAndAppend_IsBeforeOrAfterBoth()
     {
         var disk = NewDisk(Small);

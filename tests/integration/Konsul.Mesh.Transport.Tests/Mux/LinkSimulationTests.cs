@@ -6,6 +6,7 @@ namespace Konsul.Mesh.Transport.Tests.Mux;
 public sealed class LinkSimulationTests
 {
     [Fact]
+    [Trait("Suite", "simulation")]
     public void Link_AnyInterleaving_LosesAndMixesNothing()
     {
         var seeds = int.TryParse(Environment.GetEnvironmentVariable("KONSUL_FUZZ"), NumberStyles.None, CultureInfo.InvariantCulture, out var runs) ? runs : 500;

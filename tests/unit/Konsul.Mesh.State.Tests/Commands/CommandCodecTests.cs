@@ -215,6 +215,7 @@ public sealed class CommandCodecTests
     }
 
     [Fact]
+    [Trait("Suite", "simulation")]
     public void Apply_EveryTruncationAndByteFlipOfACommand_NeverThrows()
     {
         var bytes = CommandCodec.Encode(new Batch { Commands = [.. All.Select(row => row.Data).Where(c => c is not Batch)] });

@@ -57,6 +57,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Suite", "simulation")]
     public void Restore_EveryByteFlippedAndEveryLengthCut_IsRefusedWithAnOffsetAndChangesNothing()
     {
         var source = new StateStore();

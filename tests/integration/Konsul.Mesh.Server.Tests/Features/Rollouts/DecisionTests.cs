@@ -10,6 +10,7 @@ public sealed class DecisionTests(ITestOutputHelper output)
     private static readonly CallGroup Total = new("dc1", 0);
 
     [Fact]
+    [Trait("Suite", "simulation")]
     public void Decide_HarmlessChangesInNoisyTraffic_RevertsUnderOnePercent()
     {
         var outcomes = Run(1000, Mixed, _ => { });
@@ -19,6 +20,7 @@ public sealed class DecisionTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Suite", "simulation")]
     public void Decide_HarmlessCanariesInNoisyTraffic_RevertsUnderOnePercent()
     {
         var random = new Random(46);
@@ -31,6 +33,7 @@ public sealed class DecisionTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Suite", "simulation")]
     public void Decide_ErrorsRiseFromATenthOfAPercentToFive_RevertsWithinAMinute()
     {
         var outcomes = Run(1000, random => new(random, 50), traffic => traffic.ErrorRate = 0.05);
