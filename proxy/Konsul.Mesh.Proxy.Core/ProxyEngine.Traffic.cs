@@ -28,7 +28,7 @@ public sealed partial class ProxyEngine
     {
         lock (_collecting)
         {
-            _reporter.RecordOpenRequests(_authorizer.Connections, _lastCollection);
+            _reporter.RecordOpenRequests(_authorizer.Connections.Concat(_outbound.Clients.All), _lastCollection);
             _lastCollection = _time.GetTimestamp();
             return _reporter.Edges?.Collect(_identity.Current?.Identity.Id.Datacenter) ?? new CollectedTraffic([], 0);
         }

@@ -42,6 +42,9 @@ public static class ServerFeatures
     /// <summary>Regular expressions that RE2 accepts and .NET does not.</summary>
     public const string Re2Patterns = "re2_patterns";
 
+    /// <summary>Calls that hang, are retried or are redirected, in the baselines of rollouts.</summary>
+    public const string RolloutOutcomes = "rollout_outcomes";
+
     public const string Secrets = "secrets";
 
     /// <summary>The features of 0.1.0 at commit 5846d51e, which announces only <see cref="Namespaces"/>. Commit 64895f8 has none.</summary>
@@ -52,7 +55,7 @@ public static class ServerFeatures
     public static ImmutableArray<string> Current { get; } =
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
-            .AddRange(LargeValues, Re2Patterns)
+            .AddRange(LargeValues, Re2Patterns, RolloutOutcomes)
             .Order(StringComparer.Ordinal),
     ];
 }

@@ -13,6 +13,9 @@ namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 /// <summary>Records each completed request, from either data path, in the metrics, the traffic report, the access log and taps.</summary>
 internal sealed class RequestReporter
 {
+    /// <summary>A request that a report finds open for this long is counted then, because it may never end.</summary>
+    public static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(5);
+
     private readonly AccessLog _accessLog;
     private readonly string _instanceId;
     private readonly Counter.Child[] _lanes;
@@ -54,6 +57,7 @@ internal sealed class RequestReporter
         {
             var sample = new RequestSample(result, ended.Flag, ended.Duration, ended.BytesReceived, ended.BytesSent)
             {
+                Outcomes = OutcomesOf(ended, result),
                 Status = ended.Status,
                 GrpcStatus = ended.GrpcStatus,
                 IsKnownOnlyHere = IsKnownOnlyHere(ended),
@@ -77,19 +81,19 @@ internal sealed class RequestReporter
 
     public void RecordFallback(FallbackReason reason) => _fallbacks[(int)reason].Inc();
 
-    /// <summary>Reports inbound requests older than <paramref name="timestamp"/>, such as gRPC streams and WebSockets.</summary>
-    public void RecordOpenRequests(IEnumerable<ConnectionState> peers, long timestamp)
+    /// <summary>Reports the requests that stay open: streams, WebSockets and calls that hang.</summary>
+    /// <param name="intervalStart">A timestamp.</param>
+    public void RecordOpenRequests(IEnumerable<ConnectionState> connections, long intervalStart)
     {
-        Action<IActiveRequest> record = active =>
+        if (Edges is not { } edges)
         {
-            if (Edges is not null && active.Describe() is var (request, started, isGrpc) && started < timestamp)
-            {
-                request.Connection.Traffic!.HttpEdge(Edges, isGrpc).RecordOpenRequest(RequestAuthorizer.MethodOf(request), request.Path);
-            }
-        };
-        foreach (var peer in peers)
+            return;
+        }
+
+        Action<IActiveRequest> record = active => RecordOpenRequest(edges, active, intervalStart);
+        foreach (var connection in connections)
         {
-            peer.Requests.ForEach(record);
+            connection.Requests.ForEach(record);
         }
     }
 
@@ -103,6 +107,19 @@ internal sealed class RequestReporter
         {
             Taps.Offer(edge.Key, entry, result);
         }
+    }
+
+    private static RequestOutcomes OutcomesOf(in CompletedRequest ended, CallResult result)
+    {
+        // An overdue request has been counted as incomplete already.
+        var isAbandoned = ended is { Flag: ResponseFlag.DC, IsOverdue: false } && result == CallResult.Success;
+        var isRedirect = ended is { HasResponse: true, Status: >= 300 and < 400 and not 304 };
+        return (isAbandoned ? RequestOutcomes.Incomplete(ended.HasResponse) : default) with
+        {
+            Late = ended.IsOverdue ? 1 : 0,
+            Retried = ended.IsRetried && result != CallResult.Error ? 1 : 0,
+            Redirects = isRedirect ? 1 : 0,
+        };
     }
 
     /// <summary>This proxy answered or failed the request, or sent it to an upstream that has no proxy.</summary>
@@ -126,6 +143,31 @@ internal sealed class RequestReporter
         { Status: >= 400 } or { GrpcStatus: > 0 } => CallResult.ClientError,
         _ => CallResult.Success,
     };
+
+    private void RecordOpenRequest(EdgeCollector edges, IActiveRequest active, long intervalStart)
+    {
+        var open = active.Describe();
+        var peer = open.Request.Connection.Traffic;
+        var spansInterval = peer is not null && open.Started < intervalStart;
+        var becomesOverdue = !active.IsOverdue && Time.GetElapsedTime(open.Started) >= OverdueAfter;
+        if (!(spansInterval || becomesOverdue) || (peer ?? open.Called?.Traffic)?.HttpEdge(edges, open.IsGrpc) is not { } edge)
+        {
+            return;
+        }
+
+        var method = RequestAuthorizer.MethodOf(open.Request);
+        var path = edge.Key.IsInbound ? open.Request.Path : "";
+        if (spansInterval)
+        {
+            edge.RecordOpenRequest(method, path);
+        }
+
+        if (becomesOverdue)
+        {
+            active.IsOverdue = true;
+            edge.RecordOverdueRequest(method, path, open.IsGrpc, open.HasResponse);
+        }
+    }
 
     private AccessEntry CreateEntry(in CompletedRequest ended) =>
         CreateEntry(ended.Request.Connection.Listener, ended.Request.Connection.Remote, ended.Duration, ended.Flag) with

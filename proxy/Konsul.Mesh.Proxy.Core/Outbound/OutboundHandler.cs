@@ -31,6 +31,8 @@ internal sealed class OutboundHandler(
 
     public bool BeginsOnLoop => true;
 
+    public ClientConnections Clients { get; } = new();
+
     /// <summary>An upload has filled its socket by the time that it leaves the backlog, and TCP has no requests.</summary>
     public bool QueuesItsRequest(ListenerModel model, SocketStream client)
     {
@@ -201,19 +203,21 @@ internal sealed class OutboundHandler(
         PendingConnections.Entry pending, Stream? input = null, bool isEgress = false)
     {
         var isFromOutside = listener.Model.Ingress is not null;
+        var pipeline = isFromOutside ? ingress : outbound;
         var guarded = isHttp2 && isFromOutside
             ? new FloodGuardStream(input ?? stream, new Http2FloodGuard(options, time), bounds.Floods)
             : input;
         if (isHttp2 && BypassesKestrel(listener.Model))
         {
             var socket = new Http2Socket(LoopAffinity.Stay(client), stream, guarded);
-            return http.ServeAsync(socket, CreateState(socket.Abort), isFromOutside ? ingress : outbound);
+            var http2State = CreateState(socket.Abort);
+            return Clients.TrackAsync(http2State, http.ServeAsync(socket, http2State, pipeline));
         }
 
         var id = string.Create(CultureInfo.InvariantCulture, $"out-{Interlocked.Increment(ref _lastId)}");
         var connection = new StreamConnection(client, stream, id, isHttp2, time, guarded);
         var state = CreateState(connection.Abort);
-        return http.ServeAsync(connection, state, isHttp2, !listener.Model.Exposed.IsEmpty ? null : isFromOutside ? ingress : outbound);
+        return Clients.TrackAsync(state, http.ServeAsync(connection, state, isHttp2, listener.Model.Exposed.IsEmpty ? pipeline : null));
 
         ConnectionState CreateState(Action abort) => new(listener, client.RemoteEndPoint, isHttp: true, abort)
         {

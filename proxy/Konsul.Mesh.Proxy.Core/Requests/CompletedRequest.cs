@@ -24,6 +24,15 @@ internal readonly record struct CompletedRequest(IRequestView Request, Lane Lane
     /// <summary>The last endpoint tried; null for none.</summary>
     public EndpointState? Endpoint { get; init; }
 
+    /// <summary>Whether an upstream's response had begun.</summary>
+    public bool HasResponse { get; init; }
+
+    /// <summary>Whether an attempt failed and was followed by another.</summary>
+    public bool IsRetried { get; init; }
+
+    /// <summary>Whether a traffic report has counted it while it was open.</summary>
+    public bool IsOverdue { get; init; }
+
     /// <summary>Whether <see cref="Flag"/> came with the response of a peer.</summary>
     public bool IsPeerFlag { get; init; }
 }

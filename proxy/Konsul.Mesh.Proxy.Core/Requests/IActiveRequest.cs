@@ -8,8 +8,11 @@ internal interface IActiveRequest
     /// <summary>The request's index in <see cref="ActiveRequests"/>, for that class's use only.</summary>
     int Slot { get; set; }
 
-    /// <summary>For traffic reports. <c>Started</c> is a timestamp.</summary>
-    (IRequestView Request, long Started, bool IsGrpc) Describe();
+    /// <summary>Set once a traffic report has counted the request for staying open.</summary>
+    bool IsOverdue { get; set; }
+
+    /// <summary>For traffic reports.</summary>
+    OpenRequest Describe();
 
     bool IsAllowedBy(RequestPermissions permissions);
 

@@ -61,6 +61,21 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
         }
     }
 
+    /// <summary>Counts a request that is still open, once.</summary>
+    public void RecordOverdueRequest(string method, ReadOnlySpan<char> path, bool isGrpc, bool hasResponse)
+    {
+        var overdue = RequestOutcomes.Incomplete(hasResponse) with { Overdue = 1 };
+        lock (_lock)
+        {
+            Stats.Outcomes = Stats.Outcomes.Plus(overdue);
+            if (key.IsInbound)
+            {
+                var route = Breakdown.Route(method, path, isGrpc, isFailing: false);
+                route.Outcomes = route.Outcomes.Plus(overdue);
+            }
+        }
+    }
+
     public void OpenConnection()
     {
         lock (_lock)
@@ -125,6 +140,7 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
         stats.LatencyCounts[bucket]++;
         stats.RequestBytes += sample.Received;
         stats.ResponseBytes += sample.Sent;
+        stats.Outcomes = stats.Outcomes.Plus(sample.Outcomes);
         Count(stats, sample.Result, sample.Flag);
     }
 

@@ -24,6 +24,8 @@ public sealed class EdgeStats
     /// <summary>TCP connections and long requests that are open at the end of the interval.</summary>
     public long Open { get; internal set; }
 
+    public RequestOutcomes Outcomes { get; internal set; }
+
     public long RequestBytes { get; internal set; }
 
     public long ResponseBytes { get; internal set; }
@@ -55,6 +57,7 @@ public sealed class EdgeStats
         Denied += other.Denied;
         Connections += other.Connections;
         Open += other.Open;
+        Outcomes = Outcomes.Plus(other.Outcomes);
         RequestBytes += other.RequestBytes;
         ResponseBytes += other.ResponseBytes;
         Calls = [.. Calls, .. other.Calls];

@@ -5,6 +5,8 @@ namespace Konsul.Mesh.Proxy.Core.Traffic;
 /// <summary>What a traffic report counts of a completed request.</summary>
 internal readonly record struct RequestSample(CallResult Result, ResponseFlag Flag, TimeSpan Duration, long Received, long Sent)
 {
+    public RequestOutcomes Outcomes { get; init; }
+
     public int Status { get; init; }
 
     public int? GrpcStatus { get; init; }

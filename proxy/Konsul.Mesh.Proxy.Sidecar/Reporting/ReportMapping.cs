@@ -28,6 +28,7 @@ internal static class ReportMapping
         Edges = { traffic.Edges.Select(edge => ToWire(edge.Key, edge.Value)) },
         Dropped = (ulong)traffic.Dropped,
         IncludesBreakdowns = true,
+        IncludesOutcomes = true,
     };
 
     public static TapEvent ToWire(TapRecord record)
@@ -101,6 +102,17 @@ internal static class ReportMapping
         RequestBytes = (ulong)stats.RequestBytes,
         ResponseBytes = (ulong)stats.ResponseBytes,
         Flags = { stats.Flags.ToDictionary(f => f.Flag.ToString(), f => (ulong)f.Count) },
+        Outcomes = stats.Outcomes == default ? null : ToWire(stats.Outcomes),
+    };
+
+    private static OutcomeReport ToWire(RequestOutcomes outcomes) => new()
+    {
+        Overdue = (ulong)outcomes.Overdue,
+        Late = (ulong)outcomes.Late,
+        Unanswered = (ulong)outcomes.Unanswered,
+        Unfinished = (ulong)outcomes.Unfinished,
+        Retried = (ulong)outcomes.Retried,
+        Redirects = (ulong)outcomes.Redirects,
     };
 
     private static CallReport ToWire(CallCount call) => new()

@@ -13,24 +13,47 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>Selects the reports of this datacenter that count for a rollout. Serves one request.</summary>
 /// <param name="traffic">Also covers the time of the baseline.</param>
-internal sealed class CallSampler(SampleRequest request, TrafficSnapshot traffic, MeshPolicy policy, string datacenter)
+internal sealed class CallSampler(
+    SampleRequest request, TrafficSnapshot traffic, MeshPolicy policy, string datacenter, TimeSpan reportInterval)
 {
     private const int MaxIntervals = 60;
 
+    /// <summary>Steady calls can seem to pause for this many intervals: older records are merged, and the newest are on their way.</summary>
+    private const int MaxSteadyPause = 4;
+
     private readonly ServiceAliases _aliases = traffic.Aliases;
+    private readonly long _reportIntervalMs = (long)reportInterval.TotalMilliseconds;
     private readonly long _now = traffic.Window.To.ToUnixTimeMilliseconds();
     private readonly ILookup<string, EdgeKey> _edges = traffic.AllSeries.ToLookup(series => series.Key.Source, series => series.Key);
+    private readonly ILookup<string, TrafficSnapshot.Series> _sent =
+        traffic.AllSeries.Where(series => !series.Key.Inbound).ToLookup(series => series.Key.Source);
+
     private readonly ILookup<string, string>? _predicted = request.Predicted?.ToLookup(p => p.Source, p => p.Destination);
     private readonly Dictionary<CallGroup, SortedDictionary<long, TrafficStats>> _groups = [];
     private readonly HashSet<(int Scope, string Service)> _reporters = [];
+    private readonly Dictionary<EdgeKey, bool> _proxyless = [];
+    private bool _lacksLatency;
+
+    /// <summary>What counts of one end's view of an edge.</summary>
+    private enum View
+    {
+        Whole,
+        OnlyDenials,
+
+        /// <summary>It counts only in the group of its destination and subset.</summary>
+        OnlyDestination,
+
+        /// <summary>It counts in all other groups.</summary>
+        WithoutDestination,
+    }
 
     private long From => _now - request.AgeMs;
 
     /// <param name="routes">The breakdown of the calls to some services.</param>
     /// <param name="nacks">The streams that rejected their last update.</param>
-    public Sample Take(TimeSpan reportInterval, Func<HashSet<string>, List<BreakdownState.Row>> routes, IEnumerable<StreamStatus> nacks)
+    public Sample Take(Func<HashSet<string>, List<BreakdownState.Row>> routes, IEnumerable<StreamStatus> nacks)
     {
-        var intervalMs = Math.Max((long)reportInterval.TotalMilliseconds, request.AgeMs / MaxIntervals);
+        var intervalMs = Math.Max(_reportIntervalMs, request.AgeMs / MaxIntervals);
         var hasOldDenials = false;
         foreach (var (index, scope) in request.Scopes.Index())
         {
@@ -49,20 +72,47 @@ internal sealed class CallSampler(SampleRequest request, TrafficSnapshot traffic
                 Add(index, row.Series, intervalMs, row.Name);
         }
 
-        var groups = _groups.Select(g => new Sample.Series(
-            g.Key, [.. g.Value.Values.Select(CountsOf)],
-            Math.Max(intervalMs, request.AgeMs - (g.Value.Keys.First() * intervalMs)) / 1000d));
+        var groups = _groups.Select(group => SeriesOf(group.Key, group.Value, intervalMs));
         var reporters = _reporters.Select(r => r.Service).ToHashSet();
         List<string> notes = hasOldDenials
             ? ["A destination of the routes already denied a caller, whose calls to it are not judged."]
             : [];
         if (traffic.Window.Gaps.Any(gap => gap.To.ToUnixTimeMilliseconds() > From && reporters.Contains(gap.Subject)))
             notes.Add($"Some traffic reports of {datacenter} are missing. `konsulctl stat` lists the gaps.");
-        return new([.. groups], [.. nacks.SelectMany(EvidenceOf).DistinctBy(nack => nack.Group.Source)], notes);
+        if (_lacksLatency)
+            notes.Add("Calls between two proxyless apps are judged without their routes and exact latency, which neither reports.");
+        return new([.. groups], [.. nacks.SelectMany(EvidenceOf).DistinctBy(nack => nack.Group.Source)], notes) { IncludesOutcomes = true };
     }
 
-    private static CallCounts CountsOf(TrafficStats s) =>
-        new(s.Requests + s.Connections, s.Errors, s.Denied, s.ClientErrors, [.. s.Latency.TrimEnd(0d).ToArray().Select(n => (long)n)]);
+    private static CallCounts CountsOf(TrafficStats s)
+    {
+        var started = s.Requests + s.Connections + s.CountOf(RequestOutcome.Overdue) - s.CountOf(RequestOutcome.Late);
+        return new(started, s.Errors, s.Denied, s.ClientErrors, [.. s.Latency.TrimEnd(0d).ToArray().Select(n => (long)n)])
+        {
+            Outcomes = new(
+                s.CountOf(RequestOutcome.Unanswered),
+                s.CountOf(RequestOutcome.Unfinished),
+                s.CountOf(RequestOutcome.Retried),
+                s.CountOf(RequestOutcome.Redirects),
+                s.CountOf(RequestOutcome.Unexamined)),
+        };
+    }
+
+    private Sample.Series SeriesOf(CallGroup group, SortedDictionary<long, TrafficStats> intervals, long intervalMs)
+    {
+        var first = intervals.Keys.First();
+        var seconds = Math.Max(intervalMs, request.AgeMs - (first * intervalMs)) / 1000d;
+        var (pause, longestPause) = (0, 0);
+        for (var interval = first; interval * intervalMs < request.AgeMs; interval++)
+        {
+            var start = From + (interval * intervalMs);
+            pause = intervals.ContainsKey(interval) || IsSkipped(start, start + intervalMs) ? 0 : pause + 1;
+            longestPause = Math.Max(longestPause, pause);
+        }
+
+        var isSteady = intervals.Count > 1 && longestPause <= MaxSteadyPause;
+        return new(group, [.. intervals.Values.Select(CountsOf)], seconds) { IsSteady = isSteady };
+    }
 
     private bool Counts(CallScope scope, EdgeKey edge)
     {
@@ -106,40 +156,91 @@ internal sealed class CallSampler(SampleRequest request, TrafficSnapshot traffic
     private bool Allows(string source, string service) => source.Length == 0 || PeeredName.IsPeered(service)
         || _aliases.IdentitiesOf(service).Any(id => CallPrediction.Of(policy.For(id).Decide(source), PartialRequest.Any).Verdict != false);
 
+    /// <summary>
+    /// Both ends report most calls, and this decides which view counts. A caller's proxy sees every outcome but the denial of a TCP
+    /// connection. A proxyless caller sees little but the subset, so the destination's view counts for the rest, if there is one. Between
+    /// datacenters each counts its own view, because the other may be cut off.
+    /// </summary>
+    private View ViewOf(TrafficSnapshot.Series series)
+    {
+        var edge = series.Key;
+        if (edge.Datacenter.Length > 0)
+            return View.Whole;
+        var sent = _sent[edge.Source];
+        if (edge.Inbound)
+            return !sent.Any() ? View.Whole : sent.Any(IsProxyless) ? View.WithoutDestination : View.OnlyDenials;
+        if (!IsProxyless(series))
+            return View.Whole;
+
+        var identities = _aliases.IdentitiesOf(edge.Destination);
+        var isReceived = _edges[edge.Source].Any(other => other.Inbound && identities.Contains(other.Destination));
+        _lacksLatency |= !isReceived;
+        return isReceived ? View.OnlyDestination : View.Whole;
+    }
+
+    /// <summary>A gRPC library reports no latency.</summary>
+    private bool IsProxyless(TrafficSnapshot.Series series)
+    {
+        if (series.Key.Protocol != Protocol.Grpc)
+            return false;
+        if (_proxyless.TryGetValue(series.Key, out var known))
+            return known;
+        var total = traffic.Total(series);
+        return _proxyless[series.Key] = total.Requests > 0 && !total.Latency.ContainsAnyExcept(0d);
+    }
+
+    private List<CallGroup> GroupsOf(int index, EdgeKey edge, View view)
+    {
+        var (scope, total) = (request.Scopes[index], new CallGroup(datacenter, index));
+        List<CallGroup> groups = [];
+        if (view != View.WithoutDestination)
+            groups.Add(total with { Destination = edge.Destination, Subset = scope.IsWide ? "" : edge.Subset });
+        if (view == View.OnlyDestination)
+            return groups;
+
+        groups.Add(total);
+        var hasOneCaller = scope is { IsWide: true, Source: not null };
+        if (!hasOneCaller)
+            groups.Add(total with { Source = edge.Source });
+        return groups;
+    }
+
     private void Add(int index, TrafficSnapshot.Series series, long intervalMs, string? route = null)
     {
-        var (edge, scope, total) = (series.Key, request.Scopes[index], new CallGroup(datacenter, index));
+        var edge = series.Key;
         var isPredicted = _predicted?[edge.Source].Intersect(_aliases.IdentitiesOf(edge.Destination)).Any() ?? true;
-
-        // The source sees every outcome but the denial of a TCP connection. Another datacenter may be cut off, so both ends count.
-        var onlyDenials = route is null && edge is { Inbound: true, Datacenter: "" } && _edges[edge.Source].Any(other => !other.Inbound);
-        if (onlyDenials && (isPredicted || edge.Protocol != Protocol.Tcp))
+        var view = route is null ? ViewOf(series) : View.Whole;
+        if (view == View.OnlyDenials && (isPredicted || edge.Protocol != Protocol.Tcp))
             return;
+
         _reporters.Add((index, series.Owner));
-        CallGroup[] groups = (route, scope.IsWide) switch
-        {
-            (not null, _) => [total with { Route = route }],
-            (_, true) => [total, total with { Destination = edge.Destination }],
-            _ => [total, total with { Destination = edge.Destination, Subset = edge.Subset }, total with { Source = edge.Source }],
-        };
+        var groups = route is null ? GroupsOf(index, edge, view) : [new(datacenter, index, Route: route)];
+        var isProxyless = !edge.Inbound && route is null && IsProxyless(series);
         var stats = new TrafficStats();
         for (var record = series.Read(); record.MoveNext();)
         {
-            var (start, end) = (record.Start, record.End);
-            if (start < From || IsSkipped(start, end))
+            if (record.Start < From || IsSkipped(record.Start, record.End))
                 continue;
             stats.Clear();
-            record.AddTo(stats, counts: 1, open: 0, rate: 0);
+            var reports = (double)(record.End - record.Start) / _reportIntervalMs;
+            record.AddTo(stats, counts: 1, open: isProxyless ? reports : 0, rate: 0);
+
+            // A gRPC library only says how many calls are in progress. By Little's law, their share grows with the time that calls take.
+            if (isProxyless)
+                stats.AddOutcome(RequestOutcome.Unfinished, Math.Min(stats.OpenConnections, stats.Requests));
             var denied = stats.Denied;
-            if (onlyDenials)
+            if (view == View.OnlyDenials)
                 stats.Clear();
             stats.Values[TrafficStats.DeniedIndex] = isPredicted ? 0 : denied;
             if (isPredicted)
                 stats.Values[edge.Protocol == Protocol.Tcp ? TrafficStats.ConnectionsIndex : TrafficStats.RequestsIndex] -= denied;
-            foreach (var group in stats.IsEmpty ? [] : groups)
+            if (stats is { IsEmpty: true, HasOutcomes: false })
+                continue;
+
+            var interval = (record.Start - From) / intervalMs;
+            foreach (var group in groups)
             {
                 var intervals = CollectionsMarshal.GetValueRefOrAddDefault(_groups, group, out _) ??= [];
-                var interval = (start - From) / intervalMs;
                 (intervals.GetValueOrDefault(interval) ?? (intervals[interval] = new())).Add(stats);
             }
         }

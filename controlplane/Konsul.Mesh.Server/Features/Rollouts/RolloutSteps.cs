@@ -25,15 +25,14 @@ internal static class RolloutSteps
             return Restore(rollout, RolloutStatus.Reverted, reason, now);
         }
 
-        if (watched < rollout.Duration * (doubt is not null && rollout.Canary is not null ? MaxProlongation : 1))
+        if (watched < rollout.Duration * ProlongationOf(assessment))
             return null;
         if (doubt is not null)
             return Inconclusive(rollout, doubt, now);
         return rollout.Canary switch
         {
             null => End(rollout, RolloutStatus.Passed, "The affected calls did not regress.", now),
-            { Weight: 100 } plan => WithDefaultSubset(
-                End(rollout, RolloutStatus.Promoted, $"{plan.Canary} receives all calls of the split.", now), config, now),
+            { Weight: 100 } plan => Promoted(new() { Rollout = rollout }, $"{plan.Canary} receives all calls of the split.", config, now),
             var plan => Shift(rollout with { Calls = 0, Evidence = [] }, config, plan.Step + 1, now),
         };
     }
@@ -45,8 +44,7 @@ internal static class RolloutSteps
     public static SetRollout Promote(Rollout rollout, ConfigView config, DateTimeOffset now)
     {
         var command = rollout.Canary is { } plan ? Shift(rollout, config, plan.Steps.Length - 1, now) : new() { Rollout = rollout };
-        var promoted = command.Rollout.Ended(RolloutStatus.Promoted, "Promoted on request.", now);
-        return WithDefaultSubset(command with { Rollout = promoted }, config, now);
+        return Promoted(command, "Promoted on request.", config, now);
     }
 
     public static SetRollout End(Rollout rollout, RolloutStatus status, string reason, DateTimeOffset now) =>
@@ -95,33 +93,55 @@ internal static class RolloutSteps
     public static RevisionStamp StampOf(Rollout rollout) =>
         rollout.Stamp with { Reason = rollout.Canary is { } plan ? $"canary at {plan.Weight}%" : "guarded change" };
 
-    /// <summary>Peers, and routes that name no subset, follow the resolver's default, so a promotion moves it to the canary.</summary>
-    private static SetRollout WithDefaultSubset(SetRollout promotion, ConfigView config, DateTimeOffset now)
+    /// <summary>A guarded change also waits for a datacenter that did not answer, but only for one more duration.</summary>
+    private static int ProlongationOf(Assessment assessment) => assessment switch
     {
-        var rollout = promotion.Rollout;
-        if (rollout.Canary is not { } plan || config.Resolver(plan.Service) is not { } resolver || resolver.DefaultSubset != plan.Stable)
-            return promotion;
-        if (resolver.Meta.ContainsKey(KubernetesCatalog.ResourceKey))
-        {
-            var advice = $" Kubernetes manages the resolver: set its defaultSubset to {plan.Canary} there.";
-            return promotion with { Rollout = rollout with { Reason = rollout.Reason + advice } };
-        }
+        { Doubt: not null, Rollout.Canary: not null } => MaxProlongation,
+        { IsPartial: true } => 2,
+        _ => 1,
+    };
 
-        // As one of the rollout's entries, the resolver is not written if it has been edited meanwhile.
-        var entry = new RolloutEntry(resolver.Kind, resolver.Name, resolver.ModifyIndex, Previous: null);
-        var write = ConfigEndpoints.CommandOf(resolver with { DefaultSubset = plan.Canary }, now);
-        return new()
-        {
-            Rollout = rollout with { Entries = rollout.Entries.Add(entry) },
-            Changes = new([.. promotion.Changes?.Writes ?? [], write], []),
-            Stamp = rollout.Stamp with { Reason = "rollout promoted" },
-        };
+    private static SetRollout Promoted(SetRollout command, string reason, ConfigView config, DateTimeOffset now)
+    {
+        if (command.Rollout.Canary is { } plan && ResolverOnStable(plan, config) is { } resolver && IsManaged(resolver))
+            reason += $" Kubernetes manages the resolver: set its defaultSubset to {plan.Canary} there.";
+
+        // An older server has left the default subset alone if it began the last step.
+        command = WithDefaultSubset(command, config, now);
+        return command with { Rollout = command.Rollout.Ended(RolloutStatus.Promoted, reason, now) };
     }
 
     private static SetRollout Shift(Rollout rollout, ConfigView config, int step, DateTimeOffset now)
     {
-        rollout = rollout with { Canary = rollout.Canary! with { Step = step }, StepStartedAt = now };
-        var write = ConfigEndpoints.CommandOf(SplitterOf(rollout.Canary, config), now);
-        return new() { Rollout = rollout, Changes = new([write], []), Stamp = StampOf(rollout) };
+        var plan = rollout.Canary! with { Step = step };
+        rollout = rollout with { Canary = plan, StepStartedAt = now };
+        var write = ConfigEndpoints.CommandOf(SplitterOf(plan, config), now);
+        var command = new SetRollout { Rollout = rollout, Changes = new([write], []), Stamp = StampOf(rollout) };
+        return plan.Weight == 100 ? WithDefaultSubset(command, config, now) : command;
     }
+
+    /// <summary>
+    /// Peers follow the resolver's default subset instead of the split. The last step moves it to the canary, so that their calls are
+    /// judged too. The resolver becomes one of the rollout's entries, which a regression restores and an edit protects.
+    /// </summary>
+    private static SetRollout WithDefaultSubset(SetRollout command, ConfigView config, DateTimeOffset now)
+    {
+        var rollout = command.Rollout;
+        if (rollout.Canary is not { } plan || ResolverOnStable(plan, config) is not { } resolver || IsManaged(resolver)
+            || rollout.Entries.Any(entry => entry.Kind == resolver.Kind))
+            return command;
+
+        var write = ConfigEndpoints.CommandOf(resolver with { DefaultSubset = plan.Canary }, now);
+        return new()
+        {
+            Rollout = rollout with { Entries = rollout.Entries.Add(new(resolver.Kind, resolver.Name, resolver.ModifyIndex, resolver)) },
+            Changes = new([.. command.Changes?.Writes ?? [], write], []),
+            Stamp = StampOf(rollout),
+        };
+    }
+
+    private static ServiceResolver? ResolverOnStable(CanaryPlan plan, ConfigView config) =>
+        config.Resolver(plan.Service) is { } resolver && resolver.DefaultSubset == plan.Stable ? resolver : null;
+
+    private static bool IsManaged(ServiceResolver resolver) => resolver.Meta.ContainsKey(KubernetesCatalog.ResourceKey);
 }

@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Rehearsal;
@@ -72,8 +73,20 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
     private async Task<Sample> CollectAsync(SampleRequest request, StateView view, CancellationToken cancellation)
     {
         var all = await Task.WhenAll(AskOthers(request, cancellation).Append(LocalAsync(request, view, cancellation)));
-        return new([.. all.SelectMany(s => s.Groups)], [.. all.SelectMany(s => s.Nacks)], [.. all.SelectMany(s => s.Notes)]);
+        var sample = new Sample([.. all.SelectMany(s => s.Groups)], [.. all.SelectMany(s => s.Nacks)], [.. all.SelectMany(s => s.Notes)])
+        {
+            IsPartial = all.Any(s => s.IsPartial),
+        };
+        return server.State.Features.IsEnabled(ServerFeatures.RolloutOutcomes)
+            ? sample
+            : WithOldServers(sample.WithoutOutcomes(), server.Datacenter);
     }
+
+    private static Sample WithOldServers(Sample sample, string datacenter) => sample with
+    {
+        IsPartial = true,
+        Notes = [.. sample.Notes, $"Calls that hang or are retried in {datacenter} cannot be seen until its servers are upgraded."],
+    };
 
     private IEnumerable<Task<Sample>> AskOthers(SampleRequest request, CancellationToken cancellation) =>
         links.Names.Where(name => name != server.Datacenter).Select(name => RemoteAsync(name, request, cancellation));
@@ -89,8 +102,7 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
         var snapshot = traffic.Snapshot(TimeSpan.FromMilliseconds(request.AgeMs) + BaselinePeriod);
         var peers = await Task.WhenAll(view.Cluster.Servers.Where(s => s.Name != server.State.NodeName).Select(NacksAsync));
         var policy = new MeshPolicy(view, server.Settings.DefaultIntention == IntentionAction.Allow);
-        return new CallSampler(request, snapshot, policy, server.Datacenter).Take(
-            traffic.Settings.ReportInterval,
+        return new CallSampler(request, snapshot, policy, server.Datacenter, traffic.Settings.ReportInterval).Take(
             services => traffic.Breakdown(Dimension.Route, services, snapshot.Window.From).Rows,
             peers.Append(OwnNacks()).SelectMany(status => status.Streams));
 
@@ -105,7 +117,10 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
 
     private async Task<Sample> RemoteAsync(string datacenter, SampleRequest request, CancellationToken cancellation)
     {
-        var missing = new Sample([], [], [$"The calls in {datacenter} were not judged: it is unreachable or runs an older version."]);
+        var missing = new Sample([], [], [$"The calls in {datacenter} were not judged: it is unreachable or runs an older version."])
+        {
+            IsPartial = true,
+        };
         if (links.Directory.Find(datacenter) is not { MayBeReachable: true })
             return missing;
         using var timeout = new CancellationTokenSource(DatacenterTimeout, server.Time);
@@ -115,8 +130,13 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
         {
             using var response = await links.Client.SendAsync(
                 datacenter, host => new(HttpMethod.Post, $"https://{host}{Path}") { Content = new ByteArrayContent(body) }, either.Token);
-            return JsonSerializer.Deserialize(await DatacenterClient.ReadAsync(response, either.Token), SampleJson.Default.Sample)
-                ?? missing;
+            var sample = JsonSerializer.Deserialize(await DatacenterClient.ReadAsync(response, either.Token), SampleJson.Default.Sample);
+            return sample switch
+            {
+                null => missing,
+                { IncludesOutcomes: false, Groups.Count: > 0 } => WithOldServers(sample, datacenter),
+                _ => sample,
+            };
         }
         catch (Exception e) when (e is ApiException or HttpRequestException or IOException or OperationCanceledException or JsonException)
         {

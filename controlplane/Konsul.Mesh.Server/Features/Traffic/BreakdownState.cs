@@ -49,7 +49,7 @@ internal sealed class BreakdownState(long capacity, EdgeSeries.Scratch scratch)
         void Add(EdgeKey edge, Dimension by, string name, EdgeReport counts)
         {
             _stats.Set(counts);
-            if (_stats.IsEmpty)
+            if (_stats is { IsEmpty: true, HasOutcomes: false })
                 return;
             var (key, isFailing) = (new TableKey(edge, entry.Service, by), counts.Errors > 0);
             var series = Find(key, name, isFailing, end) ?? Find(key, "", isFailing, end);

@@ -12,11 +12,11 @@ internal static class ReportValidator
     public const int MaxCalls = 2000;
     public const int MaxPath = 256;
     public const int MaxMethod = 32;
+    public const ulong MaxCount = 1_000_000_000;
 
     /// <summary>A proxy's 1,000 rows, and for each edge and dimension one for the rest.</summary>
     private const int MaxRows = 1000 + (3 * MaxEdges);
 
-    private const ulong MaxCount = 1_000_000_000;
     private const ulong MaxBytes = 1UL << 48;
     private const uint MaxSpanMs = 86_400_000;
 

@@ -9,10 +9,14 @@ namespace Konsul.Mesh.Server.Features.Traffic;
 /// relative to a base), its duration, a mask of the nonzero <see cref="TrafficStats.Values"/>, those values, and then for each flag its
 /// length, its letters and its count. Servers copy records from each other, so the format is part of the wire protocol.
 /// </summary>
-/// <remarks>The client errors are the upper 32 bits of the length, the only part of a record that older servers ignore.</remarks>
+/// <remarks>
+/// The format has grown in ways that older servers can read. The client errors are the upper 32 bits of the length, which they ignore.
+/// Each <see cref="RequestOutcome"/> is written like a flag of one lowercase letter, while the letters of real flags are uppercase.
+/// </remarks>
 internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)
 {
     private const int MaxRecord = 1024;
+    private const byte FirstOutcomeLetter = (byte)'a';
 
     private readonly ReadOnlySpan<byte> _data = data;
     private int _body;
@@ -41,6 +45,15 @@ internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)
         {
             Put(record, ref length, (ulong)flag.Length);
             length += Encoding.ASCII.GetBytes(flag, record[length..]);
+            Put(record, ref length, (ulong)count);
+        }
+
+        for (var i = 0; i < TrafficStats.OutcomeCount; i++)
+        {
+            if (stats.CountOf((RequestOutcome)i) is not (> 0 and var count))
+                continue;
+            Put(record, ref length, 1);
+            record[length++] = (byte)(FirstOutcomeLetter + i);
             Put(record, ref length, (ulong)count);
         }
 
@@ -83,9 +96,13 @@ internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)
         while (at < _next && counts > 0)
         {
             var length = (int)Get(ref at);
-            var flag = Encoding.ASCII.GetString(_data.Slice(at, length));
+            var letters = _data.Slice(at, length);
             at += length;
-            stats.AddFlag(flag, Get(ref at) * counts);
+            var count = Get(ref at) * counts;
+            if (letters is not [>= FirstOutcomeLetter and var letter])
+                stats.AddFlag(Encoding.ASCII.GetString(letters), count);
+            else if (letter - FirstOutcomeLetter is < TrafficStats.OutcomeCount and var outcome)
+                stats.AddOutcome((RequestOutcome)outcome, count);
         }
     }
 

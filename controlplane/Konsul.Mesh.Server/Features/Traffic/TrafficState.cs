@@ -50,7 +50,9 @@ internal sealed class TrafficState
         {
             var key = EdgeKey.Of(edge);
             _stats.Set(edge);
-            if (_stats.IsEmpty)
+            if (!entry.Interval.IncludesOutcomes)
+                _stats.AddOutcome(RequestOutcome.Unexamined, edge.Requests);
+            if (_stats is { IsEmpty: true, HasOutcomes: false })
                 continue;
             complete &= AddCalls(key.Subset.Length == 0 ? key : key with { Subset = "" }, edge, entry.Service, start, end);
             if (!Series.TryGetValue(key, out var series) && _seriesPool.Of(entry.Service) is var account && account.TryTake(key.Bytes))

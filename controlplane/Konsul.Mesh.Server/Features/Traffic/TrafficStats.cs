@@ -14,12 +14,14 @@ internal sealed class TrafficStats
     public const int ConnectionsIndex = 3;
     public const int OpenIndex = 4;
     public const int MaxFlags = 32;
+    public const int OutcomeCount = (int)RequestOutcome.Unexamined + 1;
     private const int RequestBytesIndex = 5;
     private const int ResponseBytesIndex = 6;
     private const int LatencyIndex = 7;
 
     private static readonly Dictionary<string, double> NoFlags = [];
     private Dictionary<string, double>? _flags;
+    private double[]? _outcomes;
 
     public double[] Values { get; } = new double[LatencyIndex + LatencyBuckets.Bounds.Length + 1];
 
@@ -53,9 +55,21 @@ internal sealed class TrafficStats
 
     public bool IsEmpty => RequestsPerSecond == 0 && Values.AsSpan().IndexOfAnyExcept(0d) < 0;
 
+    /// <summary>Only rollouts read outcomes, so they do not count for <see cref="IsEmpty"/>.</summary>
+    public bool HasOutcomes => _outcomes.AsSpan().ContainsAnyExcept(0d);
+
+    public long CountOf(RequestOutcome outcome) => (long)((_outcomes?[(int)outcome] ?? 0) + 0.5);
+
+    public void AddOutcome(RequestOutcome outcome, double count)
+    {
+        if (count != 0)
+            (_outcomes ??= new double[OutcomeCount])[(int)outcome] += count;
+    }
+
     public void Clear()
     {
         Array.Clear(Values);
+        _outcomes.AsSpan().Clear();
         _flags?.Clear();
         RequestsPerSecond = ClientErrorsValue = 0;
     }
@@ -69,6 +83,8 @@ internal sealed class TrafficStats
         ClientErrorsValue = Math.Min(edge.ClientErrors, edge.Requests);
         for (var i = 0; i < edge.Latency.Count; i++)
             Values[LatencyIndex + i] = edge.Latency[i];
+        if (edge.Outcomes is { } outcomes)
+            AddOutcomes(outcomes, edge.Requests);
         if (edge.Flags.Count == 0)
             return;
         foreach (var (flag, count) in edge.Flags)
@@ -89,6 +105,8 @@ internal sealed class TrafficStats
             Values[i] += other.Values[i] * weight;
         ClientErrorsValue += other.ClientErrorsValue * weight;
         RequestsPerSecond += other.RequestsPerSecond * weight;
+        for (var i = 0; i < other._outcomes?.Length; i++)
+            AddOutcome((RequestOutcome)i, other._outcomes[i] * weight);
         foreach (var (flag, count) in other._flags ?? NoFlags)
             AddFlag(flag, count * weight);
     }
@@ -145,6 +163,18 @@ internal sealed class TrafficStats
             w.WriteNumber(name, Math.Round(number, digits));
         else
             w.WriteNull(name);
+    }
+
+    /// <summary>Limits the counts here, because an older server passes them on unchecked.</summary>
+    private void AddOutcomes(OutcomeReport outcomes, ulong requests)
+    {
+        var overdue = Math.Min(outcomes.Overdue, ReportValidator.MaxCount);
+        AddOutcome(RequestOutcome.Overdue, overdue);
+        AddOutcome(RequestOutcome.Late, Math.Min(outcomes.Late, requests));
+        AddOutcome(RequestOutcome.Unanswered, Math.Min(outcomes.Unanswered, requests + overdue));
+        AddOutcome(RequestOutcome.Unfinished, Math.Min(outcomes.Unfinished, requests + overdue));
+        AddOutcome(RequestOutcome.Retried, Math.Min(outcomes.Retried, requests));
+        AddOutcome(RequestOutcome.Redirects, Math.Min(outcomes.Redirects, requests));
     }
 
     /// <summary>Limited so that the sum of two cannot overflow.</summary>

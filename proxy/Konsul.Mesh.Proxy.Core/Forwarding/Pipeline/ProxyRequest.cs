@@ -24,11 +24,15 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 internal abstract class ProxyRequest(ConnectionState connection, ForwardingServices services)
     : IRequestView, IActiveRequest, IEditedRequest
 {
+    private bool _hasResponse;
+
     public ConnectionState Connection => connection;
 
     public ForwardingServices Services => services;
 
     int IActiveRequest.Slot { get; set; }
+
+    public bool IsOverdue { get; set; }
 
     /// <summary>The timestamp at which the request arrived.</summary>
     public long Started { get; private set; }
@@ -113,6 +117,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Canceled when the client has gone.</summary>
     public abstract CancellationToken Aborted { get; }
 
+    private EndpointState? LastEndpoint => Cluster is null || Lane == Lane.Reject ? null : Attempts.Endpoint;
+
     IPEndPoint? IEditedRequest.Remote => connection.Remote as IPEndPoint;
 
     int IEditedRequest.LocalPort => (connection.Destination ?? connection.Listener.Address).Port;
@@ -183,6 +189,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
             return false;
         }
 
+        _hasResponse = true;
         OnStatus?.Invoke(status);
         PeerFlag = flags is not null && Enum.TryParse(flags, out ResponseFlag flag) && Enum.GetName(flag) == flags ? flag : default;
         return true;
@@ -200,7 +207,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         await new LoopSwitch(loop);
     }
 
-    (IRequestView Request, long Started, bool IsGrpc) IActiveRequest.Describe() => (this, Started, IsGrpc);
+    OpenRequest IActiveRequest.Describe() => new(this, Started, IsGrpc, _hasResponse, LastEndpoint?.Cluster ?? Cluster);
 
     /// <summary>Thread-safe while the request runs: the state that it reads no longer changes.</summary>
     bool IActiveRequest.IsAllowedBy(RequestPermissions permissions) =>
@@ -221,6 +228,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     {
         (Started, Lane, Flag, PeerFlag) = (services.Time.GetTimestamp(), Lane.Reject, ResponseFlag.None, ResponseFlag.None);
         (Cluster, Tokens, BytesRelayed, TrailingGrpcStatus) = (null, null, null, null);
+        (_hasResponse, IsOverdue) = (false, false);
         connection.Requests.Enter(this);
         connection.Pending.Dispose();
     }
@@ -230,6 +238,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     protected void End(int status, int? grpcStatus, long bytesReceived, long bytesSent, long now)
     {
         var flag = Flag == ResponseFlag.None ? PeerFlag : Flag;
+        var endpoint = LastEndpoint;
         var ended = new CompletedRequest(this, Lane, services.Time.GetElapsedTime(Started, now), status, flag)
         {
             BytesReceived = bytesReceived,
@@ -237,7 +246,10 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
             GrpcStatus = IsGrpc ? TrailingGrpcStatus ?? grpcStatus ?? GrpcStatus.OfAborted(flag) : null,
             IsPeerFlag = flag != Flag,
             Cluster = Cluster,
-            Endpoint = Cluster is null || Lane == Lane.Reject ? null : Attempts.Endpoint,
+            Endpoint = endpoint,
+            HasResponse = _hasResponse,
+            IsRetried = endpoint is not null && Attempts.HasRetried,
+            IsOverdue = IsOverdue,
         };
         Trace?.End(ended, ended.Endpoint is null ? 0 : Attempts.Retries);
         services.Reporter.Record(ended);

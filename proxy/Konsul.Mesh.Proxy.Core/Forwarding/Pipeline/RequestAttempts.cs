@@ -50,6 +50,9 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
     /// <summary>Attempts after the first, including a hedge. Set by <see cref="End"/>.</summary>
     public int Retries { get; private set; }
 
+    /// <summary>Whether a failed attempt was followed by another. A hedge does not count.</summary>
+    public bool HasRetried { get; private set; }
+
     /// <summary>The backoff before the next attempt.</summary>
     public TimeSpan Pause { get; private set; }
 
@@ -60,7 +63,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
     /// <returns>False when the cluster has no available endpoint.</returns>
     public bool TryBegin(ClusterState cluster, RoutePolicy policy)
     {
-        (_cluster, Policy, Pause) = (cluster, policy, TimeSpan.Zero);
+        (_cluster, Policy, Pause, HasRetried) = (cluster, policy, TimeSpan.Zero, false);
         Timeouts = policy.StartTimeouts(time.OnCurrentLoop());
         var hash = cluster.Model.Hash is null ? default : cluster.HashOf(request, request.Target.Query, request.Client);
         if (hash.Cookies.Count > 0)
@@ -205,6 +208,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             return false;
         }
 
+        HasRetried = true;
         metrics.Made(name).Inc();
         Pause = nothingDone && _isFirstTurn ? TimeSpan.Zero
             : backoff > TimeSpan.Zero ? backoff

@@ -75,6 +75,38 @@ public sealed class RolloutTests : IAsyncLifetime
         await ServedOnlyByAsync(api, "v2");
     }
 
+    [Theory]
+    [InlineData("unanswered")]
+    [InlineData("retries")]
+    [InlineData("redirects")]
+    public async Task Canary_HarmsCallsWithoutAnError_IsRevertedInItsFirstStep(string metric)
+    {
+        var attempts = 0;
+        await using var v1 = await FakeApp.SayingAsync("v1");
+        await using var v2 = await FakeApp.StartAsync(context =>
+        {
+            var isHarmed = Interlocked.Increment(ref attempts) % 4 == 0;
+            context.Response.StatusCode = metric == "redirects" ? 302 : isHarmed && metric == "retries" ? 500 : 200;
+            return isHarmed && metric == "unanswered" ? Task.Delay(Timeout.Infinite, context.RequestAborted) : Task.CompletedTask;
+        });
+        using var api = await _mesh.AddServiceAsync("api", v1.Port, v2.Port);
+        var token = await _mesh.TokenAsync("api");
+        await using (var apply = _mesh.Ctl(token, "config", "apply", _mesh.RouterFile("api", """{"NumRetries":2,"RetryOn":["5xx"]}""")))
+            Assert.True(await apply.WaitForExitAsync() == 0, apply.Output);
+
+        var rollout = CtlAsync(token, "rollout start api --canary v2 --steps 50 --duration 10m");
+        while (!rollout.IsCompleted)
+        {
+            // A call must not wait for the one before it, which may never end.
+            _ = api.GetAsync("/").ContinueWith(call => call.Exception, TaskScheduler.Default);
+            await Task.Delay(20);
+        }
+
+        var (_, json) = await rollout;
+        var regressed = json["Evidence"]!.AsArray().Where(e => (bool)e!["Regressed"]!).Select(e => (string?)e!["Metric"]);
+        Assert.True(((string?)json["Status"], (int?)json["Canary"]!["Step"]) is ("reverted", 0) && regressed.Contains(metric), $"{json}");
+    }
+
     private static Task<TimeSpan> ServedOnlyByAsync(HttpClient api, string version) =>
         Eventually.HoldsAsync($"{version} serves every call", async () =>
         {

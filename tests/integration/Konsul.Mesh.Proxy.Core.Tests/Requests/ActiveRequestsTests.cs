@@ -77,7 +77,9 @@ public sealed class ActiveRequestsTests
 
         public Action? OnAbort { get; set; }
 
-        public (IRequestView Request, long Started, bool IsGrpc) Describe() => throw new NotSupportedException();
+        public bool IsOverdue { get; set; }
+
+        public OpenRequest Describe() => throw new NotSupportedException();
 
         public bool IsAllowedBy(RequestPermissions permissions) => true;
 

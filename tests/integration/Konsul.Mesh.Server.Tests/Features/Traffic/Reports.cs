@@ -22,7 +22,7 @@ internal static class Reports
     /// <summary>Stores five seconds that have just ended. The store ignores a repeated sequence number.</summary>
     public static void Report(this TrafficStore store, string service, ulong sequence, params IEnumerable<EdgeReport> edges)
     {
-        var interval = new TrafficInterval { Run = 1, Sequence = sequence, DurationMs = 5000, Edges = { edges } };
+        var interval = new TrafficInterval { Run = 1, Sequence = sequence, DurationMs = 5000, IncludesOutcomes = true, Edges = { edges } };
         store.Record("node-1", $"{service}-sidecar-proxy", service, new ProxyReport { Intervals = { interval } });
     }
 }

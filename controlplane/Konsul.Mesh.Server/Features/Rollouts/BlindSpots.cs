@@ -1,0 +1,86 @@
+using Konsul.Mesh.State.Rollouts;
+
+namespace Konsul.Mesh.Server.Features.Rollouts;
+
+/// <summary>
+/// Finds what a sample cannot show. Harm may leave no bad call behind: callers may stop, or their calls may be in no report. So a step
+/// passes only if enough calls were seen, from everyone who was calling before. A reason names no service but those of the entries.
+/// </summary>
+/// <param name="seconds">For how long the sample's calls were reported.</param>
+internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
+{
+    private const int MinCallsBefore = Assessment.MinCallsBefore;
+    private const int MinCallsAfter = 100;
+
+    /// <summary>The part of the earlier rate that a pass needs, allowing for bursts, or for the drift during a long release.</summary>
+    private const double MinRateKept = 0.2;
+
+    /// <summary>The same for steady calls in the minutes after a guarded change.</summary>
+    private const double MinSteadyRateKept = 0.5;
+
+    private readonly Dictionary<CallGroup, long> _calls = sample.Groups.ToDictionary(series => series.Group, series => series.Calls);
+
+    /// <returns>Null if there is none.</returns>
+    public string? First() => Unreported() ?? Shortage() ?? SilentDestination() ?? SilentCaller();
+
+    private string? Unreported()
+    {
+        if (sample.IsPartial)
+            return "The calls of a datacenter could not be seen in full.";
+        var isUnexamined = sample.Groups.Any(series => series.Intervals.Any(counts => counts.Outcomes.Unexamined > 0));
+        return isUnexamined ? "Some proxies are older than 0.3.0, so calls that hang or are retried cannot be seen." : null;
+    }
+
+    private string? Shortage()
+    {
+        if (rollout.Canary is { } plan)
+        {
+            var stable = Comparisons.StableBaselines(rollout).Sum(baseline => baseline.Total.Calls);
+            return stable >= MinCallsBefore && rollout.Calls >= MinCallsAfter ? null
+                : $"Too little traffic: a step needs {MinCallsAfter} calls on {plan.Canary} and {MinCallsBefore} on {plan.Stable}.";
+        }
+
+        // A service that the change first routes calls to has no earlier ones.
+        var newTargets = rollout.Scopes.SelectMany(scope => scope.Services.Except(scope.Before).Where(s => s != scope.Subject)).ToHashSet();
+        var subjects = rollout.Scopes.Select(scope => scope.Subject).Distinct().ToList();
+        var established = subjects.TrueForAll(newTargets.Contains) ? subjects : subjects.Except(newTargets);
+        return established.Select(ShortageOf).FirstOrDefault(reason => reason is not null);
+    }
+
+    private string? ShortageOf(string subject)
+    {
+        var before = rollout.Baselines.Where(b => b.Group.IsTotal && rollout.Scopes[b.Group.Scope].Subject == subject).ToList();
+        var after = before.Sum(baseline => _calls.GetValueOrDefault(baseline.Group));
+        if (before.Sum(b => b.Total.Calls) < MinCallsBefore)
+            return $"Too little traffic: {subject} had fewer than {MinCallsBefore} calls from allowed callers before the change.";
+        if (after < MinCallsAfter)
+            return $"Too little traffic: {subject} had fewer than {MinCallsAfter} calls after the change.";
+        if (after < MinRateKept * before.Sum(b => b.CallsIn(seconds)))
+            return $"Too little traffic: most calls of {subject} have stopped, hang or are no longer reported.";
+        return null;
+    }
+
+    /// <summary>A gateway reports no request for an unknown host, so a mistyped one shows only as a destination without calls.</summary>
+    private string? SilentDestination() => (
+        from before in rollout.Baselines
+        let scope = rollout.Scopes[before.Group.Scope]
+        where scope is { Source: not null, IsWide: true } && before.CallsIn(seconds) > MinCallsBefore && !_calls.ContainsKey(before.Group)
+        select $"{scope.Subject} has stopped calling one of its destinations.").FirstOrDefault();
+
+    /// <summary>Looks at each caller and each datacenter whose calls were steady. One that calls in bursts may just be idle.</summary>
+    private string? SilentCaller()
+    {
+        var minKept = rollout.Canary is null ? MinSteadyRateKept : MinRateKept;
+        return (
+            from before in rollout.Baselines
+            where before is { IsSteady: true, Group: { Destination: null, Route: null } } && !HasPredictedDenials(before.Group)
+            let expected = before.CallsIn(seconds)
+            where expected > MinCallsBefore && _calls.GetValueOrDefault(before.Group) < minKept * expected
+            let subject = rollout.Scopes[before.Group.Scope].Subject
+            select $"Most calls of a steady caller that {subject} affects have stopped, or are no longer reported.").FirstOrDefault();
+    }
+
+    /// <summary>Those calls are left out of the sample.</summary>
+    private bool HasPredictedDenials(CallGroup group) =>
+        rollout.PredictedDenials.Any(denial => group.Source is null || denial.Source == group.Source);
+}

@@ -1,0 +1,19 @@
+using Konsul.Mesh.State.Rollouts;
+
+namespace Konsul.Mesh.Server.Features.Rollouts;
+
+/// <summary>The calls of a group since a step began, and what they are measured against.</summary>
+internal sealed record Comparison(Sample.Series Series, Baseline Baseline, ComparisonKind Kind);
+
+/// <summary>How a baseline relates to the calls, which decides how small a difference counts.</summary>
+internal enum ComparisonKind
+{
+    /// <summary>The canary against the stable subset. Both get a random share of the same calls.</summary>
+    Subsets,
+
+    /// <summary>The same group shortly before.</summary>
+    OwnPast,
+
+    /// <summary>Calls that may be of another mix than the baseline's. Only a severe rise in failures counts.</summary>
+    OtherMix,
+}

@@ -1,0 +1,98 @@
+using Konsul.Mesh.State.Rollouts;
+
+namespace Konsul.Mesh.Server.Features.Rollouts;
+
+/// <summary>Finds the baseline for each group of a sample. Callers and routes have their own, as a total dilutes their harm.</summary>
+internal static class Comparisons
+{
+    /// <summary>A route whose calls fail this often is compared even if it has few.</summary>
+    private const double NearlyAll = 0.9;
+
+    /// <summary>A route with less of its usual rate has reports outstanding, or has lost calls to another name.</summary>
+    private const double MostCalls = 0.5;
+
+    private const double SomeCalls = 0.2;
+
+    public static List<Comparison> Of(Rollout rollout, Sample sample)
+    {
+        if (rollout.Canary is not { } plan)
+            return [.. WithThePast(rollout, sample.Groups)];
+
+        var withStable =
+            from canary in sample.Groups.Where(series => series.Group.IsSubset(plan, plan.Canary))
+            join stable in StableBaselines(rollout) on canary.Group.Datacenter equals stable.Group.Datacenter
+            select new Comparison(canary, stable, ComparisonKind.Subsets);
+
+        // Each step is another chance for a burst that has nothing to do with the canary, so failures must outlast one.
+        var wholeService = sample.Groups.Where(series => series.Group.Destination is null).ToList();
+        var withBefore = WithThePast(rollout, wholeService).Where(c => c.Series.Intervals.Count > RegressionTest.BurstIntervals);
+        return [.. withStable, .. withBefore];
+    }
+
+    /// <summary>A canary's baselines with a destination are the stable subset's. The others are from before the release.</summary>
+    public static IEnumerable<Baseline> StableBaselines(Rollout rollout) => rollout.Baselines.Where(b => b.Group.Destination is not null);
+
+    public static bool IsSubset(this CallGroup group, CanaryPlan plan, string subset) =>
+        group.Destination == plan.Service && group.Subset == subset;
+
+    private static IEnumerable<Comparison> WithThePast(Rollout rollout, IReadOnlyList<Sample.Series> groups)
+    {
+        var baselines = rollout.Baselines.ToDictionary(baseline => baseline.Group);
+        var active = groups.Select(series => series.Group).ToHashSet();
+        return groups
+            .Select(series => series.Group.Route is null
+                ? OfEdges(series, rollout.Scopes[series.Group.Scope], baselines)
+                : OfRoute(series, baselines, active))
+            .OfType<Comparison>();
+    }
+
+    private static Comparison? OfEdges(Sample.Series series, CallScope scope, Dictionary<CallGroup, Baseline> baselines)
+    {
+        var group = series.Group;
+        if (baselines.TryGetValue(group, out var own))
+        {
+            // A change of routes gives each of their destinations other calls than before.
+            var isRerouted = group.Destination is not null && !scope.IsWide;
+            return new(series, own, isRerouted ? ComparisonKind.OtherMix : ComparisonKind.OwnPast);
+        }
+
+        // A datacenter without a baseline had no calls before, or could not be reached.
+        if (group.IsTotal)
+        {
+            var elsewhere = baselines.Values.Where(b => b.Group.IsTotal && b.Group.Scope == group.Scope).MaxBy(b => b.Total.Calls);
+            return elsewhere is null ? null : new(series, elsewhere, ComparisonKind.OtherMix);
+        }
+
+        // In a wide scope a destination is new only if the change is about one caller, and no baseline was dropped at the limit.
+        var isNewDestination = group.Destination is not null
+            && (!scope.IsWide || (scope.Source is not null && baselines.Count < Assessment.MaxBaselines));
+        return isNewDestination && baselines.TryGetValue(new(group.Datacenter, group.Scope), out var total)
+            ? new(series, total, ComparisonKind.OtherMix)
+            : null;
+    }
+
+    /// <summary>
+    /// The destination reports all calls of a route, and callers only those that failed on their side. So a route's failures may arrive
+    /// before its successes, and it is compared only once it has enough of its usual calls.
+    /// </summary>
+    private static Comparison? OfRoute(Sample.Series series, Dictionary<CallGroup, Baseline> baselines, HashSet<CallGroup> active)
+    {
+        var after = CallCounts.Sum(series.Intervals);
+        var own = baselines.GetValueOrDefault(series.Group);
+        if (own is { Total.Calls: >= Assessment.MinCallsBefore } && series.Intervals.Count > RegressionTest.BurstIntervals
+            && ShareOf(own) > MostCalls)
+            return new(series, own, ComparisonKind.OwnPast);
+        if (CallMetric.Failed(after) < NearlyAll)
+            return null;
+
+        // A rewritten route arrives under a new name, while the old one falls silent.
+        var before = own ?? baselines.Values.FirstOrDefault(
+            other => IsSibling(other.Group) && !active.Contains(other.Group) && ShareOf(other) is > SomeCalls and < 2);
+        var exceedsUsualFailures = before is not null && ShareOf(before) > SomeCalls + CallMetric.Failed(before.Total);
+        return exceedsUsualFailures ? new(series, before!, ComparisonKind.OtherMix) : null;
+
+        double ShareOf(Baseline baseline) => after.Calls / baseline.CallsIn(series.Seconds);
+
+        bool IsSibling(CallGroup other) => other with { Route = null } == series.Group with { Route = null };
+    }
+}

@@ -1,0 +1,15 @@
+namespace Konsul.Mesh.Server.Features.Traffic;
+
+/// <summary>The counts of an OutcomeReport in traffic.proto. The numbers are part of the format of <see cref="SeriesRecords"/>.</summary>
+internal enum RequestOutcome
+{
+    Overdue,
+    Late,
+    Unanswered,
+    Unfinished,
+    Retried,
+    Redirects,
+
+    /// <summary>Requests of proxies that are too old to report the other outcomes.</summary>
+    Unexamined,
+}

@@ -1,0 +1,18 @@
+namespace Konsul.Mesh.State.Rollouts;
+
+/// <summary>What happened to calls without making them errors.</summary>
+/// <param name="Unanswered">They waited for a response for 5 s when a report was due, or until their client gave up.</param>
+/// <param name="Unfinished">The same for the end of a response that had begun.</param>
+/// <param name="Retried">A retry saved them from being errors.</param>
+/// <param name="Redirects">The destination answered with a redirect.</param>
+/// <param name="Unexamined">Their proxies are too old to report any of this.</param>
+public readonly record struct CallOutcomes(
+    long Unanswered = 0, long Unfinished = 0, long Retried = 0, long Redirects = 0, long Unexamined = 0)
+{
+    public CallOutcomes Plus(CallOutcomes other) => new(
+        Unanswered + other.Unanswered,
+        Unfinished + other.Unfinished,
+        Retried + other.Retried,
+        Redirects + other.Redirects,
+        Unexamined + other.Unexamined);
+}
