@@ -73,7 +73,7 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     /// </summary>
     private static RegressionTest.Result AllowForDrift(Rollout rollout, Comparison comparison, RegressionTest.Result result)
     {
-        if (rollout.Canary is not { } plan || comparison.Kind == ComparisonKind.Subsets)
+        if (rollout.Canary is not { } plan || !comparison.SpansRelease)
             return result;
         var isSevere = !result.Metric.IsDuration && result.Rise >= RegressionTest.SevereRise;
         var verdict = result.Verdict switch

@@ -3,7 +3,11 @@ using Konsul.Mesh.State.Rollouts;
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>The calls of a group since a step began, and what they are measured against.</summary>
-internal sealed record Comparison(Sample.Series Series, Baseline Baseline, ComparisonKind Kind);
+internal sealed record Comparison(Sample.Series Series, Baseline Baseline, ComparisonKind Kind)
+{
+    /// <summary>Whether the baseline is from before a canary's first step. Each step is another chance for an unrelated burst.</summary>
+    public bool SpansRelease { get; init; }
+}
 
 /// <summary>How a baseline relates to the calls, which decides how small a difference counts.</summary>
 internal enum ComparisonKind

@@ -23,9 +23,8 @@ internal static class Comparisons
             join stable in StableBaselines(rollout) on canary.Group.Datacenter equals stable.Group.Datacenter
             select new Comparison(canary, stable, ComparisonKind.Subsets);
 
-        // Each step is another chance for a burst that has nothing to do with the canary, so failures must outlast one.
         var wholeService = sample.Groups.Where(series => series.Group.Destination is null).ToList();
-        var withBefore = WithThePast(rollout, wholeService).Where(c => c.Series.Intervals.Count > RegressionTest.BurstIntervals);
+        var withBefore = WithThePast(rollout, wholeService).Select(comparison => comparison with { SpansRelease = true });
         return [.. withStable, .. withBefore];
     }
 
@@ -51,9 +50,12 @@ internal static class Comparisons
         var group = series.Group;
         if (baselines.TryGetValue(group, out var own))
         {
-            // A change of routes gives each of their destinations other calls than before.
-            var isRerouted = group.Destination is not null && !scope.IsWide;
-            return new(series, own, isRerouted ? ComparisonKind.OtherMix : ComparisonKind.OwnPast);
+            if (group.Destination is null || scope.IsWide)
+                return new(series, own, ComparisonKind.OwnPast);
+
+            // A change of routes gives each destination other calls than before. One that they have left reports only its slowest ones.
+            var isDrained = series.Calls < SomeCalls * own.CallsIn(series.Seconds);
+            return isDrained ? null : new(series, own, ComparisonKind.OtherMix);
         }
 
         // A datacenter without a baseline had no calls before, or could not be reached.

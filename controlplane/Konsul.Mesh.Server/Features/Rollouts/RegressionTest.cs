@@ -90,7 +90,6 @@ internal static class RegressionTest
     {
         var (series, baseline, kind) = comparison;
         var before = metric.Of(baseline.Total);
-        var after = metric.Of(total);
 
         // An outage that had already begun is not the change's fault.
         var last = metric.Of(baseline.Last);
@@ -100,17 +99,20 @@ internal static class RegressionTest
         var minRise = kind == ComparisonKind.Subsets ? metric.MinRiseBetweenSubsets : metric.MinRise;
         var limit = reference.Rate + Math.Max(minRise, Math.Min(reference.Rate, (1 - reference.Rate) / 2));
 
+        var worstFirst = series.Intervals.Select(metric.Of).OrderByDescending(s => s.Bad - (s.Calls * limit));
+        var withoutBurst = worstFirst.Skip(BurstIntervals).Aggregate(default(Proportion), (sum, s) => sum.Plus(s));
+        var after = comparison.SpansRelease ? withoutBurst : metric.Of(total);
+
         // A caller that always fails may be the first to report, which raises the share of bad calls but not their number.
         var usualBad = baseline.Group == series.Group ? before.Bad * series.Seconds / baseline.Seconds : 0;
-        var isSevere = !metric.IsDuration && after.Bad > 2 * usualBad && Exceeds(after, Math.Max(limit, reference.Rate + SevereRise));
+        var isSevere = !metric.IsDuration && metric.Of(total).Bad > 2 * usualBad
+            && Exceeds(after, Math.Max(limit, reference.Rate + SevereRise));
         return new(metric, isSevere ? Verdict.Regression : MildVerdict(), reference, after);
 
         Verdict MildVerdict()
         {
             if (kind == ComparisonKind.OtherMix)
                 return Verdict.Healthy;
-            var worstFirst = series.Intervals.Select(metric.Of).OrderByDescending(s => s.Bad - (s.Calls * limit));
-            var withoutBurst = worstFirst.Skip(BurstIntervals).Aggregate(default(Proportion), (sum, s) => sum.Plus(s));
             if (Exceeds(withoutBurst, limit))
                 return Verdict.Regression;
             var isWorse = after.Rate > Math.Min(limit, (2 * before.Rate) + minRise);

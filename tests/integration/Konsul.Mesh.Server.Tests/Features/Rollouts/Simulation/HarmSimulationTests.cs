@@ -24,7 +24,7 @@ public sealed class HarmSimulationTests(ITestOutputHelper output)
     {
         var runs = Run(Enumerable.Range(0, 1000).Select(seed => Scenario.Generate(seed, hasHarm: false)));
 
-        foreach (var run in runs.Where(run => !IsKept(run.Rollout)))
+        foreach (var run in runs.Where(run => run.Rollout.Status == RolloutStatus.Reverted))
             output.WriteLine(run.ToString());
         Assert.InRange(runs.Count(run => run.Rollout.Status == RolloutStatus.Reverted), 0, 9);
         Assert.InRange(runs.Count(run => IsKept(run.Rollout)), 900, 1000);
