@@ -17,6 +17,7 @@ internal sealed class CallSampler(
     SampleRequest request, TrafficSnapshot traffic, MeshPolicy policy, string datacenter, TimeSpan reportInterval)
 {
     private const int MaxIntervals = 60;
+    private const int MinSteadyIntervals = 4;
 
     /// <summary>Steady calls can seem to pause for this many intervals: older records are merged, and the newest are on their way.</summary>
     private const int MaxSteadyPause = 4;
@@ -110,7 +111,7 @@ internal sealed class CallSampler(
             longestPause = Math.Max(longestPause, pause);
         }
 
-        var isSteady = intervals.Count > 1 && longestPause <= MaxSteadyPause;
+        var isSteady = intervals.Count >= MinSteadyIntervals && longestPause <= MaxSteadyPause;
         return new(group, [.. intervals.Values.Select(CountsOf)], seconds) { IsSteady = isSteady };
     }
 
