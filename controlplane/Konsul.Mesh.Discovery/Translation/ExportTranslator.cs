@@ -7,6 +7,7 @@ using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.PeeringV1;
+using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 
 namespace Konsul.Mesh.Discovery.Translation;
 
@@ -16,7 +17,7 @@ public static class ExportTranslator
     /// <summary>The healthy instances come first. Checks, node metadata and proxy settings are left out: they may hold secrets.</summary>
     public static SharedService Share(StateView view, string service)
     {
-        var (catalog, resolver) = (view.Catalog, view.Config.Resolver(service));
+        var catalog = view.Catalog;
         var instances =
             from instance in catalog.Instances(service)
             where instance.Kind != ServiceKind.ConnectProxy
@@ -35,9 +36,7 @@ public static class ExportTranslator
                 Meta = { instance.Meta },
             };
 
-        // A Connect-native app does not get the peers' roots.
-        var subset = resolver?.Subsets.GetValueOrDefault(resolver.DefaultSubset);
-        var endpoints = EndpointsTranslator.Translate(view, service, subset, instance => !instance.ConnectNative && !instance.IsProxyless())
+        var endpoints = EndpointsOf(view, service)
             .Where(e => !e.IsDirectOnly).OrderBy(e => e.IsSilent).Select(e => e with { Pod = null, DirectPort = 0, SecondaryAddress = "" });
         var proxy = catalog.ConnectInstances(service).Select(i => i.Proxy).FirstOrDefault(p => p is { Protocol: not ServiceProtocol.Auto });
         return new SharedService
@@ -48,6 +47,9 @@ public static class ExportTranslator
             Endpoints = EndpointsMapping.ToWire(endpoints),
         };
     }
+
+    /// <summary>Whether a peer that may use the service is told of a healthy endpoint.</summary>
+    public static bool HasHealthyEndpoint(StateView view, string service) => EndpointsOf(view, service).Any(EndpointsTranslator.IsHealthy);
 
     /// <summary>Lets the peers of each of a listener's services connect to it.</summary>
     /// <param name="topics">Receives what the result depends on.</param>
@@ -62,5 +64,13 @@ public static class ExportTranslator
                 listener.Exports.Add(
                     new Wire.V1.Listener.Types.Export { Sni = ServiceSni.ForService(service, datacenter, domain), Peer = peer });
         }
+    }
+
+    /// <summary>Those of the default subset. A Connect-native app does not get the peers' roots.</summary>
+    private static IReadOnlyList<Endpoint> EndpointsOf(StateView view, string service)
+    {
+        var resolver = view.Config.Resolver(service);
+        var subset = resolver?.Subsets.GetValueOrDefault(resolver.DefaultSubset);
+        return EndpointsTranslator.Translate(view, service, subset, instance => !instance.ConnectNative && !instance.IsProxyless());
     }
 }

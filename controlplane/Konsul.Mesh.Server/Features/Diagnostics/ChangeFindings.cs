@@ -6,13 +6,17 @@ using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
 
-/// <summary>Finds the config change of the last hour after which an edge's failures rose most.</summary>
+/// <summary>Finds the config change of the last hour after which an edge's failures rose most, among those that can cause them.</summary>
 /// <param name="traffic">The last hour.</param>
 /// <param name="isPrimary">Only the primary datacenter knows the numbers of revisions.</param>
-internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, TrafficSnapshot traffic, bool isPrimary)
+internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, TrafficSnapshot traffic, bool defaultAllow, bool isPrimary)
 {
     private const int MaxCandidates = 50;
     private const long MinuteMs = 60_000;
+
+    /// <summary>Clients cause some 4xx responses at any time, so those must rise more.</summary>
+    private static readonly (FailureKinds Kinds, double MinRise)[] Metrics =
+        [(FailureKinds.All & ~FailureKinds.ClientError, 0.02), (FailureKinds.All, 0.05)];
 
     /// <summary>Several sentences if changes were made within one report interval; none unless calls failed in the last minute.</summary>
     /// <param name="services">The destination, and those that its routes lead to.</param>
@@ -27,9 +31,15 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
         // An undone route led to services that the current ones do not.
         var routed = suspects.SelectMany(c => c.Scopes).Where(s => !s.IsWide && services.Contains(s.Subject)).SelectMany(s => s.Services);
         var edge = new CallScope("", source, [], [.. services.Union(routed)]);
-        var ends = traffic.AllSeries.Where(s => s.Key.Source == source && edge.Reaches(s.Key.Destination, facts.Aliases))
-            .GroupBy(s => s.Key.Inbound).Select(end => end.SelectMany(Intervals).ToList());
-        var rises = ends.SelectMany(intervals => suspects.SelectMany(c => Rises(c.Revision, intervals))).ToList();
+        var reports = traffic.AllSeries.Where(s => s.Key.Source == source && edge.Reaches(s.Key.Destination, facts.Aliases))
+            .Select(s => (s.Key.Inbound, s.Key.Destination, Intervals: Intervals(s))).ToList();
+        var called = facts.Aliases.IdentitiesOf(services[0]).Append(services[0]).ToList();
+        var isRefusedElsewhere =
+            reports.Exists(r => !called.Contains(r.Destination) && r.Intervals.Exists(i => i.Count(FailureKinds.Refused) > 0));
+        var reached = services.Union(reports.Select(r => r.Destination)).ToList();
+        var effects = new ChangeEffects(facts.View, defaultAllow, source, reached, isRefusedElsewhere);
+        var ends = reports.GroupBy(r => r.Inbound).Select(end => end.SelectMany(r => r.Intervals).ToList());
+        var rises = ends.SelectMany(intervals => suspects.SelectMany(c => Rises(c.Revision, intervals, effects))).ToList();
         var steepest = rises.Max(rise => (double?)rise.Size);
         return rises.Where(rise => rise.Size == steepest).DistinctBy(rise => rise.Revision).Take(3).Select(Describe);
 
@@ -37,45 +47,48 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
             (scope.Source is null || scope.IsFrom(source, facts.Aliases)) && services.Any(service => scope.Reaches(service, facts.Aliases));
     }
 
-    private static List<Interval> Intervals(TrafficSnapshot.Series series)
+    private static List<FailureCounts> Intervals(TrafficSnapshot.Series series)
     {
-        var (intervals, stats) = (new List<Interval>(), new TrafficStats());
+        var (intervals, stats) = (new List<FailureCounts>(), new TrafficStats());
         for (var record = series.Read(); record.MoveNext(); stats.Clear())
         {
             record.AddTo(stats, counts: 1, open: 0, rate: 0);
-            intervals.Add(
-                new(record.Start, record.End, stats.Requests + stats.Connections, stats.Errors + stats.Denied, stats.ClientErrors));
+            intervals.Add(FailureCounts.Of(record.Start, record.End, stats));
         }
 
         return intervals.FindAll(interval => interval.Calls > 0);
     }
 
+    /// <summary>The share of calls that failed in one of some ways; null without calls.</summary>
+    private static double? Rate(List<FailureCounts> period, FailureKinds kinds) =>
+        period.Sum(i => i.Calls) is > 0 and var calls ? (double)period.Sum(i => i.Count(kinds)) / calls : null;
+
     /// <summary>A user's text must not pass for advice, whose commands stand in backticks.</summary>
     private static string Quoted(string text) => $"\"{DisplayText.Of(text, 128).Replace('`', '\'').Replace('"', '\'')}\"";
 
-    /// <summary>Compares the minute of calls after a revision with the one before it.</summary>
-    private IEnumerable<Rise> Rises(Revision revision, List<Interval> intervals)
+    /// <summary>Compares the minute of calls after a revision with the one before it, by the failures that it can cause.</summary>
+    private IEnumerable<Rise> Rises(Revision revision, List<FailureCounts> intervals, ChangeEffects effects)
     {
         var (at, now) = (revision.Stamp.Time!.Value.ToUnixTimeMilliseconds(), facts.Now.ToUnixTimeMilliseconds());
         var replaced = facts.View.History.Beside(revision, 1)?.Stamp.Time?.ToUnixTimeMilliseconds() ?? now;
         var (before, after) = (intervals.FindAll(i => i.End <= at), intervals.FindAll(i => i.End > at && i.Start < replaced));
-        if (after.Count == 0)
+        var recent = after.FindAll(i => i.End > now - MinuteMs);
+        if (!recent.Exists(i => i.Count(FailureKinds.All) > 0))
             yield break;
 
         // The interval of the change itself would dilute its effect, in favor of a harmless change just after it.
         after = after.FindAll(i => i.Start >= at) is [_, ..] whole ? whole : after;
         var (first, last) = (after.Min(i => i.End), before.Max(i => (long?)i.End) ?? 0);
-        (Func<Interval, long> Bad, double MinRise)[] metrics = [(i => i.Failed, 0.02), (i => i.Failed + i.ClientErrors, 0.05)];
-        foreach (var (bad, minRise) in metrics)
+        (before, after) = (before.FindAll(i => i.End > last - MinuteMs), after.FindAll(i => i.End < first + MinuteMs));
+        var possible = effects.Of(revision, hadCalls: before.Count > 0);
+        foreach (var (shown, minRise) in Metrics)
         {
-            var rise =
-                new Rise(revision, Rate(before.Where(i => i.End > last - MinuteMs)), Rate(after.Where(i => i.End < first + MinuteMs)));
-            var goesOn = intervals.Exists(i => i.End > now - MinuteMs && i.Start < replaced && bad(i) > i.Calls * minRise);
-            if (goesOn && rise.Size > Math.Max(minRise, Math.Min(rise.Before ?? 0, 0.25)))
-                yield return rise;
-
-            double? Rate(IEnumerable<Interval> period) =>
-                period.Sum(i => i.Calls) is > 0 and var calls ? (double)period.Sum(bad) / calls : null;
+            var kinds = shown & possible;
+            var earlier = Rate(before, kinds) ?? 0;
+            var size = Rate(after, kinds)!.Value - earlier;
+            var goesOn = recent.Exists(i => i.Count(kinds) > i.Calls * minRise);
+            if (goesOn && size > Math.Max(minRise, Math.Min(earlier, 0.25)))
+                yield return new(revision, size, Rate(before, shown), Rate(after, shown));
         }
     }
 
@@ -96,10 +109,6 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
                 : "It has changed again since.");
     }
 
-    private sealed record Interval(long Start, long End, long Calls, long Failed, long ClientErrors);
-
-    private sealed record Rise(Revision Revision, double? Before, double? After)
-    {
-        public double Size => (After ?? 0) - (Before ?? 0);
-    }
+    /// <param name="Size">Counts only the failures that the revision can cause, unlike the two rates.</param>
+    private sealed record Rise(Revision Revision, double Size, double? Before, double? After);
 }

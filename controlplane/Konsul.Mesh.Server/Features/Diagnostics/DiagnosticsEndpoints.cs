@@ -64,7 +64,8 @@ internal sealed class DiagnosticsEndpoints(
             new("proxies", "proxy-certificates", "Proxies renew their certificates", Catalog(() => services.Certificates(leafTtl))),
             new("proxies", "redis", "Proxies that share rate limits reach Redis", Catalog(services.Redis)),
             new("services", "health", "Instances pass their health checks", Catalog(services.Health)),
-            new("services", "upstreams", "Every upstream has an endpoint", Catalog(services.Endpoints)),
+            new("services", "upstreams", "Every upstream has an endpoint",
+                Catalog(() => services.Endpoints().Concat(new PeeringFindings(facts).EmptyExports(Includes)))),
             new("services", "access", "No upstream lacks an intention", Catalog(services.Access)),
             new("services", "gateways", "Gateways are running and configured", Catalog(config.Gateways)),
             new("config", "intentions", "Intentions name registered services", Catalog(config.Intentions)),
@@ -140,7 +141,8 @@ internal sealed class DiagnosticsEndpoints(
         var call = new CallExplainer(facts, source, destination, query);
         await ResolveAsync(facts, [call.Path], context.Aborted);
         var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();
-        var changes = new ChangeFindings(facts, context.Access, traffic.Snapshot(TimeSpan.FromHours(1)), links.PrimaryName is null)
+        var lastHour = traffic.Snapshot(TimeSpan.FromHours(1));
+        var changes = new ChangeFindings(facts, context.Access, lastHour, options.DefaultAllow, links.PrimaryName is null)
             .Preceding(facts.Aliases.Resolve(source, facts.Sees), [destination, .. call.Path.Clusters.Select(c => c.PeeredService)]);
         steps[^1] = (steps[^1].Name, steps[^1].Result with { Details = [.. steps[^1].Result.Details, .. changes] });
         var failed = steps.Where(s => s.Result.Status == Outcome.Error).Select(s => s.Name).FirstOrDefault();

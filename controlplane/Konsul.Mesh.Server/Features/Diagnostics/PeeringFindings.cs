@@ -56,6 +56,21 @@ internal sealed class PeeringFindings(MeshFacts facts)
         }
     }
 
+    /// <summary>Peers call only a service's default subset, whatever its routes and failover do for this mesh's own callers.</summary>
+    public IEnumerable<Finding> EmptyExports(Func<string, bool> includes)
+    {
+        var view = facts.View;
+        var peers = view.Peerings.All.Where(p => p.State != PeeringState.Terminated).Select(p => p.Name).ToHashSet();
+        return
+            from resolver in view.Config.OfKind(ServiceResolver.KindWord).Cast<ServiceResolver>()
+            let service = resolver.Name
+            where resolver.DefaultSubset.Length > 0 && ServiceExports.ConsumersOf(view, service).Any(peers.Contains) && includes(service)
+            where !ExportTranslator.HasHealthyEndpoint(view, service)
+            select Finding.Error(
+                $"Peers call the default subset {resolver.DefaultSubset} of {service}, which has no healthy instance with a sidecar.",
+                $"Change DefaultSubset in the service-resolver of {service}, or start an instance of that subset.").About(service);
+    }
+
     public Finding State(string peer) => facts.View.Peerings.Find(peer)?.State switch
     {
         null => Finding.Error($"There is no peering named {peer}.", HowToPeer),

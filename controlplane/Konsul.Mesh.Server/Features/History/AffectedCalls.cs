@@ -44,6 +44,15 @@ internal static class AffectedCalls
     public static bool IsFrom(this CallScope scope, string source, ServiceAliases aliases) =>
         scope.Source is { } own && (own == source || aliases.IdentitiesOf(own).Contains(source));
 
+    /// <summary>The services that an entry sends calls to; none for null.</summary>
+    public static IEnumerable<string> Links(ConfigEntry? entry) => entry switch
+    {
+        null => [],
+        AttachedRoute route => route.Services(),
+        ServiceResolver resolver => ConfigLinks.Of(resolver).Concat(resolver.PeerTargets()),
+        _ => ConfigLinks.Of(entry),
+    };
+
     private static bool ConfiguresUpstreams(ConfigEntry? entry) =>
         entry is ServiceDefaults and ({ UpstreamConfig: not null } or { TransparentProxy: not null } or { Mode: not "" });
 
@@ -57,14 +66,6 @@ internal static class AffectedCalls
         TerminatingGateway => (version as TerminatingGateway)?.Services.Select(link => link.Name) ?? [],
         ExportedServices => (version as ExportedServices)?.Services.Select(export => export.Name) ?? [],
         _ => [Intention.Everything],
-    };
-
-    private static IEnumerable<string> Links(ConfigEntry? entry) => entry switch
-    {
-        null => [],
-        AttachedRoute route => route.Services(),
-        ServiceResolver resolver => ConfigLinks.Of(resolver).Concat(resolver.PeerTargets()),
-        _ => ConfigLinks.Of(entry),
     };
 
     private static List<string> Reach(StateView view, IEnumerable<string> roots)

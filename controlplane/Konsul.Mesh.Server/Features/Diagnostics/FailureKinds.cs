@@ -1,0 +1,28 @@
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>The ways in which calls fail, as far as traffic reports tell them apart.</summary>
+[Flags]
+internal enum FailureKinds
+{
+    None = 0,
+
+    /// <summary>By an intention or a JWT requirement.</summary>
+    Denied = 1,
+    RateLimited = 2,
+
+    /// <summary>By external authorization.</summary>
+    Unauthorized = 4,
+
+    /// <summary>The caller's proxy had no route or no endpoint.</summary>
+    Unrouted = 8,
+
+    /// <summary>Any other failure, such as a 5xx response or a timeout.</summary>
+    Error = 16,
+
+    /// <summary>Any other 4xx response.</summary>
+    ClientError = 32,
+
+    /// <summary>What a service does to the calls that it does not admit.</summary>
+    Refused = Denied | RateLimited | Unauthorized,
+    All = Refused | Unrouted | Error | ClientError,
+}
