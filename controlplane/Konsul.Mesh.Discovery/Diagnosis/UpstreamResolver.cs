@@ -92,6 +92,16 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
             ConnectTimeout = target.ConnectTimeout,
         })));
 
+    /// <summary>The settings of a sidecar's or an xDS agent's own service, as it receives them; null if they are invalid.</summary>
+    public InboundListener? Inbound(ServiceInstance proxy)
+    {
+        var translation = ProxyTranslator.Translate(view, proxy.Node, proxy.Id, options, _cache, supportsDirectory: true);
+        return translation?.Resources.Of(Wire.V1.ResourceType.Listener).GetValueOrDefault(ResourceNames.Inbound) is { } resource
+            && ListenerMapping.TryRead(resource.Name, resource.Wire.Body, out var listener) is null
+            ? listener!.Inbound
+            : null;
+    }
+
     public bool IsTransparent(ServiceInstance proxy) =>
         SpecOf(proxy) is { } spec && CaptureTranslator.Of(view.Config, spec.Service, proxy.Proxy!) is not null;
 

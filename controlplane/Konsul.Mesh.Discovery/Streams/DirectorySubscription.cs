@@ -47,6 +47,10 @@ internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList
 
     public IEnumerable<string> Unreadable => _tracker?.Unreadable ?? [];
 
+    /// <summary>The subscribed names that are in the directory. From any thread.</summary>
+    public IEnumerable<string> Loaded =>
+        _tracker?.Directory is { } directory ? _subscribed.Where(service => directory.Find(service) is not null) : [];
+
     private bool IsUrgent => _hasNewNames || _refresh.Requested != _refresh.Served || _waiter?.IsUrgent != false;
 
     private TimeSpan DelayLeft => TimeSpan.FromTicks(Math.Max(0, (_delay.Length - context.Time.GetElapsedTime(_delay.Since)).Ticks));

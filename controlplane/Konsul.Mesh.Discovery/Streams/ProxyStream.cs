@@ -64,6 +64,7 @@ internal sealed class ProxyStream(
             Features = ProxyFeatures.Resolve(proxy.Features, sendsHost: proxy.Host.Length > 0),
             SettingErrors = [.. errors[false]],
             UnreadableClusters = (translation?.Unreadable ?? []).Union(_directory?.Unreadable ?? []),
+            LoadedServices = _directory?.Loaded ?? [],
         };
     }
 

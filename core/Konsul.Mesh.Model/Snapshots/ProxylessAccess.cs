@@ -57,7 +57,7 @@ public static class ProxylessAccess
     /// <summary>The inbound settings that do not apply.</summary>
     public static IEnumerable<SettingError> Errors(ProxySnapshot snapshot)
     {
-        var (policy, inbound) = (snapshot.Intentions, snapshot.Inbound);
+        var policy = snapshot.Intentions;
         var conditions = policy.Sources.Append(Intention.Everything).Select(policy.Decide).SelectMany(Untestable)
             .Concat(snapshot.RateLimits.Values.SelectMany(p => p.Limits).Where(l => DeniedBy(l) is not null)
                 .Select(l => $"the rate limit {l.Name}"));
@@ -65,18 +65,21 @@ public static class ProxylessAccess
             yield return Error(untestable, "A proxyless server cannot evaluate it, and denies the calls that depend on it.");
         if (!snapshot.Exports.IsEmpty)
             yield return Error("exported-services", "A proxyless server accepts no calls from peers.");
-        var ignored = ProxylessRoutes.Named(
-            (!snapshot.RateLimits.IsEmpty, "rate limits"),
-            (inbound?.MaxConnections > 0, "MaxInboundConnections"),
-            (inbound?.ConnectTimeout.Ticks > 0, "LocalConnectTimeoutMs"),
-            (inbound?.RequestTimeout.Ticks > 0, "LocalRequestTimeoutMs"),
-            (inbound is { IsPermissive: true }, "permissive mTLS"),
-            (inbound is { Exposed.IsEmpty: false }, "Expose"));
+        var ignored = Ignored(snapshot.Inbound, hasRateLimits: !snapshot.RateLimits.IsEmpty);
         if (ignored.Count > 0)
             yield return Error(string.Join(", ", ignored), "A proxyless server does not apply it.");
 
         SettingError Error(string setting, string reason) => new(SettingError.Proxyless, setting, reason) { Service = snapshot.Service };
     }
+
+    /// <summary>The inbound settings that have no effect.</summary>
+    public static IReadOnlyList<string> Ignored(InboundListener? inbound, bool hasRateLimits) => ProxylessRoutes.Named(
+        (hasRateLimits, "rate limits"),
+        (inbound?.MaxConnections > 0, "MaxInboundConnections"),
+        (inbound?.ConnectTimeout.Ticks > 0, "LocalConnectTimeoutMs"),
+        (inbound?.RequestTimeout.Ticks > 0, "LocalRequestTimeoutMs"),
+        (inbound is { IsPermissive: true }, "permissive mTLS"),
+        (inbound is { Exposed.IsEmpty: false }, "Expose"));
 
     internal static string PortableOrAny(string pathRegex) => PortableRegex.Is(pathRegex) ? pathRegex : "";
 

@@ -48,12 +48,15 @@ public static class ProxylessRoutes
     public static IReadOnlyList<string> Ignored(IEnumerable<RouteRule> rules, IEnumerable<Cluster> clusters) =>
         [.. rules.SelectMany(Ignored).Concat(clusters.SelectMany(Ignored)).Distinct()];
 
+    /// <summary>The settings for all of an app's traffic that have no effect.</summary>
+    public static IReadOnlyList<string> Ignored(InboundListener? own) => Named(
+        (own is { AccessLogs.Enabled: true }, "AccessLogs"),
+        (own is { Capture.MeshOnly: true }, "MeshDestinationsOnly"));
+
     /// <summary>The settings that do not apply to the services in a snapshot.</summary>
     public static IEnumerable<SettingError> Errors(ProxySnapshot snapshot)
     {
-        var general = Named(
-            (snapshot.Inbound is { AccessLogs.Enabled: true }, "AccessLogs"),
-            (snapshot.Inbound is { Capture.MeshOnly: true }, "MeshDestinationsOnly"));
+        var general = Ignored(snapshot.Inbound);
         if (general.Count > 0)
             yield return new(SettingError.Proxyless, string.Join(", ", general), "No proxy sees the traffic of a proxyless app.");
         foreach (var clusters in snapshot.Clusters.Values.GroupBy(c => c.Service).OrderBy(c => c.Key, StringComparer.Ordinal))
