@@ -49,4 +49,7 @@ internal static class PeerCallKind
 
     /// <summary>Lists a server's discovery streams that rejected their last update.</summary>
     public const ushort ListNacks = ClusterNode.FirstHostKind + 14;
+
+    /// <summary>Lists the services that the proxyless clients on a server's streams have dialed, as JSON.</summary>
+    public const ushort ListDialed = ClusterNode.FirstHostKind + 15;
 }

@@ -9,6 +9,8 @@ internal sealed record RolloutView(JsonNode Json)
 {
     public const string Feature = "rollouts";
 
+    private const string HowToOverride = "To make the change anyway, write its entries without a guard.";
+
     public string Id => TableView.Printable(Json.Text("ID"));
 
     public string ShortId => Id.Split('-')[0];
@@ -42,6 +44,7 @@ internal sealed record RolloutView(JsonNode Json)
     /// <summary>The status with its reason, the evidence, and what became of the change.</summary>
     public IEnumerable<string> Outcome => Status switch
     {
+        "planned" when Evidence.Any() => ["Dry run: the servers would refuse this change.", .. Evidence, HowToOverride],
         "planned" => ["Dry run: nothing was written."],
         "unchanged" => ["Nothing to change."],
         "running" => [$"Rollout {ShortId} is running: {Progress}", .. Evidence],
@@ -62,6 +65,9 @@ internal sealed record RolloutView(JsonNode Json)
         Message = TableView.PrintableLines(Outcome).TrimEnd(),
     };
 
+    /// <summary>The servers end a rollout as it starts, without a write, if they can tell that it would fail calls.</summary>
+    private bool IsRefused => Status == "reverted" && Json.Text("EndedAt") is { Length: > 0 } ended && ended == Json.Text("StartedAt");
+
     private IEnumerable<string> Evidence =>
         Json.Items("Evidence").Select(e => $"  {(e.IsTrue("Regressed") ? "regressed" : "observed"),-9}  {e.Text("Message")}");
 
@@ -69,6 +75,8 @@ internal sealed record RolloutView(JsonNode Json)
     {
         get
         {
+            if (IsRefused)
+                return [HowToOverride];
             if (Json.IsTrue("Restored"))
                 return Json.Items("Entries").Select(e => $"{(e.IsTrue("Kept") ? "Kept" : "Restored")} {KeyOf(e)}.");
             return Status is "passed" or "promoted"

@@ -64,6 +64,8 @@ internal sealed class RolloutEndpoints(ServerContext server, RolloutPlanner plan
             : authors.Find(r => r.Status is RolloutStatus.Inconclusive or RolloutStatus.Failed && now - r.EndedAt < RetryPeriod);
     }
 
+    private static Rollout AsDryRun(Rollout rollout) => rollout with { Status = RolloutStatus.Planned, IsRestored = false, EndedAt = null };
+
     private async Task ListAsync(ApiContext context)
     {
         var rollouts = (await server.Queries.ViewAsync(context)).Rollouts.All
@@ -113,7 +115,7 @@ internal sealed class RolloutEndpoints(ServerContext server, RolloutPlanner plan
         if (view.Rollouts.Find(request.Id) is not null)
         {
             var earlier = Find(context, view, request.Id);
-            if (!RepeatedRequest.Matches(earlier, request, entries, view))
+            if (!RepeatedRequest.Matches(earlier, request, entries, view) && !await IsRefusedAgainAsync(earlier))
                 throw new ApiException(409, $"The ID {request.Id} belongs to a rollout of another change. Use a new ID.");
             await RespondAsync(context, earlier);
             return;
@@ -152,7 +154,18 @@ internal sealed class RolloutEndpoints(ServerContext server, RolloutPlanner plan
         if (!isDryRun)
             await _state.ProposeAsync(command, context.Aborted);
         ConfigEndpoints.Warn(context, after, changed);
-        await RespondAsync(context, isDryRun ? command.Rollout with { Status = RolloutStatus.Planned } : command.Rollout);
+        await RespondAsync(context, isDryRun ? AsDryRun(command.Rollout) : command.Rollout);
+
+        // A refused change has no revisions to compare the request with.
+        async Task<bool> IsRefusedAgainAsync(Rollout earlier)
+        {
+            var writes = entries.FindAll(Differs);
+            var hasSameEntries = writes.Select(e => (e.Kind, e.Name)).ToHashSet().SetEquals(earlier.Entries.Select(e => (e.Kind, e.Name)));
+            if (!ForecastSteps.IsRefused(earlier) || (earlier.Canary, request.Canary) is not (null, null) || !hasSameEntries)
+                return false;
+            var (again, _) = await planner.PlanAsync(earlier, writes, view, context.Aborted);
+            return again.Changes is null;
+        }
 
         bool Differs(ConfigEntry entry) => !EntryContent.AreSame(view.Config.Find(entry.Kind, entry.Name), entry);
     }

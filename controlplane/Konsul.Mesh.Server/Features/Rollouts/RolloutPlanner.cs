@@ -19,13 +19,13 @@ using Konsul.Mesh.State.Rollouts;
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>Validates and rehearses a change, and measures the time before it.</summary>
-internal sealed class RolloutPlanner(ServerContext server, SampleCollector samples, DiscoveryOptions discovery)
+internal sealed class RolloutPlanner(ServerContext server, SampleCollector samples, ForecastCollector forecasts, DiscoveryOptions discovery)
 {
     private bool DefaultAllow => server.Settings.DefaultIntention == IntentionAction.Allow;
 
     /// <param name="rollout">With the user's settings.</param>
     /// <param name="entries">Authorized; at least one.</param>
-    /// <returns>The command that starts it, and the state that this leads to.</returns>
+    /// <returns>The command that starts it, or records its refusal, and the state with the change.</returns>
     public async Task<(SetRollout Command, StateView After)> PlanAsync(
         Rollout rollout, List<ConfigEntry> entries, StateView before, CancellationToken cancellation)
     {
@@ -47,9 +47,15 @@ internal sealed class RolloutPlanner(ServerContext server, SampleCollector sampl
             Entries = [.. versions.Select(v => new RolloutEntry(v.Next.Kind, v.Next.Name, v.Old?.ModifyIndex ?? 0, v.Old))],
             Scopes = [.. scopes],
         };
-        rollout = Rehearse(rollout, before, after, await samples.ObservedAsync(rollout, cancellation));
         if (rollout.Canary is { } plan)
             RequireInstances(plan, after);
+
+        var (observing, forecasting) = (samples.ObservedAsync(rollout, cancellation), ForecastAsync(rollout, before, after, cancellation));
+        await Task.WhenAll(observing, forecasting);
+        var forecast = await forecasting;
+        rollout = Rehearse(rollout, before, after, await observing);
+        if (forecast.IsHarmful)
+            return (ForecastSteps.Refuse(rollout, forecast, server.Time.GetUtcNow()), after);
 
         var sample = await samples.BeforeAsync(rollout, after, cancellation);
         var now = server.Time.GetUtcNow();
@@ -59,7 +65,7 @@ internal sealed class RolloutPlanner(ServerContext server, SampleCollector sampl
         {
             Baselines = rollout.Canary is null ? Assessment.BaselinesOf(sample) : Assessment.BaselinesOfCanary(sample),
             KnownNacks = [.. sample.Nacks.Select(nack => nack.Group.Source!).Distinct()],
-            Notes = [.. sample.Notes],
+            Notes = [.. sample.Notes, .. forecast.Notes],
             StartedAt = now,
             StepStartedAt = now,
         };
@@ -71,6 +77,14 @@ internal sealed class RolloutPlanner(ServerContext server, SampleCollector sampl
         from service in rollout.Entries.Select(entry => entry.Name).Distinct()
         from subset in EmptySubsets(service, view)
         select $"Calls now go to the subset {subset} of {service}, which has no healthy instance in {server.Datacenter}";
+
+    /// <summary>A canary is judged by the state after its promotion, which also moves the peers.</summary>
+    private Task<Forecast> ForecastAsync(Rollout rollout, StateView before, StateView after, CancellationToken cancellation)
+    {
+        var promotion = RolloutSteps.Promote(rollout, after.Config, rollout.StartedAt);
+        var final = promotion.Changes is { } changes ? StateStore.Preview(after, changes).View : null;
+        return forecasts.OfAsync(promotion.Rollout.Entries, before, final ?? after, cancellation);
+    }
 
     private void RequireInstances(CanaryPlan plan, StateView after)
     {

@@ -17,8 +17,12 @@ internal sealed class RolloutsModule
     public RolloutsModule(ServerContext server, TrafficStore traffic, DiscoveryService discovery, DatacenterLinks links, ApiSettings api)
     {
         var samples = new SampleCollector(server, traffic, discovery, links);
-        (_server, Supervisor) = (server, new RolloutSupervisor(server, traffic, samples, api));
-        server.Map(samples, new RolloutEndpoints(server, new(server, samples, discovery.Options), new(Supervisor, server.Time)));
+        var dialed = new DialedServices(server, discovery);
+        var forecasts = new ForecastCollector(server, traffic, dialed, discovery.Options, links);
+        var planner = new RolloutPlanner(server, samples, forecasts, discovery.Options);
+        (_server, Supervisor) = (server, new RolloutSupervisor(server, traffic, samples, forecasts, api));
+        server.Map(samples, forecasts, new RolloutEndpoints(server, planner, new(Supervisor, server.Time)));
+        server.PeerCalls.Add(PeerCallKind.ListDialed, _ => dialed.OnCall());
         server.PeerCalls.Add(PeerCallKind.ListNacks, _ => samples.OwnNacks().ToByteArray());
     }
 
