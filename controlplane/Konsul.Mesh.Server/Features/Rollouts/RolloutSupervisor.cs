@@ -9,7 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>Advances the running rollouts on the leader. It holds no state that another leader would need.</summary>
-internal sealed class RolloutSupervisor(ServerContext server, TrafficStore traffic, SampleCollector samples, ApiSettings api)
+internal sealed class RolloutSupervisor(
+    ServerContext server, TrafficStore traffic, SampleCollector samples, ForecastCollector forecasts, ApiSettings api)
 {
     /// <summary>After an outage of this length, or the restore of an old snapshot, the baseline no longer describes the traffic.</summary>
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(30);
@@ -36,6 +37,7 @@ internal sealed class RolloutSupervisor(ServerContext server, TrafficStore traff
     {
         if (await DecideAsync(rollout, tenure, cancellation) is not { } command)
             return;
+        command = await forecasts.ReviewAsync(rollout, command, cancellation);
         var result = await server.State.TryProposeAsync(command, cancellation);
         if (result.Failure == ApplyFailure.Invalid)
         {
