@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.Peerings;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
@@ -20,14 +21,22 @@ internal sealed record CatalogService(int Instances, int Healthy, int Meshed, st
         .Where(g => g.Key != Names.ServerService)
         .ToDictionary(g => g.Key, g => Of(catalog, [.. g]));
 
+    /// <summary>Of a peer's instances, those that it offers to this mesh's proxies count as meshed.</summary>
+    public static CatalogService Of(ImportedService import) =>
+        Of([.. import.Instances.Select(instance => instance.Status)], import.Endpoints.Length, isGateway: false);
+
     private static CatalogService Of(CatalogView catalog, List<ServiceInstance> all)
     {
         var own = all.FindAll(i => i.Kind != ServiceKind.ConnectProxy) is { Count: > 0 } apps ? apps : all;
-        var statuses = own.ConvertAll(i => catalog.StatusOf(i.Node, i.Id));
+        var meshed = all.Count(i => i.Kind != ServiceKind.Typical || (i.ConnectNative && !i.IsProxyless()));
+        var isGateway = all.Exists(i => i.Kind is not (ServiceKind.Typical or ServiceKind.ConnectProxy));
+        return Of(own.ConvertAll(i => catalog.StatusOf(i.Node, i.Id)), meshed, isGateway);
+    }
+
+    private static CatalogService Of(List<CheckStatus> statuses, int meshed, bool isGateway)
+    {
         var healthy = statuses.Count(s => s != CheckStatus.Critical);
-        return new CatalogService(
-            own.Count, healthy, all.Count(i => i.Kind != ServiceKind.Typical || (i.ConnectNative && !i.IsProxyless())),
-            healthy == 0 ? "critical" : statuses.TrueForAll(s => s == CheckStatus.Passing) ? "passing" : "warning",
-            all.Exists(i => i.Kind is not (ServiceKind.Typical or ServiceKind.ConnectProxy)));
+        var health = healthy == 0 ? "critical" : statuses.TrueForAll(s => s == CheckStatus.Passing) ? "passing" : "warning";
+        return new CatalogService(statuses.Count, healthy, meshed, health, isGateway);
     }
 }

@@ -90,13 +90,26 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
         }));
     }
 
+    /// <summary>The traffic in each step, and the total of the same calls.</summary>
     private Task SeriesAsync(ApiContext context)
     {
         var (scope, snapshot) = (Scope(context), Snapshot(context, 15));
+        var subset = TrafficQuery.Subset(context);
+        if (subset is not null && scope.To is null)
+            throw TrafficQuery.Invalid("subset", subset, "needs the parameter to, which names its service");
+
+        // Only a caller knows the subset. It could claim anything, so it counts only if the token may read it.
+        bool Includes(string source, string destination) =>
+            scope.Includes(source, destination) && (subset is null || scope.CanRead(source));
+        Reporter ReporterOf(string source, string destination) => subset is null ? scope.ReporterOf(source, destination) : Reporter.Source;
+
         var window = scope.Window(snapshot);
-        var (step, points) = snapshot.Points(scope.Includes, scope.ReporterOf);
+        var (step, points) = snapshot.Points(Includes, ReporterOf, subset);
+        var edges = snapshot.Edges(Includes, ReporterOf).Where(edge => subset is null || edge.Subset == subset);
         return RespondAsync(context, window, w =>
         {
+            w.WriteNonEmpty("Subset", subset ?? "");
+            TrafficStats.Sum(edges).Write(w, "Total");
             w.WriteNumber("StepSeconds", step / 1000);
             w.WriteObjects("Points", points, point =>
             {
@@ -127,7 +140,7 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
     }
 
     private TrafficScope Scope(ApiContext context, string either = "service") =>
-        new(context, Catalog(), new ServiceAliases(state.View), either);
+        new(context, Catalog(), state.View, either);
 
     private TrafficSnapshot Snapshot(ApiContext context, int defaultMinutes) =>
         store.Snapshot(TrafficQuery.Window(context) ?? TimeSpan.FromMinutes(defaultMinutes));

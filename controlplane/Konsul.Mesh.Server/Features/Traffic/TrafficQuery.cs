@@ -26,6 +26,14 @@ internal static class TrafficQuery
     };
 
     /// <returns>Null if absent.</returns>
+    public static string? Subset(ApiContext context) => context.Query.Value("subset") switch
+    {
+        "" => null,
+        var name when Names.CheckName(name) is { } reason => throw Invalid("subset", name, reason),
+        var name => name,
+    };
+
+    /// <returns>Null if absent.</returns>
     public static int? Number(ApiContext context, string parameter, int minimum, int maximum) => context.Query.Value(parameter) switch
     {
         "" => null,

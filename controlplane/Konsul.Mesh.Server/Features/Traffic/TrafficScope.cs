@@ -1,6 +1,8 @@
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Egress;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Peerings;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
@@ -9,17 +11,18 @@ internal sealed class TrafficScope
 {
     private readonly ApiContext _context;
     private readonly Dictionary<string, CatalogService> _catalog;
+    private readonly PeeringView _peerings;
     private readonly Dictionary<string, bool> _readable = new() { [""] = false };
     private readonly List<string> _named;
 
     /// <param name="catalog">From <see cref="CatalogService.All"/>.</param>
-    /// <param name="aliases">Pods call under their identity, whichever Service selects them.</param>
+    /// <param name="view">For the imports, and for aliases: pods call under their identity, whichever Service selects them.</param>
     /// <param name="either">The parameter that names a service at either end.</param>
-    public TrafficScope(ApiContext context, Dictionary<string, CatalogService> catalog, ServiceAliases aliases, string either = "service")
+    public TrafficScope(ApiContext context, Dictionary<string, CatalogService> catalog, StateView view, string either = "service")
     {
-        (_context, _catalog) = (context, catalog);
+        (_context, _catalog, _peerings) = (context, catalog, view.Peerings);
         Service = TrafficQuery.Service(context, either);
-        From = TrafficQuery.Service(context, "from") is { } from ? aliases.Resolve(from, context.Sees) : null;
+        From = TrafficQuery.Service(context, "from") is { } from ? new ServiceAliases(view).Resolve(from, context.Sees) : null;
         To = TrafficQuery.Service(context, "to");
         _named = [.. new[] { Service, From, To }.OfType<string>()];
     }
@@ -35,8 +38,19 @@ internal sealed class TrafficScope
 
     public bool Lists(string service) => _named.Count > 0 || (IsInNamespace(service) && CanRead(service));
 
-    public CatalogService Describe(string service) =>
-        _catalog.TryGetValue(service, out var known) && CanRead(service) ? known : CatalogService.Unknown;
+    public CatalogService Describe(string service)
+    {
+        if (!PeeredName.IsPeered(service))
+            return _catalog.TryGetValue(service, out var known) && CanRead(service) ? known : CatalogService.Unknown;
+
+        // As in the catalog, an import is read with the rules for its name.
+        var import = _context.Sees.Service(PeeredName.ServiceOf(service)) ? _peerings.Import(service) : null;
+        return import is null ? CatalogService.Unknown : CatalogService.Of(import);
+    }
+
+    public bool CanRead(string service) =>
+        _readable.TryGetValue(service, out var readable) ? readable
+        : _readable[service] = !IsOutside(service) && _context.Sees.Service(service);
 
     /// <summary>An edge is visible if the token may read one of its ends.</summary>
     public bool Includes(string source, string destination) =>
@@ -69,7 +83,7 @@ internal sealed class TrafficScope
         var ends = snapshot.Ends(Includes);
 
         // To a token that may not read it, a service is as unknown as one that does not exist.
-        var unknown = _named.FindAll(s => !ends.Contains(s) && Describe(s).Instances == 0);
+        var unknown = _named.FindAll(s => !ends.Contains(s) && Describe(s) == CatalogService.Unknown);
         if (unknown.Count > 0 && snapshot.Ends((source, destination) => CanRead(source) || CanRead(destination)) is var visible
             && unknown.Find(s => !visible.Contains(s)) is { } missing)
         {
@@ -92,8 +106,4 @@ internal sealed class TrafficScope
 
     /// <summary>A host outside the mesh or a peer's service is in no namespace: only those who read the other end see it.</summary>
     private static bool IsOutside(string service) => ExternalHost.IsAuthority(service) || PeeredName.IsPeered(service);
-
-    private bool CanRead(string service) =>
-        _readable.TryGetValue(service, out var readable) ? readable
-        : _readable[service] = !IsOutside(service) && _context.Sees.Service(service);
 }
