@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { count } from '../lib/format';
 import { Icon, IconButton } from './Icon';
+import { useStacking } from './useStacking';
 
 export interface Column<T> {
   header: string;
@@ -36,6 +37,7 @@ export function Table<T>({ label, columns, rows, rowKey, empty, pageSize = 50 }:
     const value = columns.find((column) => column.header === order.header)?.sort;
     return value ? rows.toSorted((a, b) => compare(value(a), value(b), order.direction)) : rows;
   }, [rows, order]);
+  const container = useStacking();
   if (rows.length === 0) return <>{empty}</>;
 
   const lastPage = Math.ceil(rows.length / pageSize) - 1;
@@ -55,17 +57,16 @@ export function Table<T>({ label, columns, rows, rowKey, empty, pageSize = 50 }:
       </th>
     );
   };
+  const cell = (column: Column<T>, row: T) => (
+    <td key={column.header} class={classOf(column)} data-label={column.header}>{column.cell(row)}</td>
+  );
 
   return (
     <>
-      <div class="table-scroll" role="group" aria-label={label} tabIndex={0}>
+      <div ref={container} class="table-scroll" role="group" aria-label={label} tabIndex={0}>
         <table aria-label={label}>
           <thead><tr>{columns.map(heading)}</tr></thead>
-          <tbody>
-            {shown.map((row) => (
-              <tr key={rowKey(row)}>{columns.map((column) => <td key={column.header} class={classOf(column)}>{column.cell(row)}</td>)}</tr>
-            ))}
-          </tbody>
+          <tbody>{shown.map((row) => <tr key={rowKey(row)}>{columns.map((column) => cell(column, row))}</tr>)}</tbody>
         </table>
       </div>
       {lastPage > 0 && (
