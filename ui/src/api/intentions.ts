@@ -1,4 +1,4 @@
-import type { Named } from '../lib/names';
+import { qualify, split, splitPeer, withPeer, type Named } from '../lib/names';
 import { withParams } from '../lib/url';
 import { serviceUrl, type ConfigEntry } from './catalog';
 import { send } from './client';
@@ -14,10 +14,19 @@ export interface Permission {
 }
 
 export interface Source extends Named {
+  Peer?: string;
   Action?: Action;
   Permissions?: Permission[];
   Description?: string;
   Precedence?: number;
+}
+
+/** [NAMESPACE/]NAME[@PEER]. */
+export const sourceName = (source: Source) => withPeer(qualify(source), source.Peer);
+
+export function splitSource(name: string): Pick<Source, 'Name' | 'Namespace' | 'Peer'> {
+  const { service, peer } = splitPeer(name);
+  return { ...split(service), Peer: peer || undefined };
 }
 
 export interface IntentionsEntry extends ConfigEntry {

@@ -7,6 +7,9 @@ export const count = (value: number) => whole.format(value);
 
 export const plural = (value: number, noun: string, nouns = `${noun}s`) => `${count(value)} ${value === 1 ? noun : nouns}`;
 
+/** "Client errors" for "client-errors". */
+export const sentenceCase = (name: string) => name.charAt(0).toUpperCase() + name.slice(1).replace(/[-_]/g, ' ');
+
 export function rate(value: number): string {
   if (value >= 999_500) return `${significant(value / 1e6)}M`;
   if (value >= 999.5) return `${significant(value / 1e3)}k`;

@@ -12,6 +12,16 @@ export function split(qualified: string): Required<Named> {
   return slash > 0 ? { Name: qualified.slice(slash + 1), Namespace: qualified.slice(0, slash) } : { Name: qualified, Namespace: 'default' };
 }
 
+/** A peer's service is "web@east". The peer is empty for a service of this mesh. */
+export const withPeer = (service: string, peer = '') => (peer ? `${service}@${peer}` : service);
+
+export function splitPeer(name: string) {
+  const [, service = name, peer = ''] = /^(.*)@([^@]+)$/.exec(name) ?? [];
+  return { service, peer };
+}
+
+export const isPeered = (name: string) => splitPeer(name).peer !== '';
+
 /** Whether every word of the search occurs in one of the texts. */
 export function matches(search: string, ...texts: string[]): boolean {
   const text = texts.join(' ').toLowerCase();

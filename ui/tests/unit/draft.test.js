@@ -34,6 +34,13 @@ test('editing a rule replaces its path and keeps its headers', () => {
     { PathExact: '/b', Methods: ['POST'], Header: [{ Name: 'x-role', Exact: 'guest' }] });
 });
 
+test('a peer’s source is shown and written with its peer', () => {
+  const source = sourceDraft({ Name: 'web', Namespace: 'shop', Peer: 'west', Action: 'allow' });
+  assert.equal(source.name, 'shop/web@west');
+  const sources = written([source, { ...source, name: 'web' }, newSource('*@east')]).entry.Sources;
+  assert.deepEqual(sources.map(({ Name, Peer }) => [Name, Peer]), [['web', 'west'], ['web', undefined], ['*', 'east']]);
+});
+
 test('a bare source name does not inherit the namespace of the entry', () => {
   assert.deepEqual(written([newSource('web')]).entry.Sources, [{ Name: 'web', Namespace: 'default', Action: 'allow' }]);
 });

@@ -104,7 +104,7 @@ function NewIntention() {
       </Form>
       <p class="card-note">
         Write <code>web</code> for the default namespace, <code>prod/web</code> for another, <code>prod/*</code> for all services of a
-        namespace, or <code>*/*</code> for every service.
+        namespace, or <code>*/*</code> for every service. A peer’s service is <code>web@east</code>.
       </p>
     </div>
   );

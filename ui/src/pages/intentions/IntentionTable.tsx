@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { kubernetesOwner } from '../../api/catalog';
-import type { IntentionsEntry, Permission, Source, Verdict } from '../../api/intentions';
+import { sourceName, type IntentionsEntry, type Permission, type Source, type Verdict } from '../../api/intentions';
 import { editorHref } from '../../app/router';
 import { ServiceLink } from '../../components/Stats';
 import { Badge } from '../../components/Status';
@@ -16,7 +16,7 @@ interface Row {
 }
 
 export const flatten = (entries: IntentionsEntry[]): Row[] =>
-  entries.flatMap((entry) => entry.Sources.map((stored) => ({ source: qualify(stored), destination: qualify(entry), stored, entry })));
+  entries.flatMap((entry) => entry.Sources.map((stored) => ({ source: sourceName(stored), destination: qualify(entry), stored, entry })));
 
 export function VerdictBadge({ verdict }: { verdict: Verdict }) {
   if (verdict === 'undetermined') return <Badge tone="warning" icon="warning">Depends</Badge>;

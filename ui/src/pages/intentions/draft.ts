@@ -1,5 +1,7 @@
-import type { Action, Change, IntentionsEntry, Permission, Source } from '../../api/intentions';
-import { qualify, split } from '../../lib/names';
+import {
+  sourceName, splitSource, type Action, type Change, type IntentionsEntry, type Permission, type Source,
+} from '../../api/intentions';
+import { split } from '../../lib/names';
 
 // A draft holds what the form edits, beside the stored object that it came from. Writing it overlays the edits on that object, so
 // fields that the form does not show survive.
@@ -34,14 +36,14 @@ export function ruleDraft(stored: Permission = { Action: 'allow', HTTP: { PathPr
 
 export const sourceDraft = (stored: Source): SourceDraft => ({
   id: nextId++,
-  name: qualify(stored),
+  name: sourceName(stored),
   mode: stored.Action ?? 'l7',
   description: stored.Description ?? '',
   rules: stored.Permissions?.map((permission) => ruleDraft(permission)) ?? [],
   stored,
 });
 
-export const newSource = (name = '') => sourceDraft({ ...split(name), Action: 'allow' });
+export const newSource = (name = '') => sourceDraft({ ...splitSource(name), Action: 'allow' });
 
 function toPermission({ action, match, path, methods, stored }: RuleDraft): Permission {
   const list = methods.toUpperCase().split(/[\s,]+/).filter(Boolean);
@@ -52,7 +54,7 @@ function toPermission({ action, match, path, methods, stored }: RuleDraft): Perm
 
 const toSource = ({ name, mode, description, rules, stored }: SourceDraft): Source => ({
   ...stored,
-  ...split(name.trim()),
+  ...splitSource(name.trim()),
   Action: mode === 'l7' ? undefined : mode,
   Permissions: mode === 'l7' ? rules.map(toPermission) : undefined,
   Description: description || undefined,
@@ -66,7 +68,7 @@ export const toChange = (destination: string, stored: IntentionsEntry | null, so
 });
 
 const meaning = (sources: Source[]) =>
-  sources.map((source) => JSON.stringify([qualify(source), source.Action, source.Permissions])).sort().join();
+  sources.map((source) => JSON.stringify([sourceName(source), source.Action, source.Permissions])).sort().join();
 
 /** Whether both lists decide alike, whatever their order, descriptions and generated fields. */
 export const decideAlike = (a: Source[], b: Source[]) => meaning(a) === meaning(b);
