@@ -21,6 +21,20 @@ test('an idle mesh is arranged again once traffic starts', () => {
   assert.ok(positions.get('c').x < positions.get('b').x && positions.get('b').x < positions.get('a').x);
 });
 
+test('idle services are placed below every link', () => {
+  const { positions, routes } = arrange([...'abcwxyz'], links('ab', 'bc', 'ac', 'ca', 'ba', 'cb'), cards);
+  const lowest = Math.max(...[...routes.values()].flat().map(({ y }) => y));
+  for (const id of 'wxyz') assert.ok(positions.get(id).y - lowest > cards.card.height, id);
+});
+
+test('an idle card makes way for a new link, once', () => {
+  const first = arrange([...'abc'], links('ab', 'bc'), cards);
+  const { positions } = arrange([...'abc'], links('ac'), cards, first);
+  assert.ok(positions.get('b').y - positions.get('a').y > cards.card.height);
+  const before = structuredClone(positions);
+  assert.deepEqual(arrange([...'abc'], links('ac'), cards, first).positions, before);
+});
+
 test('a deep mesh on a narrow screen runs from top to bottom', () => {
   assert.ok(arrange([...'abcd'], links('ab', 'bc', 'cd'), { ...cards, viewport: { width: 340, height: 500 } }).vertical);
 });

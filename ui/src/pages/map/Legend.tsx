@@ -9,6 +9,7 @@ export function Legend({ detailed }: { detailed: boolean }) {
     <ul class="legend" aria-label="Legend">
       <li>{edge('healthy', 'M27 1l7 4-7 4z')}Traffic</li>
       <li>{edge('failing', 'M27 1l7 4-7 4z')}Over 1% errors</li>
+      <li>{edge('critical', 'M27 1l7 4-7 4z')}Over 10% errors</li>
       <li>{edge('denied', 'M30 0h3v10h-3z')}Denied</li>
       {detailed ? <li>Cards: inbound rate · p99 latency</li> : (
         <>

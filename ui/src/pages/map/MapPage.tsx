@@ -10,7 +10,7 @@ import { Icon } from '../../components/Icon';
 import { Gaps, Loaded } from '../../components/Notice';
 import { Page } from '../../components/Page';
 import { count, plural } from '../../lib/format';
-import { bestMatches } from '../../lib/names';
+import { bestMatches, isPeered } from '../../lib/names';
 import { withParams } from '../../lib/url';
 import { Legend } from './Legend';
 import { MapTables } from './MapTables';
@@ -63,7 +63,7 @@ export function MapPage() {
     const shown = JSON.stringify([ns, focus, group]);
     const open = (id: string) => {
       const kind = map.Nodes.find(({ ID }) => ID === id)?.Kind;
-      if (kind !== 'external') navigate(kind === 'group' ? href('map', { group: id }) : serviceHref(id));
+      if (kind !== 'external' || isPeered(id)) navigate(kind === 'group' ? href('map', { group: id }) : serviceHref(id));
     };
     return (
       <>

@@ -8,7 +8,7 @@ import { Facts } from '../../components/Page';
 import { Denied, Flags, SuccessRate, throughput } from '../../components/Stats';
 import { Badge, healthOutcome, Status } from '../../components/Status';
 import { count, latency, plural } from '../../lib/format';
-import { isExternalHost } from '../../lib/names';
+import { isExternalHost, isPeered } from '../../lib/names';
 import { edgeId, edgeLabel, edgeState, isSelected, type Selection } from './model';
 
 interface PanelProps {
@@ -19,7 +19,7 @@ interface PanelProps {
 }
 
 const maxPeers = 30;
-const tones = { denied: 'error', failing: 'warning', healthy: '', idle: '' } as const;
+const tones = { critical: 'error', denied: 'error', failing: 'warning', healthy: '', idle: '' } as const;
 
 function Figures({ stats }: { stats: Stats }) {
   return (
@@ -72,10 +72,11 @@ function NodeDetails({ node, map, label, onSelect }: PanelProps & { node: MapNod
   );
 }
 
-const isService = (node?: MapNode) => node?.Kind === 'service' || node?.Kind === 'gateway';
+const isService = ({ ID, Kind }: MapNode) => Kind === 'service' || Kind === 'gateway' || (Kind === 'external' && isPeered(ID));
 
 function EdgeDetails({ edge: { Source, Destination, Stats }, map }: { edge: MapEdge; map: ServiceMap }) {
   const groups = map.Nodes.filter((node) => node.Kind === 'group' && (node.ID === Source || node.ID === Destination));
+  const isLocal = !isPeered(Destination);
   return (
     <>
       {Stats.Denied > 0 && <Notice status="error">{plural(Stats.Denied, 'call')} denied</Notice>}
@@ -84,8 +85,8 @@ function EdgeDetails({ edge: { Source, Destination, Stats }, map }: { edge: MapE
         {groups.length === 0 && Source && !isExternalHost(Destination) && (
           <>
             <a class="button primary" href={serviceHref(Destination, { tab: 'explain', source: Source })}>Explain</a>
-            <a class="button" href={editorHref(Destination, Source)}>Edit intention</a>
-            <a class="button" href={serviceHref(Destination, { tab: 'tap', source: Source })}>Tap</a>
+            {isLocal && <a class="button" href={editorHref(Destination, Source)}>Edit intention</a>}
+            {isLocal && <a class="button" href={serviceHref(Destination, { tab: 'tap', source: Source })}>Tap</a>}
           </>
         )}
       </div>

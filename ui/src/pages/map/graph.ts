@@ -2,6 +2,7 @@ import cytoscape, { type ElementDefinition, type EventObjectEdge, type EventObje
 import type { MapEdge, ServiceMap } from '../../api/traffic';
 import { curve } from './curve';
 import { edgeElement, elementId, nodeElement } from './elements';
+import { uncoverLabel } from './labels';
 import { arrange, type Layout, type Point } from './layout';
 import { card, edgeId, edgeState, isSelected, type Selection } from './model';
 import { mapStyle } from './style';
@@ -18,8 +19,13 @@ const layouts = new Map<string, Layout>();
 const maxLayouts = 20;
 const margin = 28;
 
+/** The extra margin at the bottom, where the buttons lie on the map. */
+const controlsHeight = 24;
+
 /** Dots are labeled from this zoom on. Measuring hundreds of unreadable labels would delay the first frame. */
 const readableZoom = 0.65;
+
+const isAt = (a: Point, b: Point) => a.x === b.x && a.y === b.y;
 
 /** The interactive drawing of one view of the map. */
 export class MapGraph {
@@ -48,11 +54,12 @@ export class MapGraph {
       if (!layout) return;
       layout.positions.set(target.data('name') as string, { ...target.position() });
       target.connectedEdges().forEach((edge) => {
-        layout.routes.delete(edge.id());
+        layout.routes.set(edge.id(), []);
         if (detailed) curve(edge, layout);
       });
       events.moved(layout.positions);
     });
+    cy.on('dragfree', 'node', () => this.uncoverLabels());
     cy.one('render', () => performance.mark('map drawn'));
   }
 
@@ -62,6 +69,7 @@ export class MapGraph {
     const edges = map.Edges.filter((edge) => known.has(edge.Source) && known.has(edge.Destination));
     const links = edges.map((edge) => ({ id: edgeId(edge), source: edge.Source, target: edge.Destination }));
     const viewport = { width: this.cy.width() - 2 * margin, height: this.cy.height() - 2 * margin };
+    const positionsBefore = new Map(layouts.get(this.key)?.positions);
     const layout = arrange(ids, links, this.detailed ? { card, viewport } : null, layouts.get(this.key));
     if (layout !== layouts.get(this.key)) {
       this.cy.elements().remove();
@@ -71,12 +79,14 @@ export class MapGraph {
 
     // Among dots, an ordinary edge is only a line of the backdrop until one of its ends is selected.
     const isInteractive = (edge: MapEdge) =>
-      this.detailed || ['denied', 'failing'].includes(edgeState(edge.Stats)) || isSelected(edge, selection);
+      this.detailed || ['critical', 'denied', 'failing'].includes(edgeState(edge.Stats)) || isSelected(edge, selection);
     const added = this.sync([...map.Nodes.map((node) => nodeElement(node, layout)), ...edges.filter(isInteractive).map(edgeElement)]);
     if (this.detailed) added.edges().forEach((edge) => curve(edge, layout));
+    if (added.nonempty()) this.uncoverLabels();
     if (selection ?? this.selection) this.highlight(selection);
     this.selection = selection;
-    if (this.fitted && added.nodes().nonempty()) this.fit();
+    const mayHaveGrown = added.nodes().nonempty() || ids.some((id) => positionsBefore.get(id) !== layout.positions.get(id));
+    if (this.fitted && mayHaveGrown) this.fit();
     this.scaleLabels();
     this.events.moved(layout.positions);
   }
@@ -85,14 +95,22 @@ export class MapGraph {
   private sync(wanted: ElementDefinition[]) {
     const missing = new Map(wanted.map((element) => [element.data.id, element]));
     this.cy.batch(() => this.cy.elements().forEach((element) => {
-      const { data, classes } = missing.get(element.id()) ?? {};
+      const { data, classes, position } = missing.get(element.id()) ?? {};
       if (!data) return void element.remove();
       missing.delete(element.id());
+      if (position && element.isNode() && !isAt(element.position(), position)) element.position(position);
       const { label, size } = data as { label: string; size: number };
       if (element.data('label') !== label || element.data('size') !== size) element.data({ label, size });
       if (String(classes).split(' ').some((name) => !element.hasClass(name))) element.classes(String(classes));
     }));
     return this.cy.add([...missing.values()]);
+  }
+
+  /** Cards are drawn above the canvas, so they would hide a label. */
+  private uncoverLabels() {
+    if (!this.detailed) return;
+    const cards = this.cy.nodes().map((node) => node.position());
+    this.cy.edges().forEach((edge) => uncoverLabel(edge, cards));
   }
 
   private find(selection: Selection) {
@@ -137,7 +155,7 @@ export class MapGraph {
     if (points.length === 0) return;
     const [xs, ys] = [points.map(({ x }) => x), points.map(({ y }) => y)];
     const [left, right, top, bottom] = [Math.min(...xs), Math.max(...xs), Math.min(...ys), Math.max(...ys)];
-    const [width, height] = [this.cy.width(), this.cy.height()];
+    const [width, height] = [this.cy.width(), this.cy.height() - controlsHeight];
     const scale = Math.min((width - 2 * margin) / (right - left + card.width), (height - 2 * margin) / (bottom - top + card.height));
     const zoom = Math.max(this.cy.minZoom(), Math.min(1.15, scale));
     this.cy.viewport({ zoom, pan: { x: (width - zoom * (left + right)) / 2, y: (height - zoom * (top + bottom)) / 2 } });

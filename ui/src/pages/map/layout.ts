@@ -25,7 +25,7 @@ export interface Cards {
 export interface Layout {
   vertical: boolean;
   positions: Map<string, Point>;
-  /** The points that each link passes through, where the layout has routed it. */
+  /** The points that each link passes through; none unless the layout has routed it. */
   routes: Map<string, Point[]>;
   /** The nodes that had a link when the whole graph was last arranged. */
   arranged: Set<string>;
@@ -91,9 +91,10 @@ function arrangeByForce(layout: Layout, links: Link[]) {
   for (const { id, x, y } of nodes) layout.positions.set(id, { x: x * stretch, y });
 }
 
-/** Puts nodes without links in rows below everything else. */
-function placeInRows(positions: Map<string, Point>, ids: string[], cell: Size) {
-  const [xs, ys] = [[...positions.values()].map(({ x }) => x), [...positions.values()].map(({ y }) => y)];
+/** Puts nodes without links in rows below everything else. A link that passes a layer can run lower than any node. */
+function placeInRows({ positions, routes }: Layout, ids: string[], cell: Size) {
+  const taken = [...positions.values(), ...[...routes.values()].flat()];
+  const [xs, ys] = [taken.map(({ x }) => x), taken.map(({ y }) => y)];
   const [left, right, top] = xs.length > 0 ? [Math.min(...xs), Math.max(...xs), Math.max(...ys) + 1.25 * cell.height] : [0, 0, 0];
   const landscape = Math.ceil(Math.sqrt((1.6 * ids.length * cell.height) / cell.width));
   const columns = Math.max(Math.floor((right - left) / cell.width) + 1, landscape);
@@ -103,10 +104,11 @@ function placeInRows(positions: Map<string, Point>, ids: string[], cell: Size) {
 }
 
 /** Takes the nearest free place in the layer next to a neighbor. */
-function placeBeside({ positions, vertical }: Layout, id: string, links: Link[], cell: Size) {
+function placeBeside(layout: Layout, id: string, links: Link[], cell: Size) {
+  const { positions, vertical } = layout;
   const link = links.find(({ source, target }) => (source === id && positions.has(target)) || (target === id && positions.has(source)));
   const neighbor = link && positions.get(link.source === id ? link.target : link.source);
-  if (!neighbor) return placeInRows(positions, [id], cell);
+  if (!neighbor) return placeInRows(layout, [id], cell);
   const along = link.source === id ? -1.45 : 1.45;
   const taken = [...positions.values()];
   for (let step = 0; !positions.has(id); step++) {
@@ -116,9 +118,26 @@ function placeBeside({ positions, vertical }: Layout, id: string, links: Link[],
   }
 }
 
+/** Forgets the places of idle cards between the ends of a new link, which would otherwise seem to lead through them. */
+function makeWay({ positions, routes, arranged }: Layout, links: Link[], idle: string[], card: Size) {
+  const isBetween = (value: number, a: number, b: number, size: number) =>
+    value > Math.min(a, b) - size / 2 && value < Math.max(a, b) + size / 2;
+  for (const link of links.filter(({ id }) => !routes.has(id))) {
+    routes.set(link.id, []);
+    const [from, to] = [positions.get(link.source), positions.get(link.target)];
+    for (const id of idle) {
+      const at = positions.get(id);
+      if (from && to && at && isBetween(at.x, from.x, to.x, card.width) && isBetween(at.y, from.y, to.y, card.height)) {
+        positions.delete(id);
+        arranged.delete(id);
+      }
+    }
+  }
+}
+
 /**
  * Gives every node a position. Nodes of the previous layout keep theirs, unless a third of the linked nodes are new to it, as when
- * traffic starts; then the whole graph is arranged again. Without cards, nodes are dots.
+ * traffic starts; then the whole graph is arranged again. An idle card also yields to a new link. Without cards, nodes are dots.
  */
 export function arrange(ids: string[], allLinks: Link[], cards: Cards | null, previous?: Layout): Layout {
   const links = allLinks.filter((link) => link.source !== link.target);
@@ -129,10 +148,11 @@ export function arrange(ids: string[], allLinks: Link[], cards: Cards | null, pr
 
   if (isMostlyKnown) {
     for (const id of [...linked].filter((node) => !layout.positions.has(node))) placeBeside(layout, id, links, cell);
+    if (cards) makeWay(layout, links, ids.filter((id) => !linked.has(id)), cards.card);
   } else if (linked.size > 0) {
     if (cards) arrangeInLayers(layout, links, cards);
     else arrangeByForce(layout, links);
   }
-  placeInRows(layout.positions, ids.filter((id) => !layout.positions.has(id)), cell);
+  placeInRows(layout, ids.filter((id) => !layout.positions.has(id)), cell);
   return layout;
 }

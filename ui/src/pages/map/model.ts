@@ -1,5 +1,5 @@
 import { isFailing } from '../../api/health';
-import { isIdle, type MapEdge, type ServiceMap, type Stats } from '../../api/traffic';
+import { isIdle, successStatus, type MapEdge, type ServiceMap, type Stats } from '../../api/traffic';
 import { throughput } from '../../components/Stats';
 import { count, percent } from '../../lib/format';
 
@@ -13,15 +13,21 @@ export function isSelected({ Source, Destination }: MapEdge, selection: Selectio
   return 'node' in selection ? [Source, Destination].includes(selection.node) : Source === selection.from && Destination === selection.to;
 }
 
+/** Errors have the same two levels as on nodes and in tables. */
 export function edgeState(stats: Stats) {
+  if (successStatus(stats.SuccessRate ?? 1) === 'error') return 'critical';
   if (stats.Denied > 0) return 'denied';
   if (isFailing(stats.SuccessRate)) return 'failing';
   return isIdle(stats) ? 'idle' : 'healthy';
 }
 
+/** An edge has one color, so with both errors and denials the label names each, on a line of its own. */
 export function edgeLabel(stats: Stats) {
-  const errors = `${percent(1 - (stats.SuccessRate ?? 1))} errors`;
-  return { denied: `${count(stats.Denied)} denied`, failing: errors, healthy: throughput(stats), idle: '' }[edgeState(stats)];
+  const problems = [];
+  if (isFailing(stats.SuccessRate)) problems.push(`${percent(1 - stats.SuccessRate)} errors`);
+  if (stats.Denied > 0) problems.push(`${count(stats.Denied)} denied`);
+  if (problems.length > 0) return problems.join(',\n');
+  return isIdle(stats) ? '' : throughput(stats);
 }
 
 /** Small maps are drawn as cards in layers, and larger ones as dots. */

@@ -8,7 +8,7 @@ export function mapStyle(detailed: boolean): StylesheetJson {
   const [warning, error] = ['warning-solid', 'error-solid'].map(cssVariable);
   const label = { 'font-family': cssVariable('font'), 'text-background-color': canvas, 'text-background-padding': '3px' };
   const line = (color?: string) => ({ 'line-color': color, 'target-arrow-color': color });
-  const labeledEdge = { label: 'data(label)', 'text-background-opacity': 1 };
+  const labeledEdge = { label: 'data(label)', 'text-background-opacity': 1, 'text-wrap': 'wrap' };
 
   const cards = [
     { selector: 'node', style: { ...card, shape: 'round-rectangle', 'background-opacity': 0 } },
@@ -50,13 +50,17 @@ export function mapStyle(detailed: boolean): StylesheetJson {
       style: { ...line(warning), color: cssVariable('warning'), 'line-style': 'dashed', 'line-dash-pattern': [2, 3] },
     },
     {
+      selector: 'edge.critical',
+      style: { ...line(error), color: cssVariable('error'), width: 4, 'line-style': 'dashed', 'line-dash-pattern': [3, 3] },
+    },
+    {
       selector: 'edge.denied',
       style: {
         ...line(error), color: cssVariable('error'), 'line-style': 'dashed', 'line-dash-pattern': [9, 5], 'target-arrow-shape': 'tee',
         'arrow-scale': 1.3, 'target-distance-from-node': 5,
       },
     },
-    { selector: 'edge.failing, edge.denied', style: { 'font-weight': 'bold', 'z-index': 1 } },
+    { selector: 'edge.failing, edge.critical, edge.denied', style: { 'font-weight': 'bold', 'z-index': 1 } },
     { selector: 'edge.chosen', style: { 'underlay-color': accent, 'underlay-opacity': 0.18, 'underlay-padding': 7 } },
     // A translucent label would let its own line show through.
     { selector: '.far', style: detailed ? { 'line-opacity': 0.35, color: edge } : { opacity: 0.2 } },
