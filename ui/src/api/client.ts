@@ -71,6 +71,17 @@ export async function send<T>(method: 'PUT' | 'POST' | 'DELETE', url: string, bo
   return (await request(url, { method, body: JSON.stringify(body) })).json() as Promise<T>;
 }
 
+export interface Written<T> {
+  result: T;
+  /** What the server warns of, although the write succeeded. */
+  warning?: string;
+}
+
+export async function post<T>(url: string): Promise<Written<T>> {
+  const response = await request(url, { method: 'POST' });
+  return { result: (await response.json()) as T, warning: response.headers.get('X-Konsul-Warning') ?? undefined };
+}
+
 /** Turns a 404 into null. */
 export const orNull = <T>(result: Promise<T>) => result.catch((error: unknown) => {
   if (hasStatus(error, 404)) return null;

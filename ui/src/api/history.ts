@@ -1,6 +1,6 @@
 import { withParams, type Params } from '../lib/url';
 import { serviceUrl, settingsOf, type ConfigEntry } from './catalog';
-import { get, hasStatus, isUnsupported, send, toError } from './client';
+import { get, hasStatus, isUnsupported, post, toError } from './client';
 
 export interface EntryChange {
   Kind: string;
@@ -41,7 +41,7 @@ export const readHistory = (kind: string, name: string, signal?: AbortSignal) =>
 
 /** Fails with 409 if `newest` is no longer the newest revision. */
 export const rollBack = (newest: Revision, target: Revision) =>
-  send<Revision>('POST', serviceUrl(`/v1/mesh/rollback/${newest.Kind}`, newest.Name, { to: target.Revision, cas: newest.Revision }));
+  post<Revision>(serviceUrl(`/v1/mesh/rollback/${newest.Kind}`, newest.Name, { to: target.Revision, cas: newest.Revision }));
 
 /** The servers set these on the sources of intentions, and the times differ between datacenters. */
 const generated = ['Precedence', 'LegacyID', 'LegacyCreateTime', 'LegacyUpdateTime'];

@@ -43,6 +43,9 @@ export function Loaded<T>({ query, children }: { query: Query<T>; children: (dat
   return <>{error && <ErrorNotice title="These data are out of date" error={error} retry={reload} />}{children(data)}</>;
 }
 
+export const ServerWarning = ({ text }: { text?: string }) =>
+  text ? <Notice status="warning" title="Done, with a warning">{text}</Notice> : null;
+
 export const PartialList = () => <Notice status="info">This list omits what your token may not read.</Notice>;
 
 const maxGaps = 20;
