@@ -1,3 +1,5 @@
+import { withParams, type Params } from '../lib/url';
+
 export interface TrafficWindow {
   From: string;
   To: string;
@@ -57,6 +59,10 @@ export type Rates = Record<'Requests' | 'Connections' | 'Errors' | 'Denied', num
 
 export interface Series {
   Window: TrafficWindow;
+  /** Repeats the parameter, if the server knows it. */
+  Subset?: string;
+  /** Of the same calls as the points. An older server leaves it out. */
+  Total?: Stats;
   StepSeconds: number;
   Points: { Time: string; Stats: Stats | null; PerSecond?: Rates }[];
 }
@@ -100,6 +106,13 @@ export interface TapEvent {
   Headers?: Record<string, string> | null;
   Skipped: number;
 }
+
+export const seriesUrl = (params: Params) => withParams('/v1/mesh/traffic/series', params);
+
+/** In seconds since the epoch. A point is drawn at the end of its period, so that an effect never appears before its cause. */
+export const pointTimes = ({ Points, StepSeconds, Window }: Series) => Points
+  .map((point) => Date.parse(point.Time) / 1000)
+  .map((start) => Math.max(start, Math.min(start + StepSeconds, Date.parse(Window.To) / 1000)));
 
 export const isIdle = (stats: Stats) => stats.Requests + stats.Connections + stats.OpenConnections + stats.Denied === 0;
 

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { TimedChange } from '../api/history';
@@ -63,6 +64,17 @@ function options({ lines, format, top }: ChartProps, width: number, onCursor: (i
     }))],
     hooks: { setCursor: [(plot) => onCursor(plot.cursor.idx ?? null)] },
   };
+}
+
+/** A card with a figure above its chart. */
+export function ChartCard(props: { title: string; value: ComponentChildren; unit?: string; children: ComponentChildren }) {
+  return (
+    <section class="card metric">
+      <h2>{props.title}</h2>
+      <p class="metric-value">{props.value}{props.unit && <small>{props.unit}</small>}</p>
+      {props.children}
+    </section>
+  );
 }
 
 /** A time series. The legend shows the values under the pointer, or else the latest ones. */

@@ -1,70 +1,69 @@
-import type { ComponentChildren } from 'preact';
+import { get } from '../api/client';
 import { successRate } from '../api/health';
 import { changesUrl, lacksHistory, type TimedChange } from '../api/history';
-import { isIdle, type Rates, type Series, type Stats } from '../api/traffic';
-import { useApi } from '../api/useQuery';
+import { isIdle, pointTimes, seriesUrl, type Rates, type Series, type Stats } from '../api/traffic';
+import { useApi, useQuery } from '../api/useQuery';
 import { useScope } from '../app/router';
 import { count, latency, none, percent, rate } from '../lib/format';
-import { withParams } from '../lib/url';
+import type { Params } from '../lib/url';
 import { ChangeList } from './Changes';
-import { Chart, type Line } from './Chart';
+import { Chart, ChartCard, type Line } from './Chart';
 import { Empty } from './Empty';
 import { ErrorNotice, Loaded } from './Notice';
 import { SuccessRate } from './Stats';
 
 const maxChanges = 100;
 
-function Panel(props: { title: string; value: ComponentChildren; unit?: string; children: ComponentChildren }) {
-  return (
-    <section class="card metric">
-      <h2>{props.title}</h2>
-      <p class="metric-value">{props.value}{props.unit && <small>{props.unit}</small>}</p>
-      {props.children}
-    </section>
-  );
-}
-
 const deniedShare = ({ Requests, Connections, Denied }: Rates) =>
   Requests + Connections > 0 ? Math.min(1, Denied / (Requests + Connections)) : null;
 
-function Charts({ series: { Points, StepSeconds, Window }, total, changes }: { series: Series; total?: Stats; changes: TimedChange[] }) {
-  // A point is drawn at the end of its period, so that an effect never appears before the change that caused it.
-  const times = Points.map((point) => Date.parse(point.Time) / 1000)
-    .map((start) => Math.max(start, Math.min(start + StepSeconds, Date.parse(Window.To) / 1000)));
+function Charts({ series, total, changes }: { series: Series; total?: Stats; changes: TimedChange[] }) {
+  const { Points } = series;
+  const times = pointTimes(series);
   const line = (label: string, color: Line['color'], value: (stats: Stats, rates: Rates) => number | null, style?: Partial<Line>): Line =>
     ({ label, color, values: Points.map(({ Stats, PerSecond }) => (Stats && PerSecond ? value(Stats, PerSecond) : null)), ...style });
   const denied = total && total.Denied > 0 ? `${count(total.Denied)} denied` : undefined;
   return (
     <div class="grid three">
-      <Panel title="Request rate" value={total ? rate(total.RequestsPerSecond) : none} unit="per second">
+      <ChartCard title="Request rate" value={total ? rate(total.RequestsPerSecond) : none} unit="per second">
         <Chart label="Request rate" times={times} changes={changes} format={rate} lines={[
           line('Requests/s', 'accent', (stats) => stats.RequestsPerSecond, { filled: true }),
           line('Connections/s', 'teal', (_, rates) => rates.Connections, { dashed: true }),
         ]} />
-      </Panel>
-      <Panel title="Success rate" value={total ? <SuccessRate stats={total} /> : none} unit={denied}>
+      </ChartCard>
+      <ChartCard title="Success rate" value={total ? <SuccessRate stats={total} /> : none} unit={denied}>
         <Chart label="Success rate" times={times} changes={changes} format={percent} top={1} lines={[
           line('Success', 'teal', (_, rates) => successRate([rates]), { filled: true }),
           line('Denied', 'error-solid', (_, rates) => deniedShare(rates), { dashed: true }),
         ]} />
-      </Panel>
-      <Panel title="Latency" value={latency(total?.LatencyP99Ms ?? null)} unit="p99">
+      </ChartCard>
+      <ChartCard title="Latency" value={latency(total?.LatencyP99Ms ?? null)} unit="p99">
         <Chart label="Latency" times={times} changes={changes} format={latency} lines={[
           line('p50', 'teal', (stats) => stats.LatencyP50Ms),
           line('p95', 'accent', (stats) => stats.LatencyP95Ms, { dashed: true }),
           line('p99', 'violet', (stats) => stats.LatencyP99Ms),
         ]} />
-      </Panel>
+      </ChartCard>
     </div>
   );
 }
 
-/** Rate, success and latency of the calls to one service, or of all calls. The charts cover at least five minutes. */
-export function TrafficCharts({ service, total }: { service?: string; total?: Stats }) {
+/** The series over `span`, and the total of the same calls in `window`. */
+async function load(scope: Params, span: string, window: string, signal: AbortSignal) {
+  const read = (length: string) => get<Series>(seriesUrl({ ...scope, window: length }), signal);
+  const [series, recent] = await Promise.all([read(span), window === span ? null : read(window)]);
+  return { series, total: (recent ?? series).Total };
+}
+
+/**
+ * Rate, success and latency of the calls to one service, or of all calls. The charts cover at least five minutes. `fallback` stands in for
+ * the total on an older server; it is the sum of the listed services, without calls to peers, other hosts and other namespaces.
+ */
+export function TrafficCharts({ service, fallback }: { service?: string; fallback?: Stats }) {
   const { ns, window } = useScope();
   const scope = service ? { to: service } : { ns };
   const span = window === '1m' ? '5m' : window;
-  const query = useApi<Series>(withParams('/v1/mesh/traffic/series', { ...scope, window: span }));
+  const query = useQuery(JSON.stringify([scope, window]), (signal) => load(scope, span, window, signal));
   const { data: changes = [], error } = useApi<TimedChange[]>(
     changesUrl({ service, ns: service ? '*' : ns, window: span, limit: maxChanges }));
   const idle = (
@@ -76,7 +75,7 @@ export function TrafficCharts({ service, total }: { service?: string; total?: St
   );
   return (
     <Loaded query={query}>
-      {(series) => (
+      {({ series, total = fallback }) => (
         <>
           {series.Points.some(({ Stats }) => Stats && !isIdle(Stats)) ? <Charts series={series} total={total} changes={changes} /> : idle}
           {error && !query.error && !lacksHistory(error) && <ErrorNotice title="Changes are missing from the charts" error={error} />}

@@ -1,20 +1,21 @@
-import type { Rollout } from '../../api/rollouts';
+import { useState } from 'preact/hooks';
+import type { Written } from '../../api/client';
+import { rolloutUrl, type Ending, type Rollout } from '../../api/rollouts';
 import { useApi } from '../../api/useQuery';
 import { entryHref, route } from '../../app/router';
 import { Prose } from '../../components/Command';
-import { Loaded } from '../../components/Notice';
+import { Loaded, ServerWarning } from '../../components/Notice';
 import { Card, Facts, Page } from '../../components/Page';
-import { Badge, Status } from '../../components/Status';
+import { Badge } from '../../components/Status';
 import { Time } from '../../components/Time';
-import { count, plural } from '../../lib/format';
+import { count } from '../../lib/format';
+import { CanaryCharts } from './CanaryCharts';
+import { EndDialog } from './EndDialog';
+import { Evidence } from './Evidence';
 import { RolloutStatus, state, subject } from './Summary';
 
 function Details({ rollout }: { rollout: Rollout }) {
-  const { Entries, Evidence, PredictedDenials, Notes, EndedAt, Restored } = rollout;
-  const notes = [
-    ...PredictedDenials.map((call) => `Predicted denial: ${call.Source} → ${call.Destination}, ${plural(call.Count, 'call')}.`),
-    ...Notes,
-  ];
+  const { Entries, EndedAt, Restored } = rollout;
   return (
     <>
       <div class="card">
@@ -32,18 +33,9 @@ function Details({ rollout }: { rollout: Rollout }) {
           {!EndedAt && <progress aria-label="Progress of the step" value={rollout.ElapsedSeconds} max={rollout.DurationSeconds} />}
         </p>
       </div>
+      <CanaryCharts rollout={rollout} />
       <div class="grid two">
-        <Card title="Evidence">
-          {Evidence.length === 0 && <p class="card-note">No calls have been compared.</p>}
-          <ul class="rows">
-            {Evidence.map(({ Regressed, Message }, index) => (
-              <li key={index} class="finding"><Status status={Regressed ? 'error' : 'ok'} /><div><Prose>{Message}</Prose></div></li>
-            ))}
-          </ul>
-          {notes.length > 0 && (
-            <ul class="card-footer stack tight muted wrap">{notes.map((note) => <li key={note}><Prose>{note}</Prose></li>)}</ul>
-          )}
-        </Card>
+        <Evidence rollout={rollout} />
         <Card title="Entries">
           <ul class="rows">
             {Entries.map(({ Kind, Name, Kept }) => (
@@ -59,11 +51,33 @@ function Details({ rollout }: { rollout: Rollout }) {
   );
 }
 
-export function RolloutPage() {
-  const query = useApi<Rollout>(`/v1/mesh/rollout/${encodeURIComponent(route.use().params.id ?? '')}`);
+function View({ id }: { id: string }) {
+  const query = useApi<Rollout>(rolloutUrl(id));
+  const [ending, setEnding] = useState<Ending>();
+  const [ended, setEnded] = useState<Written<Rollout>>();
+  const rollout = ended?.result ?? query.data;
+
+  const close = (result?: Written<Rollout>) => {
+    setEnding(undefined);
+    if (result) setEnded(result);
+    else query.reload();
+  };
+  const actions = rollout?.Status === 'running' && (
+    <>
+      <button class="button danger" onClick={() => setEnding('abort')}>Abort</button>
+      <button class="button" onClick={() => setEnding('promote')}>Promote</button>
+    </>
+  );
   return (
-    <Page title={query.data ? subject(query.data) : 'Rollout'} parent={{ label: 'Rollouts', path: 'rollouts' }}>
-      <Loaded query={query}>{(rollout) => <Details rollout={rollout} />}</Loaded>
+    <Page title={rollout ? subject(rollout) : 'Rollout'} parent={{ label: 'Rollouts', path: 'rollouts' }} actions={actions}>
+      <ServerWarning text={ended?.warning} />
+      <Loaded query={{ ...query, data: rollout }}>{(shown) => <Details rollout={shown} />}</Loaded>
+      {rollout && ending && <EndDialog rollout={rollout} ending={ending} onClose={close} />}
     </Page>
   );
+}
+
+export function RolloutPage() {
+  const { id = '' } = route.use().params;
+  return <View key={id} id={id} />;
 }

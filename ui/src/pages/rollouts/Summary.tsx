@@ -1,6 +1,7 @@
 import type { Outcome } from '../../api/diagnostics';
 import type { Rollout } from '../../api/rollouts';
 import { Badge, Status } from '../../components/Status';
+import { sentenceCase } from '../../lib/format';
 
 const outcomes: Record<string, Outcome | undefined> = {
   passed: 'ok', promoted: 'ok', inconclusive: 'warning', reverted: 'error', failed: 'error',
@@ -8,7 +9,7 @@ const outcomes: Record<string, Outcome | undefined> = {
 
 export function RolloutStatus({ rollout: { Status: status } }: { rollout: Rollout }) {
   if (status === 'running') return <Badge tone="accent" icon="pulse">Running</Badge>;
-  return <Status status={outcomes[status] ?? 'skipped'}>{status.charAt(0).toUpperCase() + status.slice(1)}</Status>;
+  return <Status status={outcomes[status] ?? 'skipped'}>{sentenceCase(status)}</Status>;
 }
 
 export function subject({ ID, Canary, Entries: [first, ...rest] }: Rollout) {

@@ -8,7 +8,7 @@ import { Badge } from '../../components/Status';
 import { Table, type Column } from '../../components/Table';
 import { TrafficCharts } from '../../components/TrafficCharts';
 import { withParams } from '../../lib/url';
-import { isExternalHost } from '../../lib/names';
+import { isExternalHost, isPeered } from '../../lib/names';
 import { BreakdownCard } from './BreakdownCard';
 
 const edgeColumns = (header: string, peer: (edge: Edge) => string, datacenter = (edge: Edge) => edge.Datacenter): Column<Edge>[] => [
@@ -52,8 +52,8 @@ export function TrafficTab({ name, service }: { name: string; service?: ServiceT
   return (
     <>
       {query.data && <Gaps window={query.data.Window} />}
-      <TrafficCharts service={name} total={service?.Stats} />
-      <BreakdownCard name={name} edges={query.data?.Edges ?? []} shownGaps={query.data?.Window.Gaps ?? []} />
+      <TrafficCharts service={name} fallback={service?.Stats} />
+      {!isPeered(name) && <BreakdownCard name={name} edges={query.data?.Edges ?? []} shownGaps={query.data?.Window.Gaps ?? []} />}
       {(subsets.length > 1 || subsets[0]?.Subset) && (
         <Card title="Subsets">
           <Table label="Subsets" columns={subsetColumns} rows={subsets} rowKey={(row) => `${row.Subset} ${row.Datacenter}`} />
