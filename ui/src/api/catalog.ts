@@ -1,4 +1,4 @@
-import { split, type Named } from '../lib/names';
+import { split, splitPeer, type Named } from '../lib/names';
 import { withParams, type Params } from '../lib/url';
 import { get, orNull } from './client';
 
@@ -47,6 +47,12 @@ export interface ConfigEntry extends Named {
 export function serviceUrl(prefix: string, service: string, params: Params = {}) {
   const { Name, Namespace } = split(service);
   return withParams(`${prefix}/${encodeURIComponent(Name)}`, { ns: Namespace, ...params });
+}
+
+/** The URL of a service's instances or proxies. The service may be an imported one. */
+export function healthUrl(kind: 'service' | 'connect', name: string) {
+  const { service, peer } = splitPeer(name);
+  return serviceUrl(`/v1/health/${kind}`, service, { peer });
 }
 
 export const readEntry = <T extends ConfigEntry>(kind: string, service: string, signal: AbortSignal) =>

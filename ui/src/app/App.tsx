@@ -15,6 +15,8 @@ import { MapPage } from '../pages/map/MapPage';
 import { NodePage } from '../pages/nodes/NodePage';
 import { NodesPage } from '../pages/nodes/NodesPage';
 import { OverviewPage } from '../pages/overview/OverviewPage';
+import { PeeringPage } from '../pages/peerings/PeeringPage';
+import { PeeringsPage } from '../pages/peerings/PeeringsPage';
 import { ProxiesPage } from '../pages/proxies/ProxiesPage';
 import { RolloutPage } from '../pages/rollouts/RolloutPage';
 import { RolloutsPage } from '../pages/rollouts/RolloutsPage';
@@ -39,6 +41,8 @@ const pages = new Map(Object.entries({
   nodes: NodesPage,
   'nodes/node': NodePage,
   proxies: ProxiesPage,
+  peerings: PeeringsPage,
+  'peerings/peering': PeeringPage,
   cluster: ClusterPage,
 }));
 

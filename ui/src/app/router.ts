@@ -51,6 +51,8 @@ export const entryHref = (kind: string, name: string, params: Params = {}) => hr
 
 export const rolloutHref = (id: string) => href('rollouts/rollout', { id });
 
+export const peeringHref = (name: string) => href('peerings/peering', { name });
+
 export const nodeHref = (name: string) => href('nodes/node', { name });
 
 export function navigate(url: string) {

@@ -8,5 +8,6 @@ export const sections = [
   { path: 'kv', label: 'Key/value', icon: 'key' },
   { path: 'nodes', label: 'Nodes', icon: 'group' },
   { path: 'proxies', label: 'Proxies', icon: 'proxy' },
+  { path: 'peerings', label: 'Peerings', icon: 'external' },
   { path: 'cluster', label: 'Cluster and CA', icon: 'server' },
 ] as const;

@@ -3,7 +3,7 @@ import { successStatus, type ServiceTraffic } from '../../api/traffic';
 import { Badge, Status } from '../../components/Status';
 import { count, percent } from '../../lib/format';
 
-export function Health({ service: { Healthy, Instances } }: { service: ServiceTraffic }) {
+export function Health({ service: { Healthy, Instances } }: { service: Pick<ServiceTraffic, 'Healthy' | 'Instances'> }) {
   if (Instances === 0) return <Status status="skipped">No instances</Status>;
   const status = Healthy === Instances ? 'ok' : Healthy > 0 ? 'warning' : 'error';
   return <Status status={status}>{count(Healthy)} of {count(Instances)} healthy</Status>;

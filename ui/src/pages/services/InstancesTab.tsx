@@ -1,4 +1,4 @@
-import { address, serviceUrl, type Instance } from '../../api/catalog';
+import { address, healthUrl, type Instance } from '../../api/catalog';
 import { get } from '../../api/client';
 import { useQuery } from '../../api/useQuery';
 import { nodeHref } from '../../app/router';
@@ -8,6 +8,7 @@ import { Loaded } from '../../components/Notice';
 import { Badge } from '../../components/Status';
 import { Table, type Column } from '../../components/Table';
 import { shellWord } from '../../lib/format';
+import { isPeered } from '../../lib/names';
 
 type Row = Instance & { sidecar?: Instance };
 
@@ -35,8 +36,13 @@ const columns: Column<Row>[] = [
   },
 ];
 
+/** A peer's nodes are not in this catalog, and it does not share its sidecars. */
+const importedColumns = columns.filter(({ header }) => header !== 'Sidecar')
+  .map((column) => (column.header === 'Node' ? { ...column, cell: (row: Row) => row.Node.Node } : column));
+
 async function load(name: string, signal: AbortSignal): Promise<Row[]> {
-  const list = (kind: string) => get<Instance[]>(serviceUrl(`/v1/health/${kind}`, name), signal);
+  const list = (kind: 'service' | 'connect') => get<Instance[]>(healthUrl(kind, name), signal);
+  if (isPeered(name)) return list('service');
   const [instances, proxies] = await Promise.all([list('service'), list('connect')]);
   const sidecars = new Map(proxies.map((proxy) => [`${proxy.Node.Node} ${proxy.Service.Proxy?.DestinationServiceID}`, proxy]));
   return instances.map((instance) => ({ ...instance, sidecar: sidecars.get(keyOf(instance)) }));
@@ -44,15 +50,18 @@ async function load(name: string, signal: AbortSignal): Promise<Row[]> {
 
 export function InstancesTab({ name }: { name: string }) {
   const query = useQuery(name, (signal) => load(name, signal));
-  const empty = (
+  const empty = isPeered(name) ? (
+    <Empty icon="service" title="No imported instances">The peer exports none, or your token may not read their nodes.</Empty>
+  ) : (
     <Empty icon="service" title="No instances" command={`konsul-proxy sidecar --service ${shellWord(name)} --service-port 8080`}>
       A sidecar registers the app beside it. Instances on nodes that your token may not read are hidden.
     </Empty>
   );
+  const shownColumns = isPeered(name) ? importedColumns : columns;
   return (
     <div class="card">
       <Loaded query={query}>
-        {(rows) => <Table label="Instances" columns={columns} rows={rows} rowKey={keyOf} empty={empty} />}
+        {(rows) => <Table label="Instances" columns={shownColumns} rows={rows} rowKey={keyOf} empty={empty} />}
       </Loaded>
     </div>
   );

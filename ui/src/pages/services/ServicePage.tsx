@@ -1,9 +1,10 @@
-import type { ServiceList } from '../../api/traffic';
+import type { ServiceList, ServiceTraffic } from '../../api/traffic';
 import { useApi } from '../../api/useQuery';
-import { editorHref, href, route, serviceHref, useScope } from '../../app/router';
+import { editorHref, href, peeringHref, route, serviceHref, useScope } from '../../app/router';
 import { Icon } from '../../components/Icon';
 import { ErrorNotice, Notice } from '../../components/Notice';
 import { Page } from '../../components/Page';
+import { splitPeer } from '../../lib/names';
 import { withParams } from '../../lib/url';
 import { ExplainTab } from './ExplainTab';
 import { Errors, Health, Meshed } from './Health';
@@ -22,22 +23,39 @@ const tabs = [
   { id: 'tap', label: 'Tap', View: TapTab },
 ] as const;
 
+/** A peer's service has its intentions, routes and proxies in its own mesh. */
+const peerTabs = tabs.filter(({ id }) => ['traffic', 'instances', 'explain'].includes(id));
+
+function Summary({ service, peer }: { service: ServiceTraffic; peer: string }) {
+  // Nothing is known about the instances of a peer's service that only calls this mesh.
+  const knowsInstances = !peer || service.Instances > 0;
+  return (
+    <>
+      {knowsInstances && <Health service={service} />}
+      <Errors service={service} />
+      {peer ? <a href={peeringHref(peer)}>In the peer {peer}</a> : <Meshed service={service} />}
+    </>
+  );
+}
+
 export function ServicePage({ name }: { name: string }) {
   const { params } = route.use();
-  const tab = tabs.find(({ id }) => id === params.tab) ?? tabs[0];
+  const { peer } = splitPeer(name);
+  const shownTabs = peer ? peerTabs : tabs;
+  const tab = shownTabs.find(({ id }) => id === params.tab) ?? tabs[0];
   const query = useApi<ServiceList>(withParams('/v1/mesh/traffic/services', { service: name, window: useScope().window }));
   const service = query.data?.Services.find((candidate) => candidate.Name === name);
   const actions = (
     <>
       <a class="button" href={href('map', { focus: name })}><Icon name="map" />Show on the map</a>
-      <a class="button" href={editorHref(name)}><Icon name="shield" />Edit intentions</a>
+      {!peer && <a class="button" href={editorHref(name)}><Icon name="shield" />Edit intentions</a>}
     </>
   );
   return (
     <Page title={name} parent={{ label: 'Services', path: 'services' }} actions={actions}
-      summary={<>{service && <><Health service={service} /><Errors service={service} /><Meshed service={service} /></>}</>}>
+      summary={<>{service && <Summary service={service} peer={peer} />}</>}>
       <nav class="tabs" aria-label="Service">
-        {tabs.map(({ id, label }) => (
+        {shownTabs.map(({ id, label }) => (
           <a key={id} href={serviceHref(name, { tab: id })} aria-current={id === tab.id ? 'page' : undefined}>{label}</a>
         ))}
       </nav>
