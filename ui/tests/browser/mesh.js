@@ -8,12 +8,18 @@ assert.ok(server && token, 'WebUiTests.cs starts the mesh and runs this script; 
 /** Only bounds a failure, so it is generous enough for a busy machine. */
 export const timeoutMs = 60_000;
 
-export async function api(path, method = 'GET', body = undefined) {
-  const response = await fetch(`${server}/v1/${path}`, { method, headers: { 'X-Consul-Token': token }, body: JSON.stringify(body) });
+const client = (origin, headers) => async (path, method = 'GET', body = undefined) => {
+  const response = await fetch(`${origin}/v1/${path}`, { method, headers, body: JSON.stringify(body) });
   if (response.status === 404) return null;
   if (!response.ok) assert.fail(`${method} ${path}: ${response.status} ${await response.text()}`);
-  return response.json();
-}
+  const text = await response.text();
+  return text ? JSON.parse(text) : null;
+};
+
+export const api = client(server, { 'X-Consul-Token': token });
+
+/** The second mesh of releases.test.js, which has no ACLs. */
+export const peerApi = client(process.env.UI_PEER, {});
 
 /** The status of a call from web through its sidecar. */
 export async function call(service, method = 'GET') {

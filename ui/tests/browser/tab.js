@@ -41,16 +41,33 @@ export async function assertAccessible(page, rules) {
   assert.deepEqual(violations, [], `${page.url()}\n${violations.join('\n')}`);
 }
 
-/** The number of pixels on the canvases within `locator` that have the color of a custom property. */
-export const countPixels = (locator, property) => locator.evaluate((element, name) => {
+/** What a user would have to scroll sideways to see: the page itself, and content that is wider than a box that cuts it off. */
+export async function clippedContent(page) {
+  await page.locator('.skeleton').first().waitFor({ state: 'detached' });
+  return page.evaluate(() => {
+    const cutsOff = (element) => {
+      const { overflowX, textOverflow, clipPath } = getComputedStyle(element);
+      return overflowX !== 'visible' && textOverflow !== 'ellipsis' && clipPath === 'none';
+    };
+    // The map is panned, and a text field scrolls with its caret.
+    const boxes = [...document.querySelectorAll('main *:not(.map-canvas, .map-canvas *, input, textarea, select)')].filter(cutsOff);
+    return [document.documentElement, ...boxes].filter((box) => box.scrollWidth > box.clientWidth)
+      .map((box) => `${box.ariaLabel ?? (box.className || box.tagName)}: ${box.scrollWidth} px in ${box.clientWidth}`);
+  });
+}
+
+/** The number of pixels on the canvases within `locator` that have the color of a custom property; with `area`, only within that box. */
+export const countPixels = (locator, property, area) => locator.evaluate((element, [name, box]) => {
   const color = getComputedStyle(element).getPropertyValue(name).trim();
   const wanted = [1, 3, 5].map((at) => parseInt(color.slice(at, at + 2), 16));
   let count = 0;
   for (const canvas of element.querySelectorAll('canvas')) {
-    const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
+    const origin = canvas.getBoundingClientRect();
+    const rectangle = box ? [box.x - origin.x, box.y - origin.y, box.width, box.height] : [0, 0, canvas.width, canvas.height];
+    const { data } = canvas.getContext('2d').getImageData(...rectangle);
     for (let at = 0; at < data.length; at += 4) {
       if (data[at + 3] > 200 && wanted.every((value, channel) => Math.abs(data[at + channel] - value) < 8)) count++;
     }
   }
   return count;
-}, property);
+}, [property, area]);

@@ -19,11 +19,12 @@ public sealed class WebUiTests
         AssertPassed(await RunAsync("npm", ["test"]));
     }
 
-    /// <summary>web has two upstreams: api, which an intention allows, and billing, which none does.</summary>
+    /// <summary>web calls api, which an intention allows, and billing, which none does. With a peer, also search and ledger@east.</summary>
     [Theory]
-    [InlineData("ui.test.js", false)]
-    [InlineData("operations.test.js", true)]
-    public async Task BrowserTests_AgainstTheEmbeddedUi_Pass(string script, bool hasSecondary)
+    [InlineData("ui.test.js", false, false)]
+    [InlineData("operations.test.js", true, false)]
+    [InlineData("releases.test.js", false, true)]
+    public async Task BrowserTests_AgainstTheEmbeddedUi_Pass(string script, bool hasSecondary, bool hasPeer)
     {
         Assert.SkipWhen(Programs.Find("chromium") is null, "chromium is not installed");
         await InstallPackagesAsync();
@@ -45,18 +46,35 @@ public sealed class WebUiTests
         }
 
         await mesh.Server.SetIntentionAsync("web", "api", "allow");
-        var (app, api, billing) = (mesh.Keep(await FakeApp.StartAsync(FailPostsAsync)).Port, FreePorts.Next(), FreePorts.Next());
+        var app = mesh.Keep(await FakeApp.StartAsync(FailPostsAsync)).Port;
         await mesh.AddSidecarAsync("api", "api", app, "--token", token);
         await mesh.AddSidecarAsync("billing", "billing", app, "--token", token);
-        await mesh.AddSidecarAsync("web", "web", app, "--token", token, "--upstream", $"api:{api}", "--upstream", $"billing:{billing}");
-
-        AssertPassed(await RunAsync("npm", ["run", "test:browser", "--", $"tests/browser/{script}"], new()
+        var environment = new Dictionary<string, string> { ["UI_SERVER"] = Url(mesh.Server.HttpPort), ["UI_TOKEN"] = token };
+        List<string> webOptions = ["--token", token];
+        AddUpstream("api", "UI_UPSTREAM_API");
+        AddUpstream("billing", "UI_UPSTREAM_BILLING");
+        if (hasPeer)
         {
-            ["UI_SERVER"] = Url(mesh.Server.HttpPort),
-            ["UI_TOKEN"] = token,
-            ["UI_UPSTREAM_API"] = Url(api),
-            ["UI_UPSTREAM_BILLING"] = Url(billing),
-        }));
+            var east = mesh.Keep(await MeshHarness.StartAsync());
+            await east.AddGatewayAsync("mesh", "border");
+            await east.AddSidecarAsync("ledger", "ledger", app);
+            foreach (var version in (string[])["v1", "v2"])
+                await mesh.AddSidecarAsync($"search-{version}", "search", app, "--token", token, "--service-tags", version);
+            environment["UI_PEER"] = Url(east.Server.HttpPort);
+            AddUpstream("search", "UI_UPSTREAM_SEARCH");
+            AddUpstream("ledger@east", "UI_UPSTREAM_LEDGER");
+        }
+
+        await mesh.AddSidecarAsync("web", "web", app, [.. webOptions]);
+
+        AssertPassed(await RunAsync("npm", ["run", "test:browser", "--", $"tests/browser/{script}"], environment));
+
+        void AddUpstream(string service, string variable)
+        {
+            var port = FreePorts.Next();
+            webOptions.AddRange(["--upstream", $"{service}:{port}"]);
+            environment[variable] = Url(port);
+        }
     }
 
     private static Task FailPostsAsync(HttpContext context)
