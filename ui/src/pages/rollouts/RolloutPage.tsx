@@ -16,6 +16,8 @@ import { RolloutStatus, state, subject } from './Summary';
 
 function Details({ rollout }: { rollout: Rollout }) {
   const { Entries, EndedAt, Restored } = rollout;
+  // The servers end a rollout as it starts if they can tell that it would fail calls.
+  const isRefused = EndedAt === rollout.StartedAt;
   return (
     <>
       <div class="card">
@@ -41,7 +43,7 @@ function Details({ rollout }: { rollout: Rollout }) {
             {Entries.map(({ Kind, Name, Kept }) => (
               <li key={`${Kind} ${Name}`} class="spread">
                 <a class="name wrap" href={entryHref(Kind, Name)}>{Kind} {Name}</a>
-                {Kept ? <Badge>Kept: predicted denial</Badge> : Restored && <Badge>Restored</Badge>}
+                {Kept ? <Badge>Kept: predicted denial</Badge> : Restored && <Badge>{isRefused ? 'Not written' : 'Restored'}</Badge>}
               </li>
             ))}
           </ul>
