@@ -62,4 +62,12 @@ public sealed record Cluster
 
     /// <summary>Addresses that name the service on one port only, such as the cluster IP of a Kubernetes Service.</summary>
     public ImmutableArray<IPEndPoint> ManualPorts { get; init; } = [];
+
+    /// <summary>Empty for none. Names are <c>[instance@][subset.]service.namespace.datacenter</c>; '~' may stand for a dot.</summary>
+    public string Subset()
+    {
+        var (ns, service) = QualifiedName.Split(Service);
+        var (name, suffix) = (Name[(Name.LastIndexOf('@') + 1)..], $".{service}.{ns}.{Datacenter}");
+        return name.Replace('~', '.').EndsWith(suffix, StringComparison.Ordinal) ? name[..^suffix.Length] : "";
+    }
 }

@@ -46,19 +46,11 @@ internal sealed class TrafficRecorders(MeshMetrics metrics, TrafficLabels labels
             SourceService = source,
             DestinationService = PeeredName.Of(cluster.Service, cluster.Peer),
             DestinationNamespace = cluster.Identity.Namespace ?? Names.DefaultNamespace,
-            DestinationSubset = SubsetOf(cluster),
+            DestinationSubset = cluster.Subset(),
             DestinationDatacenter = cluster.Datacenter,
             Protocol = "",
         },
         cluster.Protocol);
-
-    /// <summary>Clusters are named <c>[instance@][subset.]service.namespace.datacenter</c>, where '~' may stand for a dot.</summary>
-    private static string SubsetOf(Cluster cluster)
-    {
-        var (ns, service) = QualifiedName.Split(cluster.Service);
-        var (name, suffix) = (cluster.Name[(cluster.Name.LastIndexOf('@') + 1)..], $".{service}.{ns}.{cluster.Datacenter}");
-        return name.Replace('~', '.').EndsWith(suffix, StringComparison.Ordinal) ? name[..^suffix.Length] : "";
-    }
 
     private static bool IsHttp2(ServiceProtocol protocol) => protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc;
 
