@@ -140,6 +140,7 @@ internal static class EndpointsTranslator
             Region = place.Region,
             Zone = place.Zone,
             IsSilent = isSilent,
+            IsNative = instance.ConnectNative || instance.IsProxyless(),
             DirectPort = isDialedDirectly ? view.Catalog.Instance(instance.Node, destination)?.Port ?? 0 : 0,
         };
         if (!isPod)

@@ -39,6 +39,9 @@ public sealed record Endpoint(string Id, string Address, int Port, int Weight)
     /// <summary>A gateway's backend without a sidecar: the address and port are the app's.</summary>
     public bool IsPlaintext { get; init; }
 
+    /// <summary>The app accepts mTLS itself, so no proxy reports the calls that it receives.</summary>
+    public bool IsNative { get; init; }
+
     /// <summary>Whether it is a pod whose port is reached without the sidecar.</summary>
     public bool IsExcluded() => Pod?.Excludes(DirectPort) == true;
 

@@ -33,6 +33,7 @@ public static class EndpointsMapping
                 SecondaryAddress = e.SecondaryAddress,
                 Silent = e.IsSilent,
                 Plaintext = e.IsPlaintext,
+                Native = e.IsNative,
                 Pod = PodEndpointMapping.ToWire(e.Pod),
                 Identities = { e.Identities.Split(',', StringSplitOptions.RemoveEmptyEntries) },
             });
@@ -123,6 +124,7 @@ public static class EndpointsMapping
                 IsDirectOnly = read.Count >= ready,
                 IsSilent = endpoint.Silent,
                 IsPlaintext = endpoint.Plaintext,
+                IsNative = endpoint.Native,
 
                 // Most pods of a service are alike, and share one object.
                 Pod = read.Count > 0 && Equals(wire[read.Count - 1].Pod, endpoint.Pod)
