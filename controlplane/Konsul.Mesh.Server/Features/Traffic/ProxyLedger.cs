@@ -21,6 +21,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
     private const long JitterMs = 1000;
 
     private readonly Dictionary<(string Node, string Id), TrackedProxy> _proxies = [];
+    private readonly ProxylessServers _proxylessServers = new();
     private readonly long _silence = (long)settings.Silence.TotalMilliseconds;
 
     /// <summary>Proxies that have not been compared with the catalog, or not since their node changed.</summary>
@@ -107,6 +108,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
     public void Maintain(CatalogView catalog, long now)
     {
         Follow(catalog, now);
+        _proxylessServers.AddGaps(gaps, now);
         foreach (var (key, proxy) in _proxies)
         {
             if (proxy.DeregisteredMs > 0 && now - Math.Max(proxy.DeregisteredMs, proxy.LastReportMs) > KeepDeregisteredMs)
@@ -158,12 +160,12 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         return true;
     }
 
-    /// <summary>A mesh gateway sees only TLS, and both ends report what passes through it.</summary>
+    /// <summary>A mesh gateway sees only TLS, and both ends report what passes through it. An agent reports for its app.</summary>
     private static string? ServiceOf(CatalogView catalog, ServiceInstance instance) => instance switch
     {
-        _ when ServiceAliases.IsAliasRecord(catalog, instance)
-            || (instance.IsXdsAgent() && !KubernetesCatalog.IsPod(catalog.Node(instance.Node))) => null,
+        _ when ServiceAliases.IsAliasRecord(catalog, instance) => null,
         { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy } => proxy.DestinationServiceName,
+        _ when instance.IsProxyless() => null,
         { Kind: ServiceKind.IngressGateway or ServiceKind.TerminatingGateway } or { ConnectNative: true } => instance.Name,
         _ => null,
     };
@@ -206,7 +208,9 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         _unverified.UnionWith(changed.Select(instance => (instance.Node, instance.Id)));
         foreach (var (node, id) in _unverified.ToList())
         {
-            if (catalog.Instance(node, id) is { } instance && ServiceOf(catalog, instance) is { } service)
+            var instance = catalog.Instance(node, id);
+            _proxylessServers.Update((node, id), instance, now);
+            if (instance is not null && ServiceOf(catalog, instance) is { } service)
                 Track(node, id, service, now).DeregisteredMs = 0;
             else if (_proxies.GetValueOrDefault((node, id)) is { DeregisteredMs: 0 } proxy)
                 (proxy.DeregisteredMs, proxy.UnreportedSinceMs) = (now, 0);

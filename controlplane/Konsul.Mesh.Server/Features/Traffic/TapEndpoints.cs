@@ -51,7 +51,8 @@ internal sealed class TapEndpoints(
     }
 
     private static string Unserved(string service) =>
-        $"No proxy of \"{service}\" can serve a tap: none is connected, or they run an older version or have reporting turned off";
+        $"No proxy of \"{service}\" can serve a tap: none is connected, or they run an older version or have reporting turned off, "
+        + "or the service is proxyless";
 
     private static void WriteLine(PipeWriter body, Action<Utf8JsonWriter> members)
     {

@@ -12,6 +12,9 @@ internal sealed record TrafficGap(string Kind, string Subject, DateTimeOffset Fr
     /// <summary>Registered proxies that send no reports.</summary>
     public const string NotReporting = "not-reporting";
 
+    /// <summary>Servers without a proxy, which report none of the calls that they receive.</summary>
+    public const string Proxyless = "proxyless";
+
     /// <summary>Reports that never arrived, including those of a proxy that stopped without a last report.</summary>
     public const string MissingReports = "missing-reports";
 

@@ -26,10 +26,10 @@ internal sealed class TrafficSnapshot(
 
     public ServiceAliases Aliases => aliases;
 
-    /// <summary>The series within this datacenter, under each identity that may have received their calls.</summary>
+    /// <summary>The series within this datacenter, under each identity whose proxies may have received their calls.</summary>
     private ILookup<(string Source, string Identity), Series> ByIdentity => field ??= (
         from one in series
-        where one.Key.Datacenter.Length == 0
+        where one.Key.Datacenter.Length == 0 && one.Key.CountedBy != CountedBy.Library
         from identity in one.Key.Inbound ? [one.Key.Destination] : aliases.IdentitiesOf(one.Key.Destination)
         select (Key: (one.Key.Source, identity), one)).ToLookup(s => s.Key, s => s.one);
 
@@ -42,8 +42,9 @@ internal sealed class TrafficSnapshot(
     public List<TrafficEdge> Edges(Func<string, string, bool>? include = null, Func<string, string, Reporter>? reporter = null)
     {
         var edges = new Dictionary<EdgeKey, TrafficEdge>();
-        foreach (var (key, part) in Resolve(include, reporter, bySubset: true))
+        foreach (var (resolved, part) in Resolve(include, reporter, bySubset: true))
         {
+            var key = resolved with { CountedBy = CountedBy.Proxy };
             if (edges.TryGetValue(key, out var edge))
             {
                 part.AddTo(edge.Stats, part.Total);
@@ -109,29 +110,40 @@ internal sealed class TrafficSnapshot(
 
     private static bool IsTcp(Part part) => part.Series.Key.Protocol == Protocol.Tcp;
 
+    /// <summary>Whether a proxyless client counted calls that a proxy of the destination counts too.</summary>
+    private static bool IsCountedTwice(Part part) => part.Series.Key.CountedBy == CountedBy.LibraryAndDestination;
+
     private string Named(string other) => other.Length > 0 ? other : datacenter;
 
     /// <summary>
     /// Decides how much of each series counts. The source's view counts in full: it includes requests that never arrived, and counts a
     /// retried request once. The destination's view adds only what the source's proxies cannot have reported.
     /// </summary>
+    /// <remarks>
+    /// A proxyless client knows less than a proxy: no latency, and no kind of failure. So its view gives way wherever the destination
+    /// reports the same requests, and then only divides those among subsets.
+    /// </remarks>
     private IEnumerable<(EdgeKey Edge, Part Part)> Resolve(
         Func<string, string, bool>? include, Func<string, string, Reporter>? reporter, bool bySubset)
     {
-        var incomplete = window.Gaps.Where(g => g.Kind != TrafficGap.BeforeStart).Select(g => g.Subject).ToHashSet();
+        var incomplete =
+            window.Gaps.Where(g => g.Kind is not (TrafficGap.BeforeStart or TrafficGap.Proxyless)).Select(g => g.Subject).ToHashSet();
         foreach (var pair in series.Where(s => include?.Invoke(s.Key.Source, s.Key.Destination) != false).GroupBy(s => s.Key.Pair))
         {
             var parts = PartsOf(pair);
             var (source, destination) = (pair.Key.Source, pair.Key.Destination);
             var isLocal = pair.Key is { SourceDatacenter: "", Datacenter: "" };
             bool IsIncluded(string other) => include?.Invoke(source, other) != false;
-            var sent = parts.FindAll(p => !p.Series.Key.Inbound);
+            var outbound = parts.FindAll(p => !p.Series.Key.Inbound);
+            var sent = outbound.FindAll(p => p.Series.Key.CountedBy != CountedBy.Library);
             if (isLocal && sent.Count > 0)
                 parts.AddRange(aliases.IdentitiesOf(destination).Where(id => !IsIncluded(id)).SelectMany(id => ReceivedBy(id, sent)));
             var end = reporter?.Invoke(source, destination) ?? Reporter.Both;
+            if (end == Reporter.Both && isLocal && sent.Exists(IsCountedTwice) && ReportsRequests(source, destination))
+                outbound.RemoveAll(IsCountedTwice);
             var own = end == Reporter.Destination
                 ? parts.Where(p => p.Series.Key.Inbound).SelectMany(p => BySubset(p, bySubset ? sent : []))
-                : sent.Select(p => (p.Series.Key, p));
+                : outbound.Select(p => (p.Series.Key, p));
             foreach (var item in own)
                 yield return item;
             if (end != Reporter.Both)
@@ -140,6 +152,9 @@ internal sealed class TrafficSnapshot(
             // The source reports calls to these pods under the name of the Service that it called.
             var related = isLocal ? ByIdentity[(source, destination)] : [];
             sent.AddRange(PartsOf(related.Where(s => s.Key.Destination != destination && IsIncluded(s.Key.Destination))));
+            var fromLibraries = sent.FindAll(IsCountedTwice);
+            sent.RemoveAll(IsCountedTwice);
+            var isPartlySent = fromLibraries.Count > 0 || incomplete.Contains(source) || incomplete.Contains("");
             foreach (var part in parts.Where(p => p.Series.Key.Inbound))
             {
                 var key = part.Series.Key;
@@ -147,15 +162,21 @@ internal sealed class TrafficSnapshot(
 
                 // Connections at the destination may carry the source's requests; requests there add detail to the source's connections.
                 var weight = sent.Count == 0 || (alike.Count == 0 && !IsTcp(part)) ? 1
-                    : incomplete.Contains(key.Source) || incomplete.Contains("") ? Excess(part, parts, alike)
+                    : isPartlySent ? Excess(part, parts, alike)
                     : 0;
-                if (weight > 0)
-                    yield return (key.Datacenter.Length > 0 ? key : key with { Inbound = false }, part with { Weight = weight });
+                var shares = weight > 0 ? BySubset(part with { Weight = weight }, bySubset && !IsTcp(part) ? fromLibraries : []) : [];
+                foreach (var (edge, share) in shares)
+                    yield return (edge.Datacenter.Length > 0 ? edge : edge with { Inbound = false }, share);
                 if (weight < 1 && part.Total.Denied > 0 && sent.TrueForAll(p => p.Total.Denied == 0))
                     yield return (sent.MaxBy(p => Calls(p.Total)).Series.Key, part with { Weight = 1 - weight, OnlyDenials = true });
             }
         }
     }
+
+    /// <summary>Whether the destination's proxies have reported any request from the source.</summary>
+    private bool ReportsRequests(string source, string destination) =>
+        PartsOf(aliases.IdentitiesOf(destination).SelectMany(identity => ByIdentity[(source, identity)]))
+            .Exists(p => p.Series.Key.Inbound && !IsTcp(p));
 
     private List<Part> PartsOf(IEnumerable<Series> some) => [.. some.Select(s => new Part(s, Total(s), 1)).Where(p => !p.Total.IsEmpty)];
 
@@ -192,7 +213,7 @@ internal sealed class TrafficSnapshot(
     }
 
     /// <summary>Only the source knows the subset, so each of the destination's counts is divided in the source's proportions.</summary>
-    private static IEnumerable<(EdgeKey, Part)> BySubset(Part received, List<Part> sent)
+    private static IEnumerable<(EdgeKey Edge, Part Part)> BySubset(Part received, List<Part> sent)
     {
         var calls = sent.Sum(p => Calls(p.Total));
         if (calls == 0 || sent.TrueForAll(p => p.Series.Key.Subset.Length == 0))

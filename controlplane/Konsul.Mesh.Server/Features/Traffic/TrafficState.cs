@@ -54,7 +54,7 @@ internal sealed class TrafficState
                 _stats.AddOutcome(RequestOutcome.Unexamined, edge.Requests);
             if (_stats is { IsEmpty: true, HasOutcomes: false })
                 continue;
-            complete &= AddCalls(key.Subset.Length == 0 ? key : key with { Subset = "" }, edge, entry.Service, start, end);
+            complete &= AddCalls(key, edge, entry.Service, start, end);
             if (!Series.TryGetValue(key, out var series) && _seriesPool.Of(entry.Service) is var account && account.TryTake(key.Bytes))
                 series = Series[key] = new EdgeSeries(account, end, [], 0);
             complete &= series?.TryAppend(start, end, _stats, now, _scratch) == true;
@@ -161,11 +161,18 @@ internal sealed class TrafficState
 
     private bool AddCalls(EdgeKey key, EdgeReport edge, string owner, long start, long end)
     {
+        var isFromLibrary = key.CountedBy != CountedBy.Proxy;
+        if (isFromLibrary || key.Subset.Length > 0)
+            key = key with { Subset = "", CountedBy = CountedBy.Proxy };
         if (CallsOf(key, owner) is not { } calls)
             return false;
         var neverSent = edge.Inbound ? 0 : edge.Flags.GetValueOrDefault("UH") + edge.Flags.GetValueOrDefault("NR");
         var (allowed, denied) = ((long)(edge.Requests + edge.Connections - edge.Denied) - (long)neverSent, (long)edge.Denied);
         var open = (long)edge.Open;
+
+        // A library counts denials among its errors, so only its other calls are known to be allowed.
+        if (isFromLibrary)
+            allowed -= (long)edge.Errors;
         foreach (var call in edge.Calls)
         {
             calls.Add(Call(call.Method, call.Path, call.Prefix, (long)call.Allowed, (long)call.Denied), call.Open > 0);

@@ -187,7 +187,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
     private static string Explain(StoredGap gap, (int Registered, int Silent) proxies)
     {
-        const string Causes = "(not running, disconnected, an older version, proxyless, or reporting is off)";
+        const string Causes = "(not running, disconnected, an older version, or reporting is off)";
         var service = gap.Subject.Length > 0 ? gap.Subject : "other services";
         return gap.Kind switch
         {
@@ -197,6 +197,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
                 (1, _) => $"The proxy of {service} does not report traffic {Causes}",
                 var (all, silent) => $"{silent} of {all} proxies of {service} {(silent == 1 ? "does" : "do")} not report traffic {Causes}",
             },
+            TrafficGap.Proxyless => $"{service} is proxyless and does not report the calls that it receives; only its callers count them",
             TrafficGap.MissingReports => $"Reports of {service} are missing: a proxy was disconnected, or stopped without a last report",
             TrafficGap.ServerUnreachable => $"Reports sent to server {service} may be missing: it was unreachable or runs an older version",
             _ => $"Some traffic of {service} was not recorded: too many or invalid edges, or --traffic-memory-mib is too low",
