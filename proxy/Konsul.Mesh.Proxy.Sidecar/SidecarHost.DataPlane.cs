@@ -5,12 +5,15 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Sidecar.Admin;
 using Konsul.Mesh.Proxy.Sidecar.Gateways;
+using Konsul.Mesh.Proxy.Sidecar.Reporting;
 using Konsul.Mesh.Proxy.Sidecar.Secrets;
 using Konsul.Mesh.Proxy.Xds.Ads;
+using Konsul.Mesh.Proxy.Xds.Lrs;
 using Konsul.Mesh.Proxy.Xds.Serving;
 using Konsul.Mesh.Proxy.Xds.Spiffe;
 using Konsul.Mesh.Proxy.Xds.Translation;
 using Konsul.Mesh.Wire.V1;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Sidecar;
@@ -44,8 +47,9 @@ internal sealed partial class SidecarHost
         _context.Ports.Write();
         AdminPages.Map(_endpoints.Admin, engine, () => _state.Discovery, identity, _outside, _context.Time);
         _endpoints.Admin.MapPost("/drain", new InboundDrain(_context, _state, () => engine.Current, _options.DrainTimeout).HandleAsync);
-        await ServeAsync(
-            node, identity, new(ApplyAsync, engine.FindSettingErrors, loader => engine.ServiceLoader = loader, engine, inbound));
+        var plane = new DataPlane(
+            ApplyAsync, engine.FindSettingErrors, loader => engine.ServiceLoader = loader, new EngineReports(engine), engine, inbound);
+        await ServeAsync(node, identity, plane);
 
         async Task<string?> ApplyAsync(ProxySnapshot snapshot)
         {
@@ -68,16 +72,24 @@ internal sealed partial class SidecarHost
     private async Task RunXdsAsync(string directory, ProxyNode node, IdentityClient identity, WorkloadState workload)
     {
         var mode = _options.Workload!.FileMode;
-        var ads = new AdsService(workload, _context.Time, _context.Logging.Factory.CreateLogger<AdsService>());
+        var reportsLoad = _options.Engine.ReportTraffic;
+        var ads = new AdsService(workload, reportsLoad, _context.Time, _context.Logging.Factory.CreateLogger<AdsService>());
+        var load = new LoadCollector();
+        var lrs = new LrsService(workload, ads, load);
         var path = Path.Join(directory, Bootstrap.SocketName);
-        await using var socket = await GrpcSocket.StartAsync(path, mode, takesOver: false, ads.HandleAsync, _context.Logging);
+        await using var socket = await GrpcSocket.StartAsync(path, mode, takesOver: false, HandleAsync, _context.Logging);
         var files = new BootstrapDirectory(directory, mode, workload, _context, _log);
         _context.Ports.Write();
         AdminPages.MapXds(_endpoints.Admin, () => workload.Snapshot, () => _state.Discovery, identity, _context.Time);
         _endpoints.Admin.MapPost("/drain", new InboundDrain(_context, _state, () => workload.Snapshot, _options.DrainTimeout).HandleAsync);
-        var serving = ServeAsync(node, identity, new(ApplyAsync, Errors, loader => ads.Loader = loader, HasServer: () => ads.HasServer));
+        var plane = new DataPlane(
+            ApplyAsync, Errors, loader => ads.Loader = loader, new LibraryReports(load, workload), HasServer: () => ads.HasServer);
+        var serving = ServeAsync(node, identity, plane);
         await await Task.WhenAny(serving, files.RunAsync(_stop.Token));
         await serving;
+
+        Task HandleAsync(HttpContext http) =>
+            reportsLoad && http.Request.Path == LrsService.Method ? lrs.HandleAsync(http) : ads.HandleAsync(http);
 
         IEnumerable<SettingError> Errors() =>
         [
@@ -112,5 +124,5 @@ internal sealed partial class SidecarHost
     /// <param name="HasServer">For xDS, whether a gRPC server is connected.</param>
     private sealed record DataPlane(
         Func<ProxySnapshot, Task<string?>> Apply, Func<IEnumerable<SettingError>> Errors, Action<IServiceLoader> UseLoader,
-        ProxyEngine? Engine = null, IPEndPoint? Inbound = null, Func<bool>? HasServer = null);
+        IReportSource Reports, ProxyEngine? Engine = null, IPEndPoint? Inbound = null, Func<bool>? HasServer = null);
 }

@@ -132,7 +132,7 @@ internal sealed partial class SidecarHost : IAsyncDisposable
         _state.Watch(identity);
         var log = _context.Logging.Factory.CreateLogger(LogCategories.TrafficReporter);
         await using var reporter = new TrafficReporter(
-            _options.Engine.ReportTraffic && plane.Engine is { } engine ? new EngineReports(engine) : null, node, _servers.Keepalive,
+            _options.Engine.ReportTraffic ? plane.Reports : null, node, _servers.Keepalive,
             () => ReportTarget.Of(_servers, _state.Discovery), _context.Time, log);
         var joining = JoinAsync(node, identity, plane, reporter);
         if (await Task.WhenAny(joining, _context.WhenDrainingAsync()) == joining)

@@ -4,7 +4,7 @@ using Konsul.Mesh.Wire.V1;
 namespace Konsul.Mesh.Bench.Control;
 
 /// <summary>Reports the same traffic in every interval, and no tapped requests.</summary>
-internal sealed class SimulatedReports(IReadOnlyList<EdgeReport> edges) : IReportSource
+internal sealed class SimulatedReports(IReadOnlyList<EdgeReport> edges) : ITapSource
 {
     public ProxyStatus Status(string version, DateTimeOffset now) =>
         new() { Version = version, SentAtMs = now.ToUnixTimeMilliseconds(), CertificateExpiryMs = now.AddDays(1).ToUnixTimeMilliseconds() };

@@ -22,7 +22,7 @@ internal sealed record WorkloadOptions(string? Directory, string? SpiffeSocket, 
     private static IEnumerable<string> OfDataPlane =>
     [
         .. RedisOptionsReader.Options.Concat(TracingOptionsReader.Options).Concat(LimitOptions.Options).Select(option => option.Name),
-        "hot-restart", "fastest-lane", "pin-event-loops", "kmux", "report-traffic", "report-paths",
+        "hot-restart", "fastest-lane", "pin-event-loops", "kmux", "report-paths",
     ];
 
     /// <returns>Null if neither is served.</returns>

@@ -3,7 +3,7 @@ using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Reporting;
 
-internal sealed class EngineReports(ProxyEngine engine) : IReportSource
+internal sealed class EngineReports(ProxyEngine engine) : ITapSource
 {
     public ProxyStatus Status(string version, DateTimeOffset now) => ReportMapping.Status(engine, version, now);
 

@@ -9,11 +9,4 @@ internal interface IReportSource
 
     /// <summary>The traffic since the last call.</summary>
     TrafficInterval Collect();
-
-    void UseTaps(IEnumerable<TapRequest> taps);
-
-    /// <summary>Null if no event is waiting.</summary>
-    TapEvent? ReadTap();
-
-    Task WaitForTapAsync(CancellationToken cancellation);
 }

@@ -52,6 +52,8 @@ internal sealed class TrafficReporter : IAsyncDisposable
         (_collecting, _streaming) = (CollectAsync(), StreamAsync());
     }
 
+    private ITapSource? Taps => _source as ITapSource;
+
     public void OnTargetChanged() => Volatile.Read(ref _targetChanged).TrySetResult();
 
     /// <summary>Sends the last interval, if a stream is open.</summary>
@@ -153,7 +155,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
             }
             finally
             {
-                _source?.UseTaps([]);
+                Taps?.UseTaps([]);
                 await ended.CancelAsync();
                 await Task.WhenAll(helpers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -200,7 +202,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
 
             if (control.Taps is { } taps)
             {
-                _source?.UseTaps(taps.Taps);
+                Taps?.UseTaps(taps.Taps);
             }
 
             if (control.Keepalive is { } ack && target == _target())
@@ -223,7 +225,14 @@ internal sealed class TrafficReporter : IAsyncDisposable
 
     private async Task SendAsync(IClientStreamWriter<ProxyReport> reports, PeriodicTimer idle, CancellationToken cancellation)
     {
-        await reports.WriteAsync(new ProxyReport { Node = _node, Status = Status(), Keepalive = Keepalive() }, cancellation);
+        // A server offers taps to a stream whose first message has a status, so a source without taps sends its status separately.
+        var first = new ProxyReport { Node = _node, Status = Taps is null ? null : Status(), Keepalive = Keepalive() };
+        await reports.WriteAsync(first, cancellation);
+        if (first.Status is null && Status() is { } status)
+        {
+            await reports.WriteAsync(new ProxyReport { Status = status }, cancellation);
+        }
+
         var (sent, tapped, due) = (0UL, Task.CompletedTask, idle.WaitForNextTickAsync(cancellation).AsTask());
         while (true)
         {
@@ -243,7 +252,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
                 continue;
             }
 
-            while (report.Taps.Count < TapsPerMessage && _source?.ReadTap() is { } tap)
+            while (report.Taps.Count < TapsPerMessage && Taps?.ReadTap() is { } tap)
             {
                 report.Taps.Add(tap);
             }
@@ -259,7 +268,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
                 continue;
             }
 
-            tapped = tapped.IsCompleted ? _source?.WaitForTapAsync(cancellation) ?? due : tapped;
+            tapped = tapped.IsCompleted ? Taps?.WaitForTapAsync(cancellation) ?? due : tapped;
             await await Task.WhenAny(added, tapped, due);
         }
     }

@@ -10,13 +10,15 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Xds.Ads;
 
 /// <summary>The aggregated discovery service, in its state-of-the-world variant.</summary>
-public sealed class AdsService(WorkloadState state, TimeProvider time, ILogger<AdsService> log)
+/// <param name="reportsLoad">Whether clusters ask the library for load reports.</param>
+public sealed class AdsService(WorkloadState state, bool reportsLoad, TimeProvider time, ILogger<AdsService> log)
 {
     private const string Method = "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentDictionary<AdsSession, AdsSession> _sessions = new();
+    /// <summary>With the ID of each one's connection.</summary>
+    private readonly ConcurrentDictionary<AdsSession, string> _sessions = new();
 
     /// <summary>Must be set before the first snapshot is published.</summary>
     public IServiceLoader? Loader { get; set; }
@@ -31,15 +33,14 @@ public sealed class AdsService(WorkloadState state, TimeProvider time, ILogger<A
         var call = new GrpcCall(http);
         if (http.Request.Path != Method)
         {
-            call.End(GrpcCall.Unimplemented, "only StreamAggregatedResources is supported");
+            call.End(GrpcCall.Unimplemented, "this method is not supported");
             return;
         }
 
         // After a restart, a client keeps its configuration until there is a new one.
-        for (var changed = state.Changed; state.Snapshot.Version == 0; changed = state.Changed)
-            await changed.WaitAsync(http.RequestAborted);
-        var session = new AdsSession(state, new TargetResolver(state, Loader!), time);
-        _sessions[session] = session;
+        await state.WaitForSnapshotAsync(http.RequestAborted);
+        var session = new AdsSession(state, new TargetResolver(state, Loader!), reportsLoad, time);
+        _sessions[session] = http.Connection.Id;
         try
         {
             await ServeAsync(call, session);
@@ -58,6 +59,9 @@ public sealed class AdsService(WorkloadState state, TimeProvider time, ILogger<A
             _sessions.TryRemove(session, out _);
         }
     }
+
+    /// <summary>Whether a connection has a discovery stream.</summary>
+    internal bool Serves(string connection) => _sessions.Any(session => session.Value == connection);
 
     private async Task ServeAsync(GrpcCall call, AdsSession session)
     {

@@ -8,7 +8,7 @@ using Konsul.Mesh.Proxy.Xds.V3;
 namespace Konsul.Mesh.Proxy.Xds.Ads;
 
 /// <summary>The subscriptions of one stream. Only its properties may be read concurrently.</summary>
-internal sealed class AdsSession(WorkloadState state, TargetResolver targets, TimeProvider time)
+internal sealed class AdsSession(WorkloadState state, TargetResolver targets, bool reportsLoad, TimeProvider time)
 {
     /// <summary>Node does not drain a connection during its handshake, so callers get this long to reconnect between two drains.</summary>
     private static readonly TimeSpan ListenerSpacing = TimeSpan.FromSeconds(1);
@@ -48,7 +48,7 @@ internal sealed class AdsSession(WorkloadState state, TargetResolver targets, Ti
         foreach (var target in _routes.Names.Where(name => !name.StartsWith(ListenerTranslator.InboundRoutes, StringComparison.Ordinal)))
             entries[target] = await targets.ResolveAsync(target);
         var snapshot = state.Snapshot;
-        var clusters = new ClusterTranslator(snapshot, _client);
+        var clusters = new ClusterTranslator(snapshot, _client, reportsLoad);
         await _hosts.UpdateAsync(_endpoints.Names.SelectMany(clusters.HostsOf));
         var domain = snapshot.TrustBundle.TrustDomain;
         var denied = snapshot.RateLimits.Values.SelectMany(policy => policy.Limits).Select(ProxylessAccess.DeniedBy);

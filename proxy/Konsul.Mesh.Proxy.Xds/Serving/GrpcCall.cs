@@ -11,6 +11,7 @@ internal sealed class GrpcCall(HttpContext http)
     public const int Ok = 0;
     public const int InvalidArgument = 3;
     public const int PermissionDenied = 7;
+    public const int ResourceExhausted = 8;
     public const int Unimplemented = 12;
 
     private const int HeaderSize = 5;

@@ -27,6 +27,12 @@ public sealed class WorkloadState
             ? identity with { Bundle = bundle }
             : null;
 
+    public async Task WaitForSnapshotAsync(CancellationToken cancellation)
+    {
+        for (var changed = Changed; Snapshot.Version == 0; changed = Changed)
+            await changed.WaitAsync(cancellation);
+    }
+
     public void Publish(ProxySnapshot snapshot)
     {
         _snapshot = snapshot;

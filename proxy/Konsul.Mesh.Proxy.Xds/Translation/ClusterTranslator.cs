@@ -9,7 +9,7 @@ using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 namespace Konsul.Mesh.Proxy.Xds.Translation;
 
 /// <summary>Translates clusters and their endpoints for one client.</summary>
-internal sealed class ClusterTranslator(ProxySnapshot snapshot, Node client)
+internal sealed class ClusterTranslator(ProxySnapshot snapshot, Node client, bool reportsLoad)
 {
     private const string FailoverPrefix = "failover:";
     private const int EdsType = 3;
@@ -33,6 +33,7 @@ internal sealed class ClusterTranslator(ProxySnapshot snapshot, Node client)
         {
             Name = name,
             TransportSocket = CoreTypes.Socket(tls.Pack(TypeUrls.UpstreamTls)),
+            LrsServer = reportsLoad ? new() { Self = new() } : null,
 
             // Without a threshold gRPC fails the 1,025th concurrent call.
             CircuitBreakers =
@@ -64,15 +65,15 @@ internal sealed class ClusterTranslator(ProxySnapshot snapshot, Node client)
             orderby Rank(endpoint)
             from hop in HopsOf(endpoint)
             from address in resolve(hop.Host)
-            select new Target($"{address}", hop.Port, Rank(endpoint), endpoint.Gateways is "" ? endpoint.Weight : 1);
+            select new Target($"{address}", hop.Port, Rank(endpoint), endpoint.Gateways is "" ? endpoint.Weight : 1, endpoint.IsNative);
         foreach (var (priority, level) in targets.DistinctBy(t => $"{t.Address} {t.Port}").GroupBy(t => t.Rank).Index())
         {
-            // Round robin ignores the weights of endpoints, but not those of localities.
-            result.Endpoints.Add(level.GroupBy(t => t.Weight).Select(equals => new LocalityLbEndpoints
+            // Round robin ignores the weights of endpoints, but not those of localities. Load is reported by locality too.
+            result.Endpoints.Add(level.GroupBy(t => (t.Weight, t.IsNative)).Select(equals => new LocalityLbEndpoints
             {
-                Locality = new() { SubZone = $"rank-{level.Key}-weight-{equals.Key}" },
+                Locality = new() { SubZone = LocalityNames.Of(level.Key, equals.Key.Weight, equals.Key.IsNative) },
                 Priority = (uint)priority,
-                LoadBalancingWeight = (uint)(equals.Key * equals.Count()),
+                LoadBalancingWeight = (uint)(equals.Key.Weight * equals.Count()),
                 LbEndpoints =
                     { equals.Select(t => new LbEndpoint { Endpoint = new() { Address = CoreTypes.AddressOf(t.Address, t.Port) } }) },
             }));
@@ -129,5 +130,5 @@ internal sealed class ClusterTranslator(ProxySnapshot snapshot, Node client)
             .Select(name => name is "" ? $"{id}" : $"{SpiffeId.ForService(id.TrustDomain, id.Namespace!, id.Datacenter!, name)}");
     }
 
-    private sealed record Target(string Address, int Port, int Rank, int Weight);
+    private sealed record Target(string Address, int Port, int Rank, int Weight, bool IsNative);
 }
