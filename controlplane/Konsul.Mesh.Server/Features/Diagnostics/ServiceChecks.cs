@@ -100,7 +100,7 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
     {
         var limits = (facts.View.Config.Find(RateLimit.KindWord, MeshFacts.ServiceOf(proxies[0])) as RateLimit)?.Limits ?? [];
         if (proxies.Count > 1 && limits.Any(l => l.Mode != "local")
-            && proxies.Where(p => facts.ReportOf(p) is { Status.Redis: null }).ToList() is [_, ..] alone)
+            && proxies.Where(p => !p.IsProxyless() && facts.ReportOf(p) is { Status.Redis: null }).ToList() is [_, ..] alone)
         {
             yield return Finding.Warning(
                 $"{facts.Names(alone)} has no Redis, so it admits the service's whole rate limit by itself.",

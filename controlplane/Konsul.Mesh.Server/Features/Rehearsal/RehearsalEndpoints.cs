@@ -45,8 +45,7 @@ internal sealed class RehearsalEndpoints(
 
         // Calls are judged by their destination's reports, so a gap in those of an unaffected service hides nothing.
         window = window.About(service => MayEnforce(view, service, comparison.Affects) || egress.Affects(service));
-        var unjudged = Unjudged(proposal, comparison, egress, observed).Concat(PassthroughGaps(context, egress.Affects))
-            .Concat(ProxylessGaps(view, context, comparison.Affects));
+        var unjudged = Unjudged(proposal, comparison, egress, observed).Concat(PassthroughGaps(context, egress.Affects));
         window = WithGaps(window, context, ReachesHidden(context, proposal), unjudged);
         notes.AddRange(proposal.Delete.Where(d => view.Config.Find(ServiceIntentions.KindWord, d) is null)
             .Select(d => $"{d} has no intentions to delete."));
@@ -99,8 +98,7 @@ internal sealed class RehearsalEndpoints(
 
         var isFiltered = only is null && !ReadsAll(context, context.Namespace);
         window = window.About(service => MayEnforce(view, service, IsRequested) || IsCaller(service));
-        window =
-            WithGaps(window, context, isFiltered, PassthroughGaps(context, IsCaller).Concat(ProxylessGaps(view, context, IsRequested)));
+        window = WithGaps(window, context, isFiltered, PassthroughGaps(context, IsCaller));
 
         await context.JsonAsync(w =>
         {
@@ -154,12 +152,6 @@ internal sealed class RehearsalEndpoints(
             ? new Gap(TrafficGap.Forbidden, "", "Passthrough traffic of services that this token may not read is left out")
             : new Gap(TrafficGap.NotReporting, proxy.Service, $"A proxy of {proxy.Service} is too old to report passthrough traffic"))
         .Distinct();
-
-    private static IEnumerable<Gap> ProxylessGaps(StateView view, ApiContext context, Func<string, bool> isAffected) =>
-        view.Catalog.AllInstances.Where(i => i.IsProxyless() && !i.IsXdsAgent() && i.Port > 0)
-            .Select(i => i.Proxy?.DestinationServiceName ?? i.Name).Distinct()
-            .Where(service => context.Sees.Service(service) && MayEnforce(view, service, isAffected))
-            .Select(service => new Gap("proxyless", service, $"{service} is proxyless, so calls from proxyless clients cannot be seen"));
 
     private static IEnumerable<Gap> Unjudged(
         Proposal proposal, PolicyComparison comparison, EgressComparison egress, Observation observed) =>
