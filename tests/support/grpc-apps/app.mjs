@@ -67,5 +67,10 @@ function runClient() {
   }).listen(port, host, () => console.log('started'));
 }
 
+async function runJob() {
+  console.log(JSON.stringify(await call({ target: address, method: 'Slow' })));
+  clients.get(address).close();
+}
+
 xds.register();
-({ server: runServer, client: runClient })[role]();
+({ server: runServer, client: runClient, job: runJob })[role]();

@@ -41,6 +41,8 @@ def run_server():
     failures = itertools.cycle([True, False])
 
     def reply(request, context):
+        if name == b"broken":
+            context.abort(grpc.StatusCode.INTERNAL, "broken")
         return name
 
     def flaky(request, context):

@@ -59,7 +59,7 @@ public sealed class ProxylessMesh : IAsyncLifetime
             Options =
             [
                 "--acl-enabled", "--initial-management-token", RootToken, "--default-intention-policy", "deny",
-                "--leaf-ttl", "45s", "--ca-skew", "2s",
+                "--leaf-ttl", "45s", "--ca-skew", "2s", "--traffic-report-interval", "1s",
             ],
         }));
         _http.BaseAddress = Cluster.HttpAddress(0);
@@ -151,6 +151,18 @@ public sealed class ProxylessMesh : IAsyncLifetime
         return agent;
     }
 
+    /// <summary>Starts one of several Python servers of a service. It replies with its name, which is also its tag.</summary>
+    public async Task AddInstanceAsync(string service, string name, bool hasSidecar)
+    {
+        var port = FreePorts.Next();
+        var directory = PathOf($"{service}-{name}");
+        string[] options = hasSidecar ? ["--outbound-addr", "127.0.0.1:0"] : ["--dir", directory];
+        await AddProxyAsync(
+            hasSidecar ? SidecarProcess.StartAsync : SidecarProcess.StartXdsAsync, service, port, ["--service-tags", name, .. options],
+            $"{service}-{name}");
+        Keep(await StartServerAsync(Python, name, port, hasSidecar ? "plain" : "xds", XdsEnvironment(directory)));
+    }
+
     public async Task<GrpcAppProcess> AddClientAsync(string language, string service) =>
         Keep(await StartClientAsync(language, "xds", XdsEnvironment(PathOf(service))));
 
@@ -158,8 +170,10 @@ public sealed class ProxylessMesh : IAsyncLifetime
         SendAsync("PUT /v1/config", $$"""{"Kind": "{{kind}}", "Name": "{{name}}", {{fields}} }""");
 
     private async Task<SidecarProcess> AddProxyAsync(
-        Func<string, string, string, string[], Task<SidecarProcess>> start, string service, int? port, string[] options)
+        Func<string, string, string, string[], Task<SidecarProcess>> start, string service, int? port, string[] options,
+        string? name = null)
     {
+        name ??= service;
         if (!_tokens.TryGetValue(service, out var token))
         {
             var created = await SendAsync("PUT /v1/acl/token", $$"""{"ServiceIdentities": [{"ServiceName": "{{service}}"}]}""");
@@ -167,10 +181,10 @@ public sealed class ProxylessMesh : IAsyncLifetime
         }
 
         string[] instance = port is null ? [] : ["--service-port", $"{port}", "--service-address", "localhost"];
-        var proxy = Keep(await start(service, _folder.Path, string.Join(',', _relays.Select(relay => $"localhost:{relay.Port}")),
+        var proxy = Keep(await start(name, _folder.Path, string.Join(',', _relays.Select(relay => $"localhost:{relay.Port}")),
         [
-            "--service", service, "--token", token, "--cache-dir", PathOf($"{service}-cache"), "--drain-timeout", "1s",
-            "--spiffe-socket", PathOf($"{service}.sock"), .. instance, .. options,
+            "--service", service, "--token", token, "--cache-dir", PathOf($"{name}-cache"), "--drain-timeout", "1s",
+            "--spiffe-socket", PathOf($"{name}.sock"), .. instance, .. options,
         ]));
         await proxy.WaitUntilReadyAsync();
         return proxy;

@@ -38,6 +38,10 @@ public sealed record GrpcAppProcess(ProgramProcess Process, int Port) : IAsyncDi
         string language, string credentials, IReadOnlyDictionary<string, string>? environment = null) =>
         StartAsync(language, "client", FreePorts.Next(), [credentials], environment);
 
+    /// <summary>Starts a Node process that makes one slow call and closes its channel.</summary>
+    public static ProgramProcess StartJob(string target, IReadOnlyDictionary<string, string> environment) =>
+        ProgramProcess.Start("node job", "node", ["app.mjs", "job", target, "xds"], environment, Folder);
+
     /// <param name="header">NAME:VALUE.</param>
     public async Task<GrpcCalls> CallAsync(string target, string method = "Get", int count = 1, string header = "")
     {
