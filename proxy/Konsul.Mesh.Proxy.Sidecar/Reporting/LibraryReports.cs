@@ -20,6 +20,9 @@ internal sealed class LibraryReports(LoadCollector collector, WorkloadState work
             Edges = { load.Edges.Select(edge => ToWire(edge.Key, edge.Value)) },
             Dropped = load.IsComplete ? 0UL : 1UL,
             IncludesBreakdowns = true,
+
+            // A library has no need of them: a call that hangs stays in progress, and a retried attempt is an error.
+            IncludesOutcomes = true,
         };
     }
 

@@ -25,13 +25,14 @@ internal sealed class CallSampler(
     private readonly long _reportIntervalMs = (long)reportInterval.TotalMilliseconds;
     private readonly long _now = traffic.Window.To.ToUnixTimeMilliseconds();
     private readonly ILookup<string, EdgeKey> _edges = traffic.AllSeries.ToLookup(series => series.Key.Source, series => series.Key);
-    private readonly ILookup<string, TrafficSnapshot.Series> _sent =
-        traffic.AllSeries.Where(series => !series.Key.Inbound).ToLookup(series => series.Key.Source);
+
+    /// <summary>Who has counted the calls that each source sent.</summary>
+    private readonly ILookup<string, CountedBy> _counters = traffic.AllSeries.Select(series => series.Key).Where(edge => !edge.Inbound)
+        .ToLookup(edge => edge.Source, edge => edge.CountedBy);
 
     private readonly ILookup<string, string>? _predicted = request.Predicted?.ToLookup(p => p.Source, p => p.Destination);
     private readonly Dictionary<CallGroup, SortedDictionary<long, TrafficStats>> _groups = [];
     private readonly HashSet<(int Scope, string Service)> _reporters = [];
-    private readonly Dictionary<EdgeKey, bool> _proxyless = [];
     private bool _lacksLatency;
 
     /// <summary>What counts of one end's view of an edge.</summary>
@@ -80,7 +81,7 @@ internal sealed class CallSampler(
         if (traffic.Window.Gaps.Any(gap => gap.To.ToUnixTimeMilliseconds() > From && reporters.Contains(gap.Subject)))
             notes.Add($"Some traffic reports of {datacenter} are missing. `konsulctl stat` lists the gaps.");
         if (_lacksLatency)
-            notes.Add("Calls between two proxyless apps are judged without their routes and exact latency, which neither reports.");
+            notes.Add("Some calls of proxyless clients are judged without their routes and exact latency, which no proxy reports.");
         return new([.. groups], [.. nacks.SelectMany(EvidenceOf).DistinctBy(nack => nack.Group.Source)], notes) { IncludesOutcomes = true };
     }
 
@@ -161,32 +162,23 @@ internal sealed class CallSampler(
     /// connection. A proxyless caller sees little but the subset, so the destination's view counts for the rest, if there is one. Between
     /// datacenters each counts its own view, because the other may be cut off.
     /// </summary>
-    private View ViewOf(TrafficSnapshot.Series series)
+    private View ViewOf(EdgeKey edge)
     {
-        var edge = series.Key;
         if (edge.Datacenter.Length > 0)
             return View.Whole;
-        var sent = _sent[edge.Source];
+        var counters = _counters[edge.Source];
+        var hasProxy = counters.Contains(CountedBy.Proxy);
         if (edge.Inbound)
-            return !sent.Any() ? View.Whole : sent.Any(IsProxyless) ? View.WithoutDestination : View.OnlyDenials;
-        if (!IsProxyless(series))
+            return hasProxy ? View.OnlyDenials : counters.Contains(CountedBy.LibraryAndDestination) ? View.WithoutDestination : View.Whole;
+        if (edge.CountedBy == CountedBy.Proxy)
             return View.Whole;
 
+        // Where the caller also has proxies, the destination cannot tell their calls from the library's.
         var identities = _aliases.IdentitiesOf(edge.Destination);
-        var isReceived = _edges[edge.Source].Any(other => other.Inbound && identities.Contains(other.Destination));
+        var isReceived = edge.CountedBy == CountedBy.LibraryAndDestination && !hasProxy
+            && _edges[edge.Source].Any(other => other.Inbound && identities.Contains(other.Destination));
         _lacksLatency |= !isReceived;
         return isReceived ? View.OnlyDestination : View.Whole;
-    }
-
-    /// <summary>A gRPC library reports no latency.</summary>
-    private bool IsProxyless(TrafficSnapshot.Series series)
-    {
-        if (series.Key.Protocol != Protocol.Grpc)
-            return false;
-        if (_proxyless.TryGetValue(series.Key, out var known))
-            return known;
-        var total = traffic.Total(series);
-        return _proxyless[series.Key] = total.Requests > 0 && !total.Latency.ContainsAnyExcept(0d);
     }
 
     private List<CallGroup> GroupsOf(int index, EdgeKey edge, View view)
@@ -209,13 +201,17 @@ internal sealed class CallSampler(
     {
         var edge = series.Key;
         var isPredicted = _predicted?[edge.Source].Intersect(_aliases.IdentitiesOf(edge.Destination)).Any() ?? true;
-        var view = route is null ? ViewOf(series) : View.Whole;
+        var view = route is null ? ViewOf(edge) : View.Whole;
         if (view == View.OnlyDenials && (isPredicted || edge.Protocol != Protocol.Tcp))
+            return;
+
+        // A gRPC library counts denials among its errors, so its counts say nothing where denials are intended.
+        var isProxyless = edge.CountedBy != CountedBy.Proxy;
+        if (isProxyless && isPredicted && _predicted is not null)
             return;
 
         _reporters.Add((index, series.Owner));
         var groups = route is null ? GroupsOf(index, edge, view) : [new(datacenter, index, Route: route)];
-        var isProxyless = !edge.Inbound && route is null && IsProxyless(series);
         var stats = new TrafficStats();
         for (var record = series.Read(); record.MoveNext();)
         {

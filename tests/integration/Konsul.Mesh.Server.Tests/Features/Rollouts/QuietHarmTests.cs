@@ -134,7 +134,8 @@ public sealed class QuietHarmTests : GuardedServer
 
         Assert.Equal((RolloutStatus.Reverted, "unfinished"), (Current.Status, Current.Evidence[0].Metric));
 
-        static EdgeReport Load(ulong ended, ulong open) => new(Reports.Sent("web", "api", ended)) { Protocol = Protocol.Grpc, Open = open };
+        static EdgeReport Load(ulong ended, ulong open) =>
+            new(Reports.Sent("web", "api", ended)) { Protocol = Protocol.Grpc, Open = open, CountedBy = CountedBy.Library };
     }
 
     [Fact]

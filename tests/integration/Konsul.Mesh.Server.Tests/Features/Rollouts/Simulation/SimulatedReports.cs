@@ -88,9 +88,16 @@ internal sealed class SimulatedReports
     {
         var endsIn = IntervalOf(attempt.End);
         for (var interval = IntervalOf(attempt.Start); interval < endsIn; interval++)
-            In(interval, edge).Open++;
-        In(endsIn, edge).Requests++;
-        In(endsIn, edge).Errors += One(attempt.Ending != Ending.Ok);
+            Load(interval).Open++;
+        Load(endsIn).Requests++;
+        Load(endsIn).Errors += One(attempt.Ending != Ending.Ok);
+
+        EdgeReport Load(long interval)
+        {
+            var report = In(interval, edge);
+            report.CountedBy = CountedBy.LibraryAndDestination;
+            return report;
+        }
     }
 
     private EdgeReport In(long interval, Edge edge)
