@@ -47,6 +47,7 @@ public sealed class LrsService(WorkloadState state, AdsService ads, LoadCollecto
 
     private async Task ServeAsync(GrpcCall call, LoadCollector.StreamLoad stream, string connection)
     {
+        var response = new LoadStatsResponse { SendAllClusters = true, LoadReportingInterval = ReportInterval.ToDuration() };
         var isNode = false;
         for (var isFirst = true; await call.ReadAsync() is { } message; isFirst = false)
         {
@@ -60,7 +61,7 @@ public sealed class LrsService(WorkloadState state, AdsService ads, LoadCollecto
             if (isNode && !ads.Serves(connection))
                 return;
             if (isFirst)
-                await call.WriteAsync(new LoadStatsResponse { SendAllClusters = true, LoadReportingInterval = ReportInterval.ToDuration() });
+                await call.WriteAsync(response);
         }
     }
 }
