@@ -35,12 +35,38 @@ public sealed class XdsTrafficTests(ProxylessMesh mesh) : ProxylessTestBase(mesh
         }
     }
 
+    [Fact]
+    public async Task Calls_InProgress_AreOpenUntilTheyEnd()
+    {
+        var clients = ProxylessMesh.Languages.Select(language => Mesh.Clients[language]).ToList();
+
+        var seen = UntilOpenAsync(clients.Count);
+        await Task.WhenAll(clients.Select(async client =>
+        {
+            while (!seen.IsCompleted)
+                AssertOutcomes(await client.CallAsync("xds:///go", "Slow"), Go);
+        }));
+
+        await seen;
+        await UntilOpenAsync(0);
+
+        Task UntilOpenAsync(int expected) => Eventually.HoldsAsync($"{expected} calls are open", async () =>
+        {
+            var edges = (await Mesh.SendAsync("GET /v1/mesh/traffic/edges?from=web&to=go"))["Edges"]!.AsArray();
+            var open = edges.Sum(edge => (int)edge!["Stats"]!["OpenConnections"]!);
+            return open == expected ? null : $"{open}";
+        });
+    }
+
     [Theory]
     [InlineData("direct", false)]
     [InlineData("fronted", true)]
     public async Task Canary_CallersAreProxyless_HealthyIsPromotedAndBrokenIsRevertedAtOnce(string service, bool hasSidecars)
     {
         await AddServiceAsync(service, ("v1", hasSidecars), ("v2", hasSidecars), (Broken, hasSidecars));
+
+        // The rollouts overwrite it, and the next test removes it.
+        await Mesh.ConfigureAsync("service-splitter", service, """ "Splits": [{"Weight": 100, "ServiceSubset": "v1"}]""");
         var clients = await Task.WhenAll(ProxylessMesh.Languages.Select(language => Mesh.AddClientAsync(language, "web")));
         await Task.WhenAll(clients.Select(client => client.UntilAsync($"xds:///{service}", "v1")));
 
