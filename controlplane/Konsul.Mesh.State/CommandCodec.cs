@@ -23,6 +23,9 @@ public static class CommandCodec
     /// <summary>For a member that an older server would ignore: the cluster of manual addresses, or a revision's stamp.</summary>
     private const byte ExtendedVersion = 3;
 
+    /// <summary>For <see cref="ConfigCommand.UsesBudgets"/>, which 0.2.0 would ignore.</summary>
+    private const byte BudgetsVersion = 4;
+
     private const int HeaderSize = 3;
     private const byte BatchKind = 1;
 
@@ -50,8 +53,8 @@ public static class CommandCodec
         }
 
         var type = StateView.Schema.Commands.GetValueOrDefault(bytes[1]);
-        var newest = type?.Type == typeof(AssignManualAddresses) || type?.Type.BaseType == typeof(ConfigCommand)
-            ? ExtendedVersion
+        var newest = type?.Type.BaseType == typeof(ConfigCommand) ? BudgetsVersion
+            : type?.Type == typeof(AssignManualAddresses) ? ExtendedVersion
             : NamespacesVersion;
         if (bytes[2] < Version || bytes[2] > newest || (type is null && bytes[1] != BatchKind))
         {
@@ -74,6 +77,7 @@ public static class CommandCodec
 
     private static byte VersionOf(Command command) => command switch
     {
+        ConfigCommand { UsesBudgets: true } => BudgetsVersion,
         AssignManualAddresses { Cluster: not null } or ConfigCommand { Stamp: not null } => ExtendedVersion,
         _ => command.UsesNamespaces() ? NamespacesVersion : Version,
     };

@@ -95,7 +95,11 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         if (command is ConfigCommand change)
         {
             var stamp = (change.Stamp ?? new()) with { Time = time.GetUtcNow() };
-            command = change with { Stamp = Features.IsEnabled(ServerFeatures.ConfigHistory) ? stamp : null };
+            command = change with
+            {
+                Stamp = Features.IsEnabled(ServerFeatures.ConfigHistory) ? stamp : null,
+                UsesBudgets = Features.IsEnabled(ServerFeatures.HistoryBudgets),
+            };
         }
 
         var result = await ResultIfNoEffectAsync(command, authorizedIn, cancellationToken)

@@ -9,4 +9,8 @@ public abstract record ConfigCommand : Command
     /// <summary>Null records no revision, which keeps the state equal to that of older servers.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RevisionStamp? Stamp { get; init; }
+
+    /// <summary>Records the revisions under the history's separate budgets. False keeps the state equal to that of 0.2.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool UsesBudgets { get; init; }
 }

@@ -27,21 +27,24 @@ internal static class ConfigCommands
         return results.FirstOrDefault(result => !result.Success) ?? new();
     }
 
-    /// <summary>Makes a command raise <see cref="EntryChanged"/>.</summary>
+    /// <summary>Makes a command raise <see cref="EntriesChanged"/>.</summary>
     public static Func<StateDraft, T, ApplyResult> Recorded<T>(Func<StateDraft, T, ApplyResult> apply)
         where T : ConfigCommand => (draft, command) =>
     {
         var (before, result) = (View(draft), apply(draft, command));
         if (command.Stamp is not { } stamp || !result.Success)
             return result;
+        var changes = new List<EntryChange>();
         var keys = draft.Topics.Where(topic => topic.Kind == TopicKind.ConfigEntry).Select(topic => topic.Key);
         foreach (var key in keys.Order(StringComparer.Ordinal).Select(key => key.Split('\0', 2)))
         {
             var (old, now) = (before.Find(key[0], key[1]), View(draft).Find(key[0], key[1]));
             if (old?.ModifyIndex != now?.ModifyIndex)
-                draft.Raise(new EntryChanged(old, now, stamp));
+                changes.Add(new(old, now));
         }
 
+        if (changes.Count > 0)
+            draft.Raise(new EntriesChanged(changes, stamp, command.UsesBudgets));
         return result;
     };
 

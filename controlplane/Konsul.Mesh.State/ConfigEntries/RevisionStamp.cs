@@ -6,4 +6,9 @@ namespace Konsul.Mesh.State.ConfigEntries;
 /// <param name="Rollout">The ID of the rollout that made the change.</param>
 /// <param name="Time">Null for content that was written while no history was kept.</param>
 public sealed record RevisionStamp(
-    string Actor = "", string Name = "", string Reason = "", string Rollout = "", DateTimeOffset? Time = null);
+    string Actor = "", string Name = "", string Reason = "", string Rollout = "", DateTimeOffset? Time = null)
+{
+    /// <summary>A release is what one token wrote under one name. It includes the steps of its rollouts, whoever promoted them.</summary>
+    public bool IsSameRelease(RevisionStamp other) =>
+        Name == other.Name && (Actor == other.Actor || (Rollout.Length > 0 && Rollout == other.Rollout));
+}

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
@@ -30,11 +31,18 @@ public static class SnapshotFeatures
                 .DistinctBy(i => Register.FeatureOf(i))
                 .Select(service => new Register { Node = view.Catalog.Node(service.Node)!, Services = [service] }),
             .. view.History.All.Take(1).Select(r => new SetRollout { Rollout = new() { Id = "", Stamp = r.Stamp, Entries = [] } }),
+            .. view.History.UsesBudgets ? [new FeatureSample(ServerFeatures.HistoryBudgets)] : Array.Empty<Command>(),
 
             // The index outlives the last peering.
             .. view.Peerings.Index > 1 ? [new DeletePeering { Name = "" }] : Array.Empty<Command>(),
             .. view.Kv.List(NamespacedKey.Secrets).Take(1).Select(entry => new KvSet { Key = NamespacedKey.Secrets + entry.Key }),
         ];
         return records.DistinctBy(record => (record.RequiredFeature(), ReplicatedRecords.IsWrittenBy(record)));
+    }
+
+    /// <summary>Stands for data that no command of its own writes. It is never proposed.</summary>
+    private sealed record FeatureSample(string Feature) : Command
+    {
+        public override string RequiredFeature() => Feature;
     }
 }

@@ -1,30 +1,39 @@
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.State.Collections;
 using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.State.History;
 
-/// <summary>The recent revisions of config entries, including deleted ones.</summary>
+/// <summary>The recent revisions of config entries, including deleted ones. <see cref="HistoryBudgets"/> decides which are kept.</summary>
 public sealed record ConfigHistory
 {
     public const int MaxRevisions = 16;
     public const int MaxEntryBytes = 2 << 20;
-    public const int MaxBytes = 16 << 20;
 
     public IEnumerable<Revision> All => Rows.Values;
 
-    internal PersistentMap<CompositeKey, Revision> Rows { get; init; } = PersistentMap<CompositeKey, Revision>.Empty(CompositeKey.Order);
+    internal PersistentMap<CompositeKey, Revision> Rows { get; private init; } =
+        PersistentMap<CompositeKey, Revision>.Empty(CompositeKey.Order);
 
-    internal long Bytes { get; init; }
+    internal RevisionFloors Floors { get; init; } = RevisionFloors.Empty;
+
+    /// <summary>The bytes that are charged to each account. Derived from the rows.</summary>
+    internal PersistentMap<Account, long> Usage { get; private init; } = PersistentMap<Account, long>.Empty(Account.Order);
+
+    internal long Bytes { get; private init; }
+
+    /// <summary>Whether it holds data that servers without the budgets would lose.</summary>
+    internal bool UsesBudgets => !Floors.IsEmpty || All.Any(revision => revision.IsLateCreation || revision.IsReleaseIncomplete);
+
+    /// <summary>Each entry's revisions, oldest first.</summary>
+    internal IEnumerable<List<Revision>> ByEntry => All.GroupBy(revision => (revision.Kind, revision.Name), (_, own) => own.ToList());
 
     /// <summary>Oldest first. The last one is <paramref name="current"/>, even if its write was not recorded.</summary>
     public List<Revision> Of(string kind, string name, ConfigEntry? current)
     {
-        var revisions = Rows.From(new(kind, name)).Select(row => row.Value).TakeWhile(r => r.Kind == kind && r.Name == name).ToList();
-        var last = revisions.LastOrDefault();
-        if (last?.Entry?.ModifyIndex != current?.ModifyIndex)
-            revisions.Add(Revision.Of(kind, name, (last?.Number ?? 0) + 1, current?.ModifyIndex ?? 0, new(), current));
+        var revisions = Recorded(kind, name);
+        if (revisions.LastOrDefault()?.Entry?.ModifyIndex != current?.ModifyIndex)
+            revisions.Add(Revision.Of(kind, name, NextNumber(kind, name, revisions), current?.ModifyIndex ?? 0, new(), current));
         return revisions;
     }
 
@@ -32,37 +41,73 @@ public sealed record ConfigHistory
     public Revision? Beside(Revision revision, int offset) =>
         Rows.GetValueOrDefault((revision with { Number = revision.Number + offset }).Key);
 
-    internal ConfigHistory Add(EntryChanged change, ulong index)
-    {
-        var entry = change.After ?? change.Before!;
-        var revisions = Of(entry.Kind, entry.Name, change.Before);
-        revisions.Add(Revision.Of(entry.Kind, entry.Name, (revisions.LastOrDefault()?.Number ?? 0) + 1, index, change.Stamp, change.After));
+    /// <summary>Oldest first.</summary>
+    internal List<Revision> Recorded(string kind, string name) =>
+        [.. Rows.From(new(kind, name)).Select(row => row.Value).TakeWhile(r => r.Kind == kind && r.Name == name)];
 
-        // The last two stay whatever their size, so that the change can be undone.
-        var expired = WithDepth(revisions).Where((r, age) => age >= MaxRevisions || (age >= 2 && r.Depth > MaxEntryBytes));
-        var history = revisions.Where(r => Rows.GetValueOrDefault(r.Key) is null)
-            .Aggregate(this, (h, r) => new() { Rows = h.Rows.Set(r.Key, r), Bytes = h.Bytes + r.Bytes });
-        history = expired.Aggregate(history, (h, r) => h.Remove(r.Revision));
-        return history.Bytes > MaxBytes ? history.Evict() : history;
+    /// <summary>An entry's revisions, oldest first, with that of a change at the end.</summary>
+    internal List<Revision> After(EntryChange change, RevisionStamp stamp, ulong index)
+    {
+        var (kind, name) = change.Key;
+        var revisions = Of(kind, name, change.Before);
+        revisions.Add(Revision.Of(kind, name, NextNumber(kind, name, revisions), index, stamp, change.After));
+        return revisions;
     }
 
-    /// <summary>Reverses revisions, and gives each its own bytes plus those of the newer ones.</summary>
-    private static IEnumerable<(Revision Revision, long Depth)> WithDepth(IEnumerable<Revision> oldestFirst)
+    /// <summary>How many of an entry's oldest revisions exceed its own limits. The last two stay, so that a change can be undone.</summary>
+    internal static int CountExpired(List<Revision> revisions)
     {
-        var depth = 0L;
-        foreach (var revision in oldestFirst.Reverse())
-            yield return (revision, depth += revision.Bytes);
+        var kept = EvictionOrder.WithDepth(revisions)
+            .TakeWhile((revision, age) => age < 2 || (age < MaxRevisions && revision.Depth <= MaxEntryBytes));
+        return revisions.Count - kept.Count();
     }
 
-    private ConfigHistory Remove(Revision revision) => new() { Rows = Rows.Remove(revision.Key), Bytes = Bytes - revision.Bytes };
+    /// <summary>With the rows of a snapshot.</summary>
+    internal ConfigHistory Load(PersistentMap<CompositeKey, Revision> rows)
+    {
+        var history = new ConfigHistory { Rows = rows, Floors = Floors };
+        return history.ByEntry.Aggregate(history, (charged, revisions) => charged.Charge(revisions, sign: 1));
+    }
 
-    /// <summary>Frees an eighth from the largest namespaces, oldest first, so that a tenant cannot erase another's history.</summary>
-    private ConfigHistory Evict()
+    /// <summary>With these revisions, oldest first, in place of all that an entry has.</summary>
+    internal ConfigHistory With(string kind, string name, List<Revision> revisions)
+    {
+        var old = Recorded(kind, name);
+        var rows = Rows;
+        foreach (var removed in old.ExceptBy(revisions.Select(r => r.Number), r => r.Number))
+            rows = rows.Remove(removed.Key);
+        foreach (var added in revisions.Except<Revision>(old, ReferenceEqualityComparer.Instance))
+            rows = rows.Set(added.Key, added);
+        return (this with { Rows = rows }).Charge(old, sign: -1).Charge(revisions, sign: 1);
+    }
+
+    internal ConfigHistory Without(IEnumerable<Revision> dropped)
     {
         var history = this;
-        var ranked = All.GroupBy(r => QualifiedName.NamespaceOf(r.Name)).SelectMany(tenant => WithDepth(tenant.OrderBy(r => r.Index)));
-        foreach (var (revision, _) in ranked.OrderByDescending(r => r.Depth).TakeWhile(_ => history.Bytes > MaxBytes / 8 * 7))
-            history = history.Remove(revision);
+        foreach (var numbers in dropped.GroupBy(r => (r.Kind, r.Name), r => r.Number))
+        {
+            var (kind, name) = numbers.Key;
+            history = history.With(kind, name, [.. Recorded(kind, name).ExceptBy(numbers, r => r.Number)]);
+        }
+
         return history;
+    }
+
+    /// <summary>With another version of a kept revision, which has the same size and actor.</summary>
+    internal ConfigHistory Amend(Revision revision) => this with { Rows = Rows.Set(revision.Key, revision) };
+
+    private long NextNumber(string kind, string name, List<Revision> revisions) =>
+        (revisions.LastOrDefault()?.Number ?? Floors.Of(kind, name)) + 1;
+
+    /// <summary>Adds one entry's revisions to the totals, or subtracts them.</summary>
+    private ConfigHistory Charge(List<Revision> revisions, int sign)
+    {
+        if (revisions.Count == 0)
+            return this;
+
+        var account = Account.Of(revisions);
+        var change = sign * revisions.Sum(r => (long)r.Bytes);
+        var balance = Usage.GetValueOrDefault(account) + change;
+        return this with { Usage = balance == 0 ? Usage.Remove(account) : Usage.Set(account, balance), Bytes = Bytes + change };
     }
 }

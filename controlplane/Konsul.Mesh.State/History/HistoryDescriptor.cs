@@ -4,14 +4,23 @@ using Konsul.Mesh.State.Tables;
 
 namespace Konsul.Mesh.State.History;
 
-internal sealed class HistoryDescriptor : Table<ConfigHistory>, ITrigger<EntryChanged>
+internal sealed class HistoryDescriptor : Table<ConfigHistory>, ITrigger<EntriesChanged>
 {
     public HistoryDescriptor()
-        : base(new(), HistoryJson.Default) =>
-        JsonMap(
-            63, "ConfigRevisions", t => t.Rows, r => r.Key, (_, map) => new() { Rows = map, Bytes = map.Values.Sum(r => (long)r.Bytes) });
+        : base(new(), HistoryJson.Default)
+    {
+        JsonMap(63, "ConfigRevisions", t => t.Rows, r => r.Key, (t, map) => t.Load(map));
+        IndexMap(65, "RevisionFloors", t => t.Floors.Buckets, (t, map) => t with { Floors = new(map) });
+    }
 
-    public void On(StateDraft draft, EntryChanged change) => draft.Tables.Set(draft.Tables.Get<ConfigHistory>().Add(change, draft.Index));
+    public void On(StateDraft draft, EntriesChanged change)
+    {
+        // Floors prove that the budgets were in use. A proposer that has yet to see every server's features must not suspend them.
+        var history = draft.Tables.Get<ConfigHistory>();
+        draft.Tables.Set(change.UsesBudgets || !history.Floors.IsEmpty
+            ? HistoryBudgets.Record(history, change, draft.Index)
+            : SingleBudget.Record(history, change, draft.Index));
+    }
 }
 
 [JsonSourceGenerationOptions(IgnoreReadOnlyProperties = true, RespectNullableAnnotations = true)]

@@ -21,6 +21,9 @@ public static class ServerFeatures
     /// <summary>Routes of gateways and consumers, and the route fields that came with them.</summary>
     public const string GatewayApi = "gateway_api";
 
+    /// <summary>Separate budgets in the history of config entries, and revision numbers that are never used again.</summary>
+    public const string HistoryBudgets = "history_budgets";
+
     public const string KeyRotation = "key_rotation";
 
     /// <summary>Named Kubernetes clusters, each with its own cluster IPs.</summary>
@@ -52,7 +55,7 @@ public static class ServerFeatures
     public static ImmutableArray<string> Current { get; } =
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
-            .AddRange(LargeValues, Re2Patterns)
+            .AddRange(HistoryBudgets, LargeValues, Re2Patterns)
             .Order(StringComparer.Ordinal),
     ];
 }

@@ -70,7 +70,7 @@ public sealed class ConfigHistoryTests
         }
 
         var names = _store.View.History.All.Select(r => r.Name).ToList();
-        Assert.InRange(_store.View.History.All.Sum(r => r.Bytes), ConfigHistory.MaxBytes / 2, ConfigHistory.MaxBytes);
+        Assert.InRange(_store.View.History.All.Sum(r => r.Bytes), SingleBudget.MaxBytes / 2, SingleBudget.MaxBytes);
         Assert.Equal([true, false, true], new[] { "quiet/api", "loud/s0", "loud/s599" }.Select(names.Contains));
         Assert.Equal(StateDigest.Of(_store.View), StateDigest.Of(restored.View));
     }
