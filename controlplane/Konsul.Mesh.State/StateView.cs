@@ -84,7 +84,8 @@ public sealed class StateView
         new TransactionDescriptor(),
         new PeeringDescriptor(),
         new HistoryDescriptor(),
-        new RolloutDescriptor());
+        new RolloutDescriptor(),
+        new ConfigSetDescriptor());
 
     /// <summary>A node agent writes only its own registrations and queued keys.</summary>
     private static StateSchema AgentSchema() => new(

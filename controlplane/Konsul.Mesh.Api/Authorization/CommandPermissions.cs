@@ -53,6 +53,10 @@ internal static class CommandPermissions
             case DeleteConfigEntry delete:
                 ConfigPermissions.RequireWrite(access, delete.Kind, delete.Name);
                 break;
+            case ApplyConfigSet set:
+                foreach (var part in set.Changes.Deletes.Concat<Command>(set.Changes.Writes))
+                    Require(access, view, part);
+                break;
             case SetPreparedQuery set:
                 RequireQueries(access, set.Query, view.Queries.ById(set.Query.Id));
                 break;

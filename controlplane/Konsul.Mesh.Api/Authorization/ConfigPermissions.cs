@@ -40,6 +40,8 @@ internal static class ConfigPermissions
             access.Require(resource, AclAccess.Read, name);
     }
 
+    public static bool MayWrite(RequestAccess access, string kind, string name) => access.Allows(ToWrite(kind), AclAccess.Write, name);
+
     public static void RequireWrite(RequestAccess access, string kind, string name) => access.Require(ToWrite(kind), AclAccess.Write, name);
 
     public static void RequireWrite(RequestAccess access, ConfigEntry entry)

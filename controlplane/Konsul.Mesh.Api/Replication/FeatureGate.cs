@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Federation;
 
 namespace Konsul.Mesh.Api.Replication;
@@ -46,6 +47,12 @@ internal sealed class FeatureGate(ReplicatedState state)
             foreach (var part in batch.Commands)
                 await RequireAsync(part, cancellationToken);
         }
+        else if (command is ApplyConfigSet set)
+        {
+            await RequireAsync(set.RequiredFeature(), cancellationToken);
+            foreach (var write in set.Changes.Writes)
+                await RequireAsync(write, cancellationToken);
+        }
         else if (command.RequiredFeature() is { } feature)
         {
             await RequireAsync(feature, cancellationToken);
@@ -55,7 +62,7 @@ internal sealed class FeatureGate(ReplicatedState state)
     }
 
     /// <summary>A secondary that cannot decode one record stops replicating all of them, token deletions included.</summary>
-    private async Task RequireInSecondariesAsync(string feature, CancellationToken cancellationToken)
+    public async Task RequireInSecondariesAsync(string feature, CancellationToken cancellationToken)
     {
         // Once such a record exists, a refusal would protect no secondary and would block changes such as a deny intention.
         // The exceptions are those that 0.1.0 stored and ignored.

@@ -133,7 +133,9 @@ internal sealed class ServerModules
             new IntentionEndpoints(state, queries, settings.DefaultIntention, time),
             new RehearsalEndpoints(state, queries, Traffic.Store, api, settings.DefaultIntention),
             new ConfigEndpoints(state, queries, time),
+            new ConfigSetEndpoints(state, time),
             new HistoryEndpoints(state, queries, api, time),
+            new ReleaseEndpoints(state, time),
             new DiscoveryChainEndpoints(queries, api),
             new WebUiEndpoints(settings.UiEnabled, settings.UiDirectory));
         Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>());

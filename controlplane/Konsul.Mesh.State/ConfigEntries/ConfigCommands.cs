@@ -13,19 +13,32 @@ namespace Konsul.Mesh.State.ConfigEntries;
 /// <summary>Applies config entry commands.</summary>
 internal static class ConfigCommands
 {
-    public static ApplyResult Apply(StateDraft draft, SetConfigEntry command) => Apply(draft, command, validates: true);
+    /// <summary>The cross-entry validation that follows a write at once.</summary>
+    private enum Checks
+    {
+        All,
+
+        /// <summary>That of each L7 intention as it is stored. The rollouts of 0.2.0 make it, so those of every release must.</summary>
+        Intentions,
+        None,
+    }
+
+    public static ApplyResult Apply(StateDraft draft, SetConfigEntry command) => Apply(draft, command, Checks.All);
 
     public static ApplyResult Apply(StateDraft draft, DeleteConfigEntry command) => Apply(draft, command, validates: true);
 
     /// <summary>Validates only the final state, because entries that refer to each other may have no valid order.</summary>
     public static ApplyResult Apply(StateDraft draft, ChangeSet changes)
     {
-        var results = changes.Deletes.Select(delete => Apply(draft, delete, validates: false))
-            .Concat(changes.Writes.OrderBy(write => EntryOrder.Of(write.Entry)).Select(write => Apply(draft, write, validates: false)))
+        var results = ApplyEach(draft, changes, Checks.Intentions)
             .Concat(changes.Deletes.Select(delete => Validate(draft, delete.Kind, delete.Name)))
             .Concat(changes.Writes.Select(write => Validate(draft, write.Entry.Kind, write.Entry.Name)));
         return results.FirstOrDefault(result => !result.Success) ?? new();
     }
+
+    /// <summary>The caller validates the final state.</summary>
+    public static ApplyResult ApplyUnvalidated(StateDraft draft, ChangeSet changes) =>
+        ApplyEach(draft, changes, Checks.None).FirstOrDefault(result => !result.Success) ?? new();
 
     /// <summary>Makes a command raise <see cref="EntriesChanged"/>.</summary>
     public static Func<StateDraft, T, ApplyResult> Recorded<T>(Func<StateDraft, T, ApplyResult> apply)
@@ -48,7 +61,15 @@ internal static class ConfigCommands
         return result;
     };
 
-    private static ApplyResult Apply(StateDraft draft, SetConfigEntry command, bool validates)
+    private static IEnumerable<ApplyResult> ApplyEach(StateDraft draft, ChangeSet changes, Checks checks)
+    {
+        foreach (var delete in changes.Deletes)
+            yield return Apply(draft, delete, validates: false);
+        foreach (var write in changes.Writes.OrderBy(write => EntryOrder.Of(write.Entry)))
+            yield return Apply(draft, write, checks);
+    }
+
+    private static ApplyResult Apply(StateDraft draft, SetConfigEntry command, Checks checks)
     {
         var wanted = command.Entry;
         var old = View(draft).Find(wanted.Kind, wanted.Name);
@@ -59,7 +80,7 @@ internal static class ConfigCommands
 
         if (wanted is ServiceIntentions intentions)
         {
-            if (WriteIntentions(draft, intentions, command) is { Success: false } refused)
+            if (WriteIntentions(draft, intentions, command, validates: checks != Checks.None) is { Success: false } refused)
             {
                 return refused;
             }
@@ -75,7 +96,7 @@ internal static class ConfigCommands
             Store(draft, old, entry);
         }
 
-        return validates ? Validate(draft, wanted.Kind, wanted.Name) : new();
+        return checks == Checks.All ? Validate(draft, wanted.Kind, wanted.Name) : new();
     }
 
     private static ApplyResult Apply(StateDraft draft, DeleteConfigEntry command, bool validates)
@@ -132,7 +153,7 @@ internal static class ConfigCommands
             : new ApplyResult();
 
     /// <summary>Replaces the destination's intentions with the entry's. Unchanged ones keep their indexes.</summary>
-    private static ApplyResult WriteIntentions(StateDraft draft, ServiceIntentions entry, SetConfigEntry command)
+    private static ApplyResult WriteIntentions(StateDraft draft, ServiceIntentions entry, SetConfigEntry command, bool validates)
     {
         var wanted = entry.Sources.Select(s => s.Key()).ToHashSet(StringComparer.Ordinal);
         foreach (var old in new IntentionView(draft.Intentions).To(entry.Name).Where(i => !wanted.Contains(i.SourceName)).ToList())
@@ -143,7 +164,7 @@ internal static class ConfigCommands
         for (var i = 0; i < entry.Sources.Length; i++)
         {
             var intention = IntentionOf(entry.Sources[i], entry.Name, i < command.Ids.Length ? command.Ids[i] : "", command.At);
-            if (IntentionCommands.Apply(draft, new UpsertIntention { Intention = intention }) is { Success: false } refused)
+            if (IntentionCommands.Apply(draft, new UpsertIntention { Intention = intention }, validates) is { Success: false } refused)
             {
                 return refused;
             }

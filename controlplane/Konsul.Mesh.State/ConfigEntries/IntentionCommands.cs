@@ -11,7 +11,10 @@ namespace Konsul.Mesh.State.ConfigEntries;
 /// <summary>Applies intention commands.</summary>
 internal static class IntentionCommands
 {
-    public static ApplyResult Apply(StateDraft draft, UpsertIntention command)
+    public static ApplyResult Apply(StateDraft draft, UpsertIntention command) => Apply(draft, command, validates: true);
+
+    /// <param name="validates">Whether to run cross-entry validation.</param>
+    public static ApplyResult Apply(StateDraft draft, UpsertIntention command, bool validates)
     {
         var wanted = command.Intention;
         if (Reason(wanted) is { } reason)
@@ -59,7 +62,7 @@ internal static class IntentionCommands
             Index = draft.Index,
         };
         Touch(draft, intention);
-        return (intention.Permissions.IsEmpty
+        return (intention.Permissions.IsEmpty || !validates
             ? new ApplyResult()
             : ConfigCommands.Validate(draft, ServiceIntentions.KindWord, intention.DestinationName)) with
         { IntentionId = intention.Id };

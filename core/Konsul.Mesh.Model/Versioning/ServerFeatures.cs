@@ -8,6 +8,9 @@ public static class ServerFeatures
     /// <summary>Revisions of config entries, and rollouts.</summary>
     public const string ConfigHistory = "config_history";
 
+    /// <summary>Atomic writes of several config entries.</summary>
+    public const string ConfigSets = "config_sets";
+
     public const string DatacenterFailover = "datacenter_failover";
 
     /// <summary>Destinations outside the mesh, by host name or address.</summary>
@@ -55,7 +58,7 @@ public static class ServerFeatures
     public static ImmutableArray<string> Current { get; } =
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
-            .AddRange(HistoryBudgets, LargeValues, Re2Patterns)
+            .AddRange(ConfigSets, HistoryBudgets, LargeValues, Re2Patterns)
             .Order(StringComparer.Ordinal),
     ];
 }

@@ -1,12 +1,14 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
+using Konsul.Mesh.State.History;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Peerings;
 using Konsul.Mesh.State.Rollouts;
@@ -22,7 +24,8 @@ public sealed class StoredBytesTests
 {
     private static readonly Command[] Log =
     [
-        .. CommandCodecTests.All.Select(row => row.Data).Where(command => command.RequiredFeature() is not ("peering" or "config_history")),
+        .. CommandCodecTests.All.Select(row => row.Data)
+            .Where(command => command.RequiredFeature() is not ("peering" or "config_history" or "config_sets")),
         new Register { Node = NodeOf("n2"), Services = [Service("db", node: "n2"), Sidecar("db", "n2")] },
         new Deregister { Node = "n2", ServiceIds = ["db-sidecar-proxy"] },
         new Deregister { Node = "n2", ServiceIds = ["db"] },
@@ -64,6 +67,18 @@ public sealed class StoredBytesTests
         new UpsertIntention { Intention = IntentionOf("cart", "db"), Stamp = new("actor", Time: DateTimeOffset.UnixEpoch) },
     ];
 
+    /// <summary>The provider's revision exceeds its budget, so it leaves a floor behind.</summary>
+    private static readonly Command[] BudgetsLog =
+    [
+        CommandCodecTests.All.Select(row => row.Data).OfType<ApplyConfigSet>().Single(),
+        new SetConfigEntry
+        {
+            Entry = new JwtProvider { Name = "large", Issuer = new('x', HistoryBudgets.MeshKindBytes) },
+            Stamp = new("actor", "v3", Time: DateTimeOffset.UnixEpoch),
+            UsesBudgets = true,
+        },
+    ];
+
     [Fact]
     public void Apply_EveryKindOfCommand_GivesThePinnedBytesDigestsAndSnapshot()
     {
@@ -71,6 +86,7 @@ public sealed class StoredBytesTests
         List<string> lines = [.. Describe(store, Log)];
         lines.AddRange([.. Describe(store, PeeringLog).Except(lines)]);
         lines.AddRange([.. Describe(store, HistoryLog).Except(lines)]);
+        lines.AddRange([.. Describe(store, BudgetsLog).Except(lines)]);
 
         var snapshot = Snapshot(store);
         var restored = new StateStore();

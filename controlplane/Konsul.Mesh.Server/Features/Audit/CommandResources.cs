@@ -27,6 +27,7 @@ internal static class CommandResources
         SetPeering c => [$"peering:{c.Peering.Name}"],
         DeletePeering c => [$"peering:{c.Name}"],
         SetRollout c => [$"rollout:{c.Rollout.Id}", .. c.Rollout.Entries.Select(entry => $"config:{entry}")],
+        ApplyConfigSet c => c.Changes.Targets().Select(target => $"config:{target.Kind}/{target.Name}"),
         SetConfigEntry c => [$"config:{c.Entry.Kind}/{c.Entry.Name}"],
         DeleteConfigEntry c => [$"config:{c.Kind}/{c.Name}"],
         UpsertIntention c => [$"intention:{c.Intention.SourceName} => {c.Intention.DestinationName}"],

@@ -113,15 +113,18 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         });
     }
 
-    public static (string Kind, string Name) KeyOf(ApiContext context, string missing)
+    public static (string Kind, string Name) KeyOf(ApiContext context, string missing) => KeyOf(context.Parameter, context, missing);
+
+    /// <param name="text">KIND or KIND/NAME, where a bare NAME belongs to the request's namespace.</param>
+    public static (string Kind, string Name) KeyOf(string text, ApiContext context, string missing)
     {
-        var slash = context.Parameter.IndexOf('/', StringComparison.Ordinal);
-        var kind = slash < 0 ? context.Parameter : context.Parameter[..slash];
+        var slash = text.IndexOf('/', StringComparison.Ordinal);
+        var kind = slash < 0 ? text : text[..slash];
         if (kind.Length == 0)
             throw ApiException.BadRequest(missing);
         if (!ConfigEntryReader.IsKind(kind))
             throw ApiException.BadRequest($"invalid config entry kind: {JsonValues.Shown(kind)}");
-        var name = slash < 0 ? "" : context.Parameter[(slash + 1)..];
+        var name = slash < 0 ? "" : text[(slash + 1)..];
         return name.Length == 0 || !ConfigEntryReader.IsNamespaced(kind) ? (kind, name)
             : name == Intention.Wildcard && context.Query.Value("ns") == Intention.Wildcard ? (kind, Intention.Everything)
             : (kind, QualifiedName.Resolve(context.SingleNamespace, name));

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
@@ -36,6 +37,12 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
         var changes = ReplicatedRecords.Difference(state.View, there, time.GetUtcNow());
         while (changes.Count > 0)
         {
+            if (await TryApplyEntriesAsync(changes, StampOf(primary), cancellation) is { } rest)
+            {
+                changes = rest;
+                continue;
+            }
+
             var refused = new List<(Command Change, string? Reason)>();
             foreach (var chunk in changes.Chunk(Concurrency))
                 refused.AddRange((await Task.WhenAll(chunk.Select(ApplyAsync))).Where(r => r.Reason is not null));
@@ -54,8 +61,7 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
             ? (change, $"not every server of this datacenter supports {feature} yet")
             : (change, await state.TryProposeAsync(Stamped(change), cancellation) is { Success: false } r ? r.Reason : null);
 
-        Command Stamped(Command change) =>
-            change is ConfigCommand config ? config with { Stamp = new(Reason: $"replicated from {primary}") } : change;
+        Command Stamped(Command change) => change is ConfigCommand config ? config with { Stamp = StampOf(primary) } : change;
     }
 
     /// <summary>Writes the format that <see cref="Read"/> parses.</summary>
@@ -65,6 +71,33 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
         foreach (var command in ReplicatedRecords.Of(view))
             writer.WriteBase64StringValue(CommandCodec.Encode(command));
         writer.WriteEndArray();
+    }
+
+    private static RevisionStamp StampOf(string primary) => new(Reason: $"replicated from {primary}");
+
+    /// <summary>Applies the changes to config entries in one write, because they may be valid only together.</summary>
+    /// <returns>The other changes, or null if nothing was applied.</returns>
+    private async Task<List<Command>?> TryApplyEntriesAsync(
+        IReadOnlyList<Command> changes, RevisionStamp stamp, CancellationToken cancellation)
+    {
+        var enabled = state.Features.Enabled.ToHashSet();
+        var entries = changes.OfType<ConfigCommand>()
+            .Where(change => change.RequiredFeature() is not { } needed || enabled.Contains(needed))
+            .ToList();
+        if (entries.Count < 2 || !enabled.Contains(ServerFeatures.ConfigSets))
+            return null;
+
+        var set = new ChangeSet([.. entries.OfType<SetConfigEntry>()], [.. entries.OfType<DeleteConfigEntry>()]);
+        try
+        {
+            var result = await state.TryProposeAsync(new ApplyConfigSet { Changes = set, Stamp = stamp }, cancellation);
+            return result.Success ? [.. changes.Except<Command>(entries, ReferenceEqualityComparer.Instance)] : null;
+        }
+        catch (ApiException e) when (e.Status == 413)
+        {
+            // Once the independent entries are written singly, those that remain may fit.
+            return null;
+        }
     }
 
     private static List<Command> Read(ReadOnlyMemory<byte> response)

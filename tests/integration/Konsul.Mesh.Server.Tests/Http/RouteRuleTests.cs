@@ -29,7 +29,8 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>, IA
     public async ValueTask InitializeAsync()
     {
         await acl.MustAsync("POST", "/v1/mesh/rollouts", $$"""
-            {"ID":"{{AclCase.RolloutId}}","Duration":"30m","Entries":[{"Kind":"service-resolver","Name":"marked"}]}
+            {"ID":"{{AclCase.RolloutId}}","Duration":"30m","RevisionName":"guarded",
+             "Entries":[{"Kind":"service-resolver","Name":"marked"}]}
             """);
     }
 

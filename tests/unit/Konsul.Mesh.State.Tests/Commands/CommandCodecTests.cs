@@ -113,6 +113,13 @@ public sealed class CommandCodecTests
                 Evidence = [new(new("dc1", 0, "web"), "errors", true, "all failed")],
             },
         },
+        new ApplyConfigSet
+        {
+            Stamp = new("actor", "v3", Time: DateTimeOffset.UnixEpoch),
+            UsesBudgets = true,
+            Changes = new(
+                [new() { Entry = new ServiceResolver { Name = "cart" }, Cas = 0 }], [new() { Kind = "service-defaults", Name = "cart" }]),
+        },
     ];
 
     [Theory]

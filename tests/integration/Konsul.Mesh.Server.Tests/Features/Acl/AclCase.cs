@@ -69,6 +69,8 @@ internal sealed record AclCase(string Path, string Rules, string? Body = null, i
         ["GET /v1/mesh/explain"] = new("?source=marked&destination=marked", ReadsService),
         ["GET /v1/mesh/history/"] = new("service-defaults/marked", ReadsService),
         ["POST /v1/mesh/rollback/"] = new("service-defaults/marked", WritesService),
+        ["POST /v1/mesh/apply"] = new("?dry-run", WritesService, """{"Entries":[{"Kind":"service-resolver","Name":"marked"}]}"""),
+        ["POST /v1/mesh/release/rollback"] = new("?name=guarded&dry-run", WritesService),
         ["POST /v1/mesh/rollouts"] = new("?dry-run", WritesService, """{"Entries":[{"Kind":"service-resolver","Name":"marked"}]}"""),
         ["GET /v1/mesh/rollout/"] = new(RolloutId, ReadsService),
         ["POST /v1/mesh/rollout/"] = new($"{RolloutId}?action=abort", WritesService),

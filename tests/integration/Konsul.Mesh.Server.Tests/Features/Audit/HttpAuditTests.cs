@@ -26,6 +26,8 @@ public sealed class HttpAuditTests(AuditServer audit) : IClassFixture<AuditServe
     [InlineData("PUT", "/v1/catalog/register", """{"Node":"n","Address":"10.0.0.1","Service":{"Service":"s"}}""", "node:n", "service:s")]
     [InlineData("PUT", "/v1/config", """{"Kind":"proxy-defaults","Name":"global"}""", "config:proxy-defaults/global")]
     [InlineData("POST", "/v1/connect/intentions", """{"SourceName":"a","DestinationName":"b","Action":"deny"}""", "intention:a => b")]
+    [InlineData("POST", "/v1/mesh/apply", """{"Entries":[{"Kind":"service-resolver","Name":"a"}],"Delete":["service-router/b"]}""",
+        "config:service-resolver/a", "config:service-router/b")]
     [InlineData("PUT", "/v1/acl/policy", """{"Name":"readers"}""", "policy-name:readers")]
     [InlineData("PUT", "/v1/txn", """[{"KV":{"Verb":"set","Key":"a"}},{"KV":{"Verb":"delete-tree","Key":"b/"}}]""",
         "key:a", "key_prefix:b/")]

@@ -103,7 +103,9 @@ internal sealed class VictimServer : IAsyncDisposable
             {"Node":"mark-catalog.shop","Address":"192.0.2.2","NodeMeta":{"konsul-pod-namespace":"shop"},
              "Service":{"Service":"mark-catalog","Port":80,"Connect":{"Native":true}}}
             """);
-        await PutAsync("/v1/config?", """{"Kind":"service-defaults","Name":"till","Protocol":"http","Meta":{"m":"mark-config"}}""");
+        await PutAsync("/v1/config?revision-name=opening&", """
+            {"Kind":"service-defaults","Name":"till","Protocol":"http","Meta":{"m":"mark-config"}}
+            """);
         await PutAsync("/v1/connect/intentions/exact?source=*/*&destination=till&", """{"Action":"deny","Description":"mark-intention"}""");
         Ids["{rollout}"] = (await Acl.MustAsync("POST", "/v1/mesh/rollouts?ns=shop", """
             {"RevisionName":"mark-config","Duration":"30m",
