@@ -22,14 +22,16 @@ internal sealed class ScriptedCli(params string[] script) : HttpMessageHandler
 
     public bool IsTerminal { get; init; }
 
-    /// <param name="command">FILE stands for a file with one entry.</param>
+    public string FileText { get; init; } = "Kind: service-defaults\nName: api\nProtocol: http\n";
+
+    /// <param name="command">FILE stands for a file with <see cref="FileText"/>.</param>
     public async Task<CliRun> RunAsync(string command)
     {
         using var folder = new TemporaryFolder();
         using var interrupt = new CancellationTokenSource();
         using MemoryStream output = new(), error = new();
         _interrupt = interrupt.CancelAsync;
-        await File.WriteAllTextAsync(folder.File("api.yaml"), "Kind: service-defaults\nName: api\nProtocol: http\n");
+        await File.WriteAllTextAsync(folder.File("api.yaml"), FileText);
         var environment = new CliEnvironment(new Dictionary<string, string>(), Stream.Null, output, error, null)
         {
             Time = new SkippingTime(_time),

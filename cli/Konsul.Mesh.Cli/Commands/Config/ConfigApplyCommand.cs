@@ -47,10 +47,8 @@ internal static class ConfigApplyCommand
 
         // An unchanged entry is written too if a rollout could undo it.
         var watched = dry || changes.Count == steps.Count ? [] : await RolloutCommands.WatchedEntriesAsync(run);
-        foreach (var step in dry ? [] : steps.Where(s => s.Lines.Count > 0 || watched.Contains(s.Key)))
-        {
-            await WriteAsync(run, step);
-        }
+        if (!dry)
+            await new EntryWriter(run, steps.FindAll(s => s.Lines.Count > 0 || watched.Contains(s.Key))).WriteAsync();
 
         if (changes.Count == 0)
             RevisionName.WarnUnused(run, "nothing changed");
@@ -106,17 +104,5 @@ internal static class ConfigApplyCommand
         return problems.FirstOrDefault(found => found is not null) is { } problem
             ? throw new CliException(CliExit.BadFile, $"the resulting configuration would be invalid: {TableView.Printable($"{problem}")}")
             : steps;
-    }
-
-    private static async Task WriteAsync(Invocation run, EntryChange step)
-    {
-        var response = await ConfigCommands.PutAsync(run, step.After!, step.Cas);
-        if (response.Text != "true" && await ConfigHistory.PrimaryIndexAsync(run, step) is var index && index != step.Cas)
-            response = await ConfigCommands.PutAsync(run, step.After!, index);
-        run.Progress();
-        if (response.Text != "true")
-        {
-            throw new CliException(CliExit.Failed, $"{step.Key} was modified concurrently; run the command again");
-        }
     }
 }

@@ -31,6 +31,9 @@ internal static class ConfigCommands
         ConfigRollbackCommand.Create(environment),
     };
 
+    internal static Argument<string?> Optional(Argument argument) =>
+        new(argument.Name) { Arity = ArgumentArity.ZeroOrOne, Description = argument.Description };
+
     internal static string KindOf(Invocation run) => KindOf(run.Required(Kind));
 
     internal static string KindOf(string kind) => ConfigEntryReader.IsKind(kind)

@@ -7,15 +7,12 @@ namespace Konsul.Mesh.Cli.Commands.Config;
 
 internal static class ConfigHistoryCommand
 {
-    private static readonly Argument<string?> Kind = Optional(ConfigCommands.Kind);
-    private static readonly Argument<string?> Name = Optional(ConfigCommands.Name);
+    private static readonly Argument<string?> Kind = ConfigCommands.Optional(ConfigCommands.Kind);
+    private static readonly Argument<string?> Name = ConfigCommands.Optional(ConfigCommands.Name);
 
     public static Command Create(CliEnvironment environment) =>
         new Command("history", "List the revisions of a config entry, or the recent changes to all") { Kind, Name }
             .Runs(environment, RunAsync);
-
-    private static Argument<string?> Optional(Argument argument) =>
-        new(argument.Name) { Arity = ArgumentArity.ZeroOrOne, Description = argument.Description };
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Text;
 using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Cli.Commands.Rollout;
+using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model.Catalog;
 
@@ -8,6 +10,8 @@ namespace Konsul.Mesh.Cli.Commands.Config;
 
 internal static class ConfigRollbackCommand
 {
+    private static readonly Argument<string?> Kind = ConfigCommands.Optional(ConfigCommands.Kind);
+    private static readonly Argument<string?> Name = ConfigCommands.Optional(ConfigCommands.Name);
     private static readonly Option<string?> To = new("--to")
     {
         Description = "Number or name of the revision to restore [default: the one before the current]",
@@ -15,14 +19,42 @@ internal static class ConfigRollbackCommand
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("rollback", "Restore an earlier revision of a config entry, also of a deleted one")
+        new Command("rollback", "Restore an earlier revision of a config entry, also of a deleted one, or undo a whole release")
     {
-        ConfigCommands.Kind, ConfigCommands.Name, To, RevisionName.Option,
+        Kind, Name, To, RevisionName.Option, ReleaseRollback.Release, ReleaseRollback.Actor, ReleaseRollback.Force, RolloutOptions.DryRun,
     }.Runs(environment, RunAsync);
 
-    private static async Task<CommandResult> RunAsync(Invocation run)
+    public static void WarnIfManaged(Invocation run, EntryChange change)
     {
-        var (kind, name) = (ConfigCommands.KindOf(run), run.Required(ConfigCommands.Name));
+        var versions = new[] { change.Before, change.After };
+        if (versions.FirstOrDefault(e => e?.Meta.ContainsKey(KubernetesCatalog.EntryOwnerKey) == true) is not { } managed)
+            return;
+
+        var key = TableView.Printable(change.Key);
+        var resource = TableView.Printable(managed.Meta.GetValueOrDefault(KubernetesCatalog.ResourceKey) ?? "its resource");
+        Renderer.WriteError(
+            run.Environment.Error,
+            $"konsulctl: warning: Kubernetes manages {key}, and its controller will undo this; roll back {resource} there\n");
+    }
+
+    private static Task<CommandResult> RunAsync(Invocation run)
+    {
+        if (run.Value(ReleaseRollback.Release) is { } release)
+        {
+            return run.Value(Kind) is null && run.Value(To) is null
+                ? ReleaseRollback.RunAsync(run, release)
+                : throw new CliException(CliExit.Usage, "--release cannot be combined with a kind, a name or --to");
+        }
+
+        if (Array.Find(ReleaseRollback.Options, option => run.Parse.GetResult(option) is { Implicit: false }) is { } stray)
+            throw new CliException(CliExit.Usage, $"{stray.Name} requires --release");
+        return run.Value(Kind) is { } kind && run.Value(Name) is { } name
+            ? RollBackEntryAsync(run, ConfigCommands.KindOf(kind), name)
+            : throw new CliException(CliExit.Usage, "specify a kind and a name, or --release");
+    }
+
+    private static async Task<CommandResult> RollBackEntryAsync(Invocation run, string kind, string name)
+    {
         var history = await ConfigHistory.ReadAsync(run, kind, name);
         var target = (run.Value(To) is { } wanted ? history.Find(wanted) : history.Before(history.Newest))
             ?? throw new CliException(CliExit.Failed, $"{history.Key} has no earlier revision; to undo its creation, delete it");
@@ -32,17 +64,9 @@ internal static class ConfigRollbackCommand
         var revision = (await run.Api.PostAsync(path, run.Cancellation)).Found(ConfigHistory.Feature).Object();
         var number = ConfigHistory.NumberOf(revision);
         if (number == cas)
-        {
             RevisionName.WarnUnused(run, "nothing changed");
-        }
-        else if (new[] { change.Before, change.After }.FirstOrDefault(
-            e => e?.Meta.ContainsKey(KubernetesCatalog.EntryOwnerKey) == true) is { } managed)
-        {
-            var resource = TableView.Printable(managed.Meta.GetValueOrDefault(KubernetesCatalog.ResourceKey) ?? "its resource");
-            Renderer.WriteError(
-                run.Environment.Error,
-                $"konsulctl: warning: Kubernetes manages {history.Key}, and its controller will undo this; roll back {resource} there\n");
-        }
+        else
+            WarnIfManaged(run, change);
 
         revision["Changes"] = change.ToJson()["Changes"]!.DeepClone();
         return new CommandResult
