@@ -14,6 +14,7 @@ namespace Konsul.Mesh.Kubernetes.Resources;
 internal sealed class EntryStore(ServerClient server, string datacenter, Action changed, TimeProvider time, ILogger log)
 {
     private const int Parallelism = 16;
+    private const string Refused = "Refused";
 
     private readonly ConcurrentDictionary<EntryKey, ManagedEntry> _entries = new();
     private readonly ConcurrentDictionary<EntryKey, Failure> _failures = new();
@@ -96,9 +97,11 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
 
         // After one connection failure the rest of the pass fails at once, instead of each write waiting for its timeout.
         Problem? unreachable = null;
+        var refusedNow = new ConcurrentBag<EntryKey>();
         var options = new ParallelOptions { MaxDegreeOfParallelism = Parallelism, CancellationToken = cancellationToken };
         foreach (var step in writes.GroupBy(e => EntryOrder.Of(e.Entry)).OrderBy(g => g.Key))
             await Parallel.ForEachAsync(step, options, (entry, _) => PutAsync(entry, Find(entry.Key)));
+        await WriteRefusedTogetherAsync(writes, [.. refusedNow], names, cancellationToken);
         foreach (var step in deletes.GroupBy(e => EntryOrder.Of(e.Entry)).OrderByDescending(g => g.Key))
             await Parallel.ForEachAsync(step, options, (entry, _) => ChangeAsync(entry.Key, entry, entry.HandOver()));
         await Parallel.ForEachAsync(standbys, options, (entry, _) => ChangeAsync(
@@ -127,7 +130,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
             }
             catch (ServerException e)
             {
-                problem = e.Status < 500 ? new("Refused", $"the server refused {key}: {e.Text}") : new("ServerError", e.Message);
+                problem = e.Status < 500 ? new(Refused, $"the server refused {key}: {e.Text}") : new("ServerError", e.Message);
             }
             catch (HttpRequestException e)
             {
@@ -140,14 +143,92 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
                 return;
             }
 
+            if (problem.Reason == Refused)
+                refusedNow.Add(key);
             var attempts = (last?.Attempts ?? 0) + 1;
             if (attempts == 3)
                 log.LogWarning("Cannot {Action} {Entry}, retrying: {Reason}", desired is null ? "delete" : "write", key, problem.Message);
-            var delay = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, attempts - 3), problem.Reason == "Refused" ? 30 : 2));
+            var delay = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, attempts - 3), problem.Reason == Refused ? 30 : 2));
             _failures[key] = new Failure(desired?.Digest, problem, attempts, time.GetUtcNow() + delay, changes);
             if (problem != last?.Problem)
                 changed();
         }
+    }
+
+    /// <summary>
+    /// Entries that refer to each other may be valid only together, as a resolver and a splitter are that rename a subset. Those of one
+    /// service are tried first, so that an invalid resource elsewhere in the namespace does not hold them back.
+    /// </summary>
+    /// <param name="refusedNow">In this pass. A set is tried only with one of these, and so has the backoff of the single writes.</param>
+    private async Task WriteRefusedTogetherAsync(
+        List<ManagedEntry> writes, HashSet<EntryKey> refusedNow, RevisionNames names, CancellationToken cancellationToken)
+    {
+        foreach (var service in StillRefused().GroupBy(entry => entry.Key.Name))
+            await TryAsync([.. service]);
+        foreach (var ns in StillRefused().GroupBy(entry => QualifiedName.NamespaceOf(entry.Key.Name)))
+        {
+            if (ns.DistinctBy(entry => entry.Key.Name).Count() > 1)
+                await TryAsync([.. ns]);
+        }
+
+        List<ManagedEntry> StillRefused() => writes.FindAll(entry => FailureOf(entry.Key)?.Reason == Refused);
+
+        async Task TryAsync(List<ManagedEntry> set)
+        {
+            if (set.Count < 2 || !set.Exists(entry => refusedNow.Contains(entry.Key)))
+                return;
+            try
+            {
+                await WriteSetAsync(set, names, cancellationToken);
+            }
+            catch (Exception e) when (e is ServerException or HttpRequestException)
+            {
+                // The set is invalid too, or the servers cannot apply sets. Each resource keeps reporting its own refusal.
+                log.LogDebug("Cannot write {Count} entries together: {Reason}", set.Count, e.Message);
+            }
+        }
+    }
+
+    private async Task WriteSetAsync(List<ManagedEntry> set, RevisionNames names, CancellationToken cancellationToken)
+    {
+        var writes = set.ConvertAll(desired => (Desired: desired, Stored: Find(desired.Key)));
+        if (writes.Exists(write => write.Stored is { } stored && stored.Owner != Owner))
+            return;
+
+        var (entries, cas) = (new JsonArray(), new JsonObject());
+        foreach (var (desired, stored) in writes)
+        {
+            var expected = await FindInPrimaryAsync(stored, cancellationToken) ?? stored;
+            entries.Add(JsonNode.Parse(EntryContent.Of(desired.WithStandbys(stored?.Standbys ?? []).Entry)));
+            cas[$"{desired.Key.Kind}/{desired.Key.Name}"] = expected?.Entry.ModifyIndex ?? 0;
+        }
+
+        var path = $"/v1/mesh/apply?revision-name={Uri.EscapeDataString(names.For(set.MinBy(entry => EntryOrder.Of(entry.Entry))!))}";
+        if (await server.PostAsync(path, new JsonObject { ["Entries"] = entries, ["Cas"] = cas }, cancellationToken) is null)
+            return;
+        foreach (var (desired, stored) in writes)
+        {
+            log.LogInformation("{Action} {Entry}", "Wrote", desired.Key);
+            _failures.TryRemove(desired.Key, out _);
+            await RereadAsync(desired.Key, stored, cancellationToken);
+        }
+    }
+
+    /// <summary>Reads an entry after a write, without waiting for the watch.</summary>
+    /// <param name="stored">The copy before the write.</param>
+    private async Task<ManagedEntry?> RereadAsync(EntryKey key, ManagedEntry? stored, CancellationToken cancellationToken)
+    {
+        var current = await server.GetAsync($"/v1/config/{key.PathAndQuery}", cancellationToken) is { } json ? Parse(key.Kind, json) : null;
+        lock (_reread[key.Kind])
+        {
+            _reread[key.Kind].Add(key.Name);
+
+            // If the watch has changed the copy meanwhile, it may know a later state than this read.
+            if (Find(key) == stored || current?.Entry.ModifyIndex > Find(key)?.Entry.ModifyIndex)
+                Update(key, current);
+        }
+
+        return current;
     }
 
     /// <summary>During an upgrade, a server may not know the generated kinds. None of their entries can exist until all do.</summary>
@@ -175,15 +256,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
         var name = isStandby ? "konsul-controller standby" : names.For((desired ?? stored)!);
         if (await SendAsync(stored) || (await FindInPrimaryAsync(stored, cancellationToken) is { } original && await SendAsync(original)))
             log.LogInformation("{Action} {Entry}", desired is null ? "Deleted" : "Wrote", key);
-        var current = await server.GetAsync(path, cancellationToken) is { } json ? Parse(key.Kind, json) : null;
-        lock (_reread[key.Kind])
-        {
-            _reread[key.Kind].Add(key.Name);
-
-            // If the watch has changed the copy meanwhile, it may know a later state than this read.
-            if (Find(key) == stored || current?.Entry.ModifyIndex > Find(key)?.Entry.ModifyIndex)
-                Update(key, current);
-        }
+        var current = await RereadAsync(key, stored, cancellationToken);
 
         // Another writer came first, or a secondary datacenter has yet to replicate the write.
         var isStored = current?.Digest == desired?.Digest && (desired is null || desired.Standbys.SequenceEqual(current!.Standbys));
