@@ -8,6 +8,9 @@ public static class ServerFeatures
     /// <summary>Revisions of config entries, and rollouts.</summary>
     public const string ConfigHistory = "config_history";
 
+    /// <summary>Atomic writes of several config entries.</summary>
+    public const string ConfigSets = "config_sets";
+
     public const string DatacenterFailover = "datacenter_failover";
 
     /// <summary>Destinations outside the mesh, by host name or address.</summary>
@@ -20,6 +23,9 @@ public static class ServerFeatures
 
     /// <summary>Routes of gateways and consumers, and the route fields that came with them.</summary>
     public const string GatewayApi = "gateway_api";
+
+    /// <summary>Separate budgets in the history of config entries, and revision numbers that are never used again.</summary>
+    public const string HistoryBudgets = "history_budgets";
 
     public const string KeyRotation = "key_rotation";
 
@@ -55,7 +61,7 @@ public static class ServerFeatures
     public static ImmutableArray<string> Current { get; } =
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
-            .AddRange(LargeValues, Re2Patterns, RolloutOutcomes)
+            .AddRange(ConfigSets, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
             .Order(StringComparer.Ordinal),
     ];
 }
