@@ -88,7 +88,7 @@ internal sealed class ChangeEffects(
     /// <summary>Whether intentions deny a call of the source that they allowed before. True if that cannot be told any more.</summary>
     private bool Restricts(Revision revision, ConfigEntry? old)
     {
-        var isTrimmed = revision.Number > 1 && view.History.Beside(revision, -1) is null;
+        var isTrimmed = revision is { Number: > 1, IsLateCreation: false } && view.History.Beside(revision, -1) is null;
         if (isTrimmed || PolicyWith(old) is not { } before || PolicyWith(revision.Entry) is not { } after)
             return true;
         return Identities.Exists(identity => new[] { null, PartialRequest.Any }.Any(request =>
