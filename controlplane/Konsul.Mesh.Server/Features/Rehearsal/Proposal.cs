@@ -59,17 +59,14 @@ internal sealed record Proposal(IReadOnlyList<ConfigEntry> Entries, IReadOnlyLis
     /// <exception cref="ApiException">400, with the error that the write would return.</exception>
     public StateView ApplyTo(StateView view, ICollection<string> notes)
     {
-        if (Preview(Entries).View is { } next)
+        var changes = new ChangeSet(
+            [.. Entries.Select(entry => ConfigEndpoints.CommandOf(entry, default))],
+            [.. Delete.Select(name => new DeleteConfigEntry { Kind = ServiceIntentions.KindWord, Name = name })]);
+        if (StateStore.Preview(view, [.. changes.Deletes, .. changes.Writes]).View is { } next)
             return next;
-        var (reordered, result) = Preview(Entries.OrderBy(EntryOrder.Of));
+        var (together, result) = StateStore.Preview(view, changes);
         notes.Add("The entries depend on later ones. Write them with `konsulctl config apply`, which orders them.");
-        return reordered ?? throw ApiException.BadRequest(result.Reason);
-
-        (StateView? View, ApplyResult Result) Preview(IEnumerable<ConfigEntry> entries) => StateStore.Preview(view,
-        [
-            .. Delete.Select(name => new DeleteConfigEntry { Kind = ServiceIntentions.KindWord, Name = name }),
-            .. entries.Select(entry => ConfigEndpoints.CommandOf(entry, default)),
-        ]);
+        return together ?? throw ApiException.BadRequest(result.Reason);
     }
 
     private sealed class Body

@@ -35,6 +35,14 @@ public sealed class ConfigSetTests : GuardedServer
     }
 
     [Fact]
+    public async Task Rehearse_RenamedSubset_IsAcceptedLikeItsWrite()
+    {
+        await MustAsync(Apply, $"{{{Entries("blue")}}}");
+
+        Assert.Matches("^200 .*config apply", await SendAsync("POST /v1/mesh/intentions/rehearse", $"{{{Entries("green")}}}"));
+    }
+
+    [Fact]
     public async Task Apply_BadSets_WriteNothing()
     {
         var token = await Acl.TokenAsync("""service "api" { policy = "write" }""");
