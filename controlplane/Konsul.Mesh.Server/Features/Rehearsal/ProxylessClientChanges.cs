@@ -1,5 +1,7 @@
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Diagnosis;
+using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -33,7 +35,7 @@ internal sealed class ProxylessClientChanges
 
     public IEnumerable<Harm> Harms() =>
         from edge in _edges
-        let outcome = OutcomeOf(edge)
+        let outcome = OutcomeOf(edge) ?? OutcomeOfEmptyClusters(edge)
         where outcome is not null
         select new Harm(_datacenter, edge.Source, edge.Service, Harm.Proxyless, outcome);
 
@@ -103,6 +105,22 @@ internal sealed class ProxylessClientChanges
 
     /// <summary>What all matching paths start with.</summary>
     private static string LiteralOf(ServiceRouteHttpMatch match) => match.PathExact + match.PathPrefix;
+
+    /// <summary>A gRPC library does not count a call that finds no instance, so no report would show these.</summary>
+    private string? OutcomeOfEmptyClusters(Edge edge) =>
+        EmptyClusters(_after, edge.After!).Except(EmptyClusters(_before, edge.Before)).Any()
+            ? "some would go where no instance is healthy, and the caller is proxyless and would not report that"
+            : null;
+
+    /// <summary>Those that get calls but have no healthy endpoint, even by failover. Another datacenter's are taken to have one.</summary>
+    private IEnumerable<string> EmptyClusters(UpstreamResolver resolver, UpstreamPath path)
+    {
+        return path.Rules.SelectMany(rule => rule.Shares).Where(share => share.Parts > 0).Select(share => share.Cluster)
+            .Where(cluster => path.WithFailover(cluster).TrueForAll(IsEmpty));
+
+        bool IsEmpty(ClusterTarget target) =>
+            (target.IsIn(_datacenter) || target.Peer.Length > 0) && resolver.Health(target, RemoteView.Empty).Healthy == 0;
+    }
 
     /// <summary>Anyone can dial a service, so a client that intentions deny must not hold up its changes.</summary>
     private bool MayCall(string source, UpstreamPath path) => path.Clusters.Any(cluster => cluster.Peer.Length > 0

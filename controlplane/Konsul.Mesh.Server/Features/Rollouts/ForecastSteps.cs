@@ -55,5 +55,5 @@ internal static class ForecastSteps
 
     private static string ReasonOf(Forecast forecast) => forecast.Harms[0].Cause == Harm.Export
         ? "The change takes a service from a peer that calls it."
-        : "The change has a setting that makes a proxyless app fail calls.";
+        : "The change makes a proxyless app fail calls.";
 }

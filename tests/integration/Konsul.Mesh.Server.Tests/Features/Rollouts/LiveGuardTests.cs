@@ -90,6 +90,18 @@ public sealed class LiveGuardTests
         Assert.Equal("rollout reverted", (await dc[2].GetAsync("/v1/mesh/history/service-resolver/api")).Json[0].Text("Reason"));
     }
 
+    [Fact]
+    public async Task Guard_ADatacenterIsUnreachable_CannotPass()
+    {
+        await using var dc = await Datacenters.StartAsync(2);
+        await dc.StopAsync(2);
+
+        await dc[1].SendAsync("POST", "/v1/mesh/rollouts", """{"Duration":"10m","Entries":[{"Kind":"service-resolver","Name":"api"}]}""");
+
+        var assessment = await dc[1].Server.Rollouts.AssessAsync(dc[1].Server.State.Rollouts.All.Single(), default);
+        Assert.Equal("The calls of a datacenter could not be seen in full.", assessment.Doubt);
+    }
+
     private static string Gateway(int port) =>
         $$"""{"Kind":"ingress-gateway","Name":"edge","Listeners":[{"Port":{{port}},"Services":[{"Name":"api"}]}]}""";
 }

@@ -58,6 +58,22 @@ public sealed class ProxylessGuardTests : GuardedServer
         Assert.Empty(forecast.Harms);
     }
 
+    [Theory]
+    [InlineData("v1", "v3", true)]
+    [InlineData("v1", "v2", false)]
+    [InlineData("v3", "v3", false)]
+    public async Task Forecast_RouteNewlyLeadsToAnEmptySubset_IsHarm(string before, string after, bool isHarmful)
+    {
+        await AddProxylessAsync("web", port: 0);
+
+        var forecast = await ForecastAsync(RouteTo(before), RouteTo(after), new DialingClient("web", "web-agent", ["api"]));
+
+        Assert.Equal(isHarmful, forecast.IsHarmful);
+
+        static string RouteTo(string subset) =>
+            RouterOf($"{{'Match':{{'HTTP':{{'PathPrefix':'/a'}}}},'Destination':{{'ServiceSubset':'{subset}'}}}}");
+    }
+
     [Fact]
     public async Task Forecast_SettingHasNoEffectOnAClient_NotesOnlyTheNewOne()
     {

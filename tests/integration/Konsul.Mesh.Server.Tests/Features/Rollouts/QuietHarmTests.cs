@@ -1,5 +1,10 @@
+using System.Text;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Tests.Features.Traffic;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.Wire.V1;
 
@@ -151,6 +156,31 @@ public sealed class QuietHarmTests : GuardedServer
 
         Assert.Equal(RolloutStatus.Inconclusive, Current.Status);
         Assert.Contains("older than 0.3.0", Current.Reason);
+    }
+
+    [Fact]
+    public async Task Guard_AServerOfTheLastRelease_StoresNothingThatItLacks_AndIsInconclusive()
+    {
+        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.2.0" };
+        var meta = View.Catalog.Instance("node-1", "consul")!.Meta.SetItem("version", old.Version).Remove($"ft_{ServerFeatures.RolloutOutcomes}");
+        var announcement = new Register
+        {
+            Node = new() { Name = old.Name, Address = "127.0.0.1" },
+            Services = [new() { Node = old.Name, Id = "consul", Name = "consul", Meta = meta }],
+        };
+        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(new RegisterServer { Server = old }));
+        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(announcement));
+        await PassAsync(20, Harmed["unanswered"]);
+
+        await GuardAsync(Router);
+
+        Assert.NotEmpty(Current.Baselines);
+        Assert.DoesNotMatch("Outcomes|IsSteady", Encoding.UTF8.GetString(CommandCodec.Encode(new SetRollout { Rollout = Current })));
+        await PassAsync(120, Calls());
+        Assert.True(Current.IsRunning);
+        await PassAsync(5, Calls());
+        Assert.Equal(RolloutStatus.Inconclusive, Current.Status);
+        Assert.Contains(Current.Notes, note => note.Contains("until its servers are upgraded", StringComparison.Ordinal));
     }
 
     [Fact]
