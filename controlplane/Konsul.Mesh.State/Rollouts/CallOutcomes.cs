@@ -5,14 +5,16 @@ namespace Konsul.Mesh.State.Rollouts;
 /// <param name="Unfinished">The same for the end of a response that had begun.</param>
 /// <param name="Retried">A retry saved them from being errors.</param>
 /// <param name="Redirects">The destination answered with a redirect.</param>
+/// <param name="Unrouted">They matched no host or route. They are not among the other counts of calls.</param>
 /// <param name="Unexamined">Their proxies are too old to report any of this.</param>
 public readonly record struct CallOutcomes(
-    long Unanswered = 0, long Unfinished = 0, long Retried = 0, long Redirects = 0, long Unexamined = 0)
+    long Unanswered = 0, long Unfinished = 0, long Retried = 0, long Redirects = 0, long Unrouted = 0, long Unexamined = 0)
 {
     public CallOutcomes Plus(CallOutcomes other) => new(
         Unanswered + other.Unanswered,
         Unfinished + other.Unfinished,
         Retried + other.Retried,
         Redirects + other.Redirects,
+        Unrouted + other.Unrouted,
         Unexamined + other.Unexamined);
 }

@@ -66,6 +66,10 @@ internal sealed class RequestReporter
             var path = edge.NeedsPath(sample) ? request.GetPath(stackalloc char[CallTable.MaxPathLength]) : [];
             edge.RecordRequest(RequestAuthorizer.MethodOf(request), path, sample);
         }
+        else if (ended.Flag == ResponseFlag.NR)
+        {
+            Edges?.CountUnrouted();
+        }
 
         if (NeedsEntries)
         {

@@ -10,6 +10,9 @@ internal sealed class EdgeCollector(bool includesPaths)
     private readonly ConcurrentQueue<EdgeState> _active = new();
     private readonly CallBudget _budget = new();
     private readonly CallBudget _breakdownBudget = new();
+    private long _unrouted;
+
+    public void CountUnrouted() => Interlocked.Increment(ref _unrouted);
 
     public void Activate(EdgeState edge) => _active.Enqueue(edge);
 
@@ -30,7 +33,10 @@ internal sealed class EdgeCollector(bool includesPaths)
 
         // Inbound edges come first, because policy rehearsal depends on them.
         var ranked = edges.OrderByDescending(e => (e.Key.IsInbound, Volume(e.Value))).ToList();
-        return new CollectedTraffic([.. ranked.Take(MaxEdges)], ranked.Skip(MaxEdges).Sum(e => Volume(e.Value)));
+        return new CollectedTraffic([.. ranked.Take(MaxEdges)], ranked.Skip(MaxEdges).Sum(e => Volume(e.Value)))
+        {
+            Unrouted = Interlocked.Exchange(ref _unrouted, 0),
+        };
     }
 
     private static long Volume(EdgeStats stats) => stats.Requests + Math.Max(stats.Connections, stats.Open);

@@ -27,6 +27,7 @@ internal static class ReportMapping
     {
         Edges = { traffic.Edges.Select(edge => ToWire(edge.Key, edge.Value)) },
         Dropped = (ulong)traffic.Dropped,
+        Unrouted = (ulong)traffic.Unrouted,
         IncludesBreakdowns = true,
         IncludesOutcomes = true,
     };

@@ -60,7 +60,7 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
         return null;
     }
 
-    /// <summary>A gateway reports no request for an unknown host, so a mistyped one shows only as a destination without calls.</summary>
+    /// <summary>A mistyped host fails in the TLS handshake or has few calls, and then shows only as a destination without calls.</summary>
     private string? SilentDestination() => (
         from before in rollout.Baselines
         let scope = rollout.Scopes[before.Group.Scope]

@@ -35,6 +35,7 @@ internal sealed record CallMetric(string Name, string Outcome, double MinRise, F
         new(Retries, "failed or needed a retry", 0.01, c => OfAdmitted(c, c.Errors + c.Outcomes.Retried)),
         new("redirects", "were redirected", 0.1, c => OfAdmitted(c, c.Outcomes.Redirects)) { MinRiseBetweenSubsets = 0.02 },
         SlowerThan(baseline, quantile: 0.99, minRise: 0.03),
+        new("unrouted", "matched no host or route", 0.02, c => new(c.Outcomes.Unrouted, c.Calls + c.Outcomes.Unrouted)),
     ];
 
     /// <summary>The share of calls that did not get what they asked for, for any reason.</summary>

@@ -19,7 +19,7 @@ internal sealed class CallSampler(
     private const int MaxIntervals = 60;
     private const int MinSteadyIntervals = 4;
 
-    /// <summary>Steady calls can seem to pause for this many intervals: older records are merged, and the newest are on their way.</summary>
+    /// <summary>Steady calls can seem to pause for this many intervals: old records are merged, and new ones are on their way.</summary>
     private const int MaxSteadyPause = 4;
 
     private readonly ServiceAliases _aliases = traffic.Aliases;
@@ -62,7 +62,10 @@ internal sealed class CallSampler(
             var edges = traffic.AllSeries.Where(series => Counts(scope, series.Key)).ToList();
             if (scope is { Source: null, IsWide: false })
                 hasOldDenials |= edges.RemoveAll(series => !Allows(series.Key.Source, series.Key.Destination) && Predates(series)) > 0;
-            edges.ForEach(series => Add(index, series, intervalMs));
+
+            // A change to a gateway's hosts or routes can leave its requests without a destination.
+            foreach (var series in edges.Concat(traffic.Unrouted.Where(unrouted => scope.IsFrom(unrouted.Key.Source, _aliases))))
+                Add(index, series, intervalMs);
             if (scope.IsWide)
                 continue;
 
@@ -96,6 +99,7 @@ internal sealed class CallSampler(
                 s.CountOf(RequestOutcome.Unfinished),
                 s.CountOf(RequestOutcome.Retried),
                 s.CountOf(RequestOutcome.Redirects),
+                s.CountOf(RequestOutcome.Unrouted),
                 s.CountOf(RequestOutcome.Unexamined)),
         };
     }
@@ -185,6 +189,9 @@ internal sealed class CallSampler(
     private List<CallGroup> GroupsOf(int index, EdgeKey edge, View view)
     {
         var (scope, total) = (request.Scopes[index], new CallGroup(datacenter, index));
+        if (edge.Destination.Length == 0)
+            return [total];
+
         List<CallGroup> groups = [];
         if (view != View.WithoutDestination)
             groups.Add(total with { Destination = edge.Destination, Subset = scope.IsWide ? "" : edge.Subset });

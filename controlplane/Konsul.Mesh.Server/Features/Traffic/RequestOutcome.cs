@@ -10,6 +10,9 @@ internal enum RequestOutcome
     Retried,
     Redirects,
 
+    /// <summary>Requests that matched no host or route. Their series has an empty destination, and no other counts.</summary>
+    Unrouted,
+
     /// <summary>Requests of proxies that are too old to report the other outcomes.</summary>
     Unexamined,
 }

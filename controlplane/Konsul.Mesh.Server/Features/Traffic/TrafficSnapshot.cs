@@ -24,6 +24,9 @@ internal sealed class TrafficSnapshot(
     /// <summary>Each end's own view of each edge. A series has all of its records, also those before the window.</summary>
     public IReadOnlyList<Series> AllSeries => series;
 
+    /// <summary>Each source's series of <see cref="RequestOutcome.Unrouted"/> requests. They are on no edge.</summary>
+    public IReadOnlyList<Series> Unrouted { get; init; } = [];
+
     public ServiceAliases Aliases => aliases;
 
     /// <summary>The series within this datacenter, under each identity whose proxies may have received their calls.</summary>

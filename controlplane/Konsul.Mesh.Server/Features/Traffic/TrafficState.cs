@@ -55,13 +55,25 @@ internal sealed class TrafficState
             if (_stats is { IsEmpty: true, HasOutcomes: false })
                 continue;
             complete &= AddCalls(key, edge, entry.Service, start, end);
-            if (!Series.TryGetValue(key, out var series) && _seriesPool.Of(entry.Service) is var account && account.TryTake(key.Bytes))
-                series = Series[key] = new EdgeSeries(account, end, [], 0);
-            complete &= series?.TryAppend(start, end, _stats, now, _scratch) == true;
+            complete &= TryAppend(key);
+        }
+
+        if (entry.Interval.Unrouted > 0)
+        {
+            _stats.Clear();
+            _stats.AddOutcome(RequestOutcome.Unrouted, Math.Min(entry.Interval.Unrouted, ReportValidator.MaxCount));
+            complete &= TryAppend(new(Inbound: false, entry.Service, Destination: "", Datacenter: "", Subset: "", Protocol.Http));
         }
 
         if (!complete)
             Gaps.Add(TrafficGap.Overflow, entry.Service, start, end);
+
+        bool TryAppend(EdgeKey key)
+        {
+            if (!Series.TryGetValue(key, out var series) && _seriesPool.Of(entry.Service) is var account && account.TryTake(key.Bytes))
+                series = Series[key] = new EdgeSeries(account, end, [], 0);
+            return series?.TryAppend(start, end, _stats, now, _scratch) == true;
+        }
     }
 
     public void RemoveExpired(long now)

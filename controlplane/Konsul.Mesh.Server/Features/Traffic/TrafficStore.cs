@@ -71,10 +71,14 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
             // Rates and steps may begin a little before the window.
             var oldest = now - length - EdgeSeries.StepMs(length) - (long)settings.Silence.TotalMilliseconds;
-            var series = _state.Series.Where(s => s.Value.End > oldest)
-                .Select(s => new TrafficSnapshot.Series(s.Key, s.Value.Account.Service, s.Value.Records, s.Value.BaseMs));
+            var isOnEdge = _state.Series.Where(s => s.Value.End > oldest)
+                .Select(s => new TrafficSnapshot.Series(s.Key, s.Value.Account.Service, s.Value.Records, s.Value.BaseMs))
+                .ToLookup(s => s.Key.Destination.Length > 0);
             var described = Describe(window, TimeSpan.FromMilliseconds(EdgeSeries.RetentionMs), now);
-            return new TrafficSnapshot(described, length, datacenter, [.. series], _state.Ledger.Coverage(now), new ServiceAliases(view()));
+            return new(described, length, datacenter, [.. isOnEdge[true]], _state.Ledger.Coverage(now), new ServiceAliases(view()))
+            {
+                Unrouted = [.. isOnEdge[false]],
+            };
         }
     }
 

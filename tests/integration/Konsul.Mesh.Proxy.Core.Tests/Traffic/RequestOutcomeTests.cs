@@ -101,6 +101,24 @@ public sealed class RequestOutcomeTests : IAsyncDisposable
         await AssertBothReportAsync(new(Redirects: 1), requests: 2);
     }
 
+    [Theory]
+    [MemberData(nameof(LanePair.Lanes), MemberType = typeof(LanePair))]
+    public async Task Request_ForAnUnknownHost_IsUnroutedOnce(Lane lane)
+    {
+        await StartAsync(lane);
+        await _web.MustApplyAsync(s => s with
+        {
+            Outbound = s.Outbound.Add(
+                new() { Name = "by-host", Address = "127.0.0.1", Port = 0, Protocol = ServiceProtocol.Http, Cluster = "" }),
+        });
+        using var client = Sidecar.Client(_web.Port("by-host"));
+
+        using var response = await client.GetAsync("/200");
+
+        await Eventually.TrueAsync(() => _web.Engine.CollectTraffic() is { Unrouted: 1, Edges: [] }, () => $"got {response.StatusCode}");
+        Assert.Equal(0, _web.Engine.CollectTraffic().Unrouted);
+    }
+
     private static RequestOutcomes Incomplete(bool hasResponse) => hasResponse ? new(Unfinished: 1) : new(Unanswered: 1);
 
     private static RequestOutcomes OutcomesOf(Sidecar sidecar) =>

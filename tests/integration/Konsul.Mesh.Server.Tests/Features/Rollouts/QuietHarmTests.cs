@@ -143,6 +143,34 @@ public sealed class QuietHarmTests : GuardedServer
             new(Reports.Sent("web", "api", ended)) { Protocol = Protocol.Grpc, Open = open, CountedBy = CountedBy.Library };
     }
 
+    [Theory]
+    [InlineData(0, RolloutStatus.Reverted)]
+    [InlineData(20, RolloutStatus.Passed)]
+    public async Task Guard_AGatewaysRequestsMatchNoHost_RevertsUnlessTheyDidBefore(uint before, RolloutStatus status)
+    {
+        var sequence = 0UL;
+        await PassWithUnroutedAsync(20, before);
+        await GuardAsync(
+            "{'Kind':'ingress-gateway','Name':'edge','Listeners':[{'Port':80,'Protocol':'http','Services':[{'Name':'api'}]}]}");
+
+        await PassWithUnroutedAsync(65, 20);
+
+        Assert.Equal(status, Current.Status);
+        Assert.Equal(status == RolloutStatus.Reverted, Current.Evidence[0].Metric == "unrouted");
+        Assert.Equal(1, (await MustAsync("GET /v1/mesh/traffic/edges")).GetProperty("Edges").GetArrayLength());
+        Assert.Equal(2, (await MustAsync("GET /v1/mesh/traffic/map")).GetProperty("Nodes").GetArrayLength());
+
+        async Task PassWithUnroutedAsync(int seconds, uint unrouted)
+        {
+            for (var passed = 0; passed < seconds; passed += 5)
+            {
+                await PassAsync(5, Calls("edge"));
+                var interval = new TrafficInterval { Run = 2, Sequence = ++sequence, DurationMs = 5000, Unrouted = unrouted };
+                Acl.Server.Server.Traffic.Record("node-2", "edge", "edge", new() { Intervals = { interval } });
+            }
+        }
+    }
+
     [Fact]
     public async Task Guard_AProxyOfTheLastRelease_IsInconclusive()
     {
