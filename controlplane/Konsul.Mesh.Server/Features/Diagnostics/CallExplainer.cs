@@ -118,7 +118,7 @@ internal sealed class CallExplainer
         yield return ("intention", Merge(Access(received, arriving, seen).Concat(atPeers)));
         yield return ("limit",
             Merge(Limits(received, arriving, seen, _ingress is null ? seen : Seen(Reporter.Destination)).Concat(atPeers)));
-        yield return ("traffic", hops.Count > 0 ? Traffic(seen) : NotForwarded);
+        yield return ("traffic", hops.Count > 0 ? new TrafficFindings(_source, _destination, IsProxyless).Of(seen, Path) : NotForwarded);
 
         bool Matches(RouteRule candidate) => request is not null
             && (IsProxyless ? ProxylessRoutes.MatchOf(candidate) : candidate.Match ?? new()) is { } match
@@ -375,35 +375,6 @@ internal sealed class CallExplainer
                 ? new LimitFindings(_facts, requests.Key, Path.Protocol).Of(requests, rejected)
                 : Finding.Skipped("This token may not read the destination's identity.");
         }
-    }
-
-    private Finding Traffic(TrafficStats seen)
-    {
-        var (total, flags) = (seen.Requests + seen.Connections, Finding.List(seen.Flags.Keys));
-        if (total == 0)
-            return Finding.Skipped("No call ended in the last minute.");
-        var summary = $"In the last minute {seen.Errors} of {total} calls failed and {seen.Denied} were denied.";
-        if (seen.Flags.GetValueOrDefault("UF") >= total && Path.Clusters.FirstOrDefault(c => c.Peer.Length > 0) is { } import)
-            return Finding.Error($"{summary} None could connect.", $"Check the mesh gateways of {import.Peer}, and the path to them.");
-        var refused = seen.Denied + seen.Flags.GetValueOrDefault("RL");
-        if (seen.SuccessRate is null or >= 0.99 && refused <= 0.01 * total)
-            return Finding.Ok(summary);
-
-        // Only proxies measure latency.
-        if (IsProxyless && seen.Latency.IndexOfAnyExcept(0d) < 0)
-        {
-            return Finding.Warning(
-                $"{summary} {_source} is proxyless, and counts every status but OK as a failure, also a denial.",
-                $"Look for the statuses in the log of {_source}.");
-        }
-
-        return Finding.Warning(
-            flags.Length > 0 ? $"{summary} Response flags: {flags}."
-            : seen.Errors > 0 ? $"{summary} The errors came from the app, not from a proxy."
-            : summary,
-            PeeredName.IsPeered(_source) || IsProxyless
-                ? $"Run `konsulctl tap {_destination} --from {_source}` to see the requests."
-                : $"Run `konsulctl tap {_source} --to {_destination}` to see the requests.");
     }
 
     /// <summary>One share of a route, the cluster that serves it, and the request that arrives there; null for TCP.</summary>
