@@ -107,7 +107,8 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
             using var json = JsonDocument.Parse(response);
             return [.. json.RootElement.EnumerateArray().Select(e => CommandCodec.Decode(e.GetBytesFromBase64()))];
         }
-        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or MalformedCommandException or UnknownCommandException)
+        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or MalformedCommandException
+            or UnknownCommandException)
         {
             throw new InvalidDataException($"Cannot decode the replicated records: {e.Message}", e);
         }
