@@ -134,8 +134,8 @@ internal sealed class ServerModules
             new RehearsalEndpoints(state, queries, Traffic.Store, api, settings.DefaultIntention),
             new ConfigEndpoints(state, queries, time),
             new ConfigSetEndpoints(state, time),
-            new HistoryEndpoints(state, queries, api, time),
-            new ReleaseEndpoints(state, time),
+            new HistoryEndpoints(state, queries, api, new(_discovery.Options), time),
+            new ReleaseEndpoints(state, new(_discovery.Options), time),
             new DiscoveryChainEndpoints(queries, api),
             new WebUiEndpoints(settings.UiEnabled, settings.UiDirectory));
         Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>());

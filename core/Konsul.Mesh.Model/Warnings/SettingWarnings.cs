@@ -54,7 +54,7 @@ public static class SettingWarnings
         let setting = routing switch
         {
             ServiceRouter => "Routes",
-            ServiceSplitter => "Splits",
+            ServiceSplitter splitter when !OnlyForwardsToDefault(splitter, entries) => "Splits",
             ServiceResolver { Redirect: not null } => "Redirect",
             _ => null,
         }
@@ -62,6 +62,11 @@ public static class SettingWarnings
         select entry is ExportedServices
             ? new SettingWarning("Services", $"includes {routing.Name}, whose {routing.Kind} does not apply to calls from peers")
             : new SettingWarning(setting, $"does not apply to calls from the peers to which {routing.Name} is exported");
+
+    /// <summary>Such a splitter, as a canary's promotion leaves it, sends calls where a peer's go anyway.</summary>
+    private static bool OnlyForwardsToDefault(ServiceSplitter splitter, IConfigEntrySet entries) =>
+        splitter.Splits is [{ Service: "", RequestHeaders: null, ResponseHeaders: null } only]
+        && only.ServiceSubset == entries.Resolver(splitter.Name)?.DefaultSubset;
 
     private static IEnumerable<SettingWarning> UnfollowedChains(ConfigEntry entry, IConfigEntrySet entries) =>
         from service in entry is AttachedRoute { Listeners.IsEmpty: false } route ? route.Services() : []

@@ -121,6 +121,7 @@ internal sealed class RequestReporter
         return (isAbandoned ? RequestOutcomes.Incomplete(ended.HasResponse) : default) with
         {
             Late = ended.IsOverdue ? 1 : 0,
+            LateErrors = ended.IsOverdue && result == CallResult.Error ? 1 : 0,
             Retried = ended.IsRetried && result != CallResult.Error ? 1 : 0,
             Redirects = isRedirect ? 1 : 0,
         };

@@ -110,6 +110,7 @@ internal static class ReportMapping
     {
         Overdue = (ulong)outcomes.Overdue,
         Late = (ulong)outcomes.Late,
+        LateErrors = (ulong)outcomes.LateErrors,
         Unanswered = (ulong)outcomes.Unanswered,
         Unfinished = (ulong)outcomes.Unfinished,
         Retried = (ulong)outcomes.Retried,

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Cli.Tests;
 public sealed class RefusedRolloutTests
 {
     [Theory]
-    [InlineData(" --dry-run", "planned", 0, "the servers would refuse this change")]
+    [InlineData(" --dry-run", "planned", 1, "the servers would refuse this change")]
     [InlineData("", "reverted", 1, "Nothing was written.")]
     public async Task Start_WouldFailCalls_NamesThemAndRestoresNothing(string option, string status, int code, string summary)
     {

@@ -56,6 +56,7 @@ internal sealed record RolloutView(JsonNode Json)
     {
         Code = Status switch
         {
+            "planned" when Evidence.Any() => CliExit.Failed,
             "passed" or "promoted" or "unchanged" or "planned" or "running" => CliExit.Ok,
             "inconclusive" => CliExit.Inconclusive,
             _ => CliExit.Failed,

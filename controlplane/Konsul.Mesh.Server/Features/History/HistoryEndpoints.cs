@@ -20,7 +20,8 @@ using Konsul.Mesh.State.History;
 namespace Konsul.Mesh.Server.Features.History;
 
 /// <summary>The revisions of config entries, under the entries' own ACLs.</summary>
-internal sealed class HistoryEndpoints(ReplicatedState state, BlockingQueries queries, ApiSettings settings, TimeProvider time) : IEndpoints
+internal sealed class HistoryEndpoints(
+    ReplicatedState state, BlockingQueries queries, ApiSettings settings, EmptySubsets emptySubsets, TimeProvider time) : IEndpoints
 {
     private const string MissingKey = "Must provide both a kind and name";
 
@@ -90,6 +91,7 @@ internal sealed class HistoryEndpoints(ReplicatedState state, BlockingQueries qu
 
         var view = state.View;
         ConfigEndpoints.Warn(context, view, target.Entry is null ? [] : [target.Entry]);
+        emptySubsets.Warn(context, [name], view);
         await context.JsonAsync(w => Write(w, context, view, RevisionsOf(view, kind, name)[^1], hasEntry: true));
     }
 

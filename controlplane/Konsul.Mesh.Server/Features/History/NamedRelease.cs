@@ -44,7 +44,11 @@ internal sealed record NamedRelease(string Name, string Actor, IReadOnlyList<Rev
     private static List<NamedRelease> AllNamed(ApiContext context, ConfigHistory history, string name)
     {
         var named = history.All.Where(revision => revision.Stamp.Name == name).OrderBy(revision => revision.Index).ToList();
-        var writes = named.Where(r => ConfigEndpoints.IsInNamespace(context, r.Kind, r.Name)).Select(r => r.Index).ToHashSet();
+
+        // Other writes take "*" for the default namespace, and so does the context.
+        var isAnyNamespace = context.Query.Value("ns") == "*";
+        var writes = named.Where(r => isAnyNamespace || ConfigEndpoints.IsInNamespace(context, r.Kind, r.Name))
+            .Select(r => r.Index).ToHashSet();
 
         // Another token may have promoted a rollout.
         var starters = named.Select(r => r.Stamp).Where(stamp => stamp.Rollout.Length > 0).DistinctBy(stamp => stamp.Rollout)

@@ -12,7 +12,7 @@ using Konsul.Mesh.State.ConfigEntries;
 namespace Konsul.Mesh.Server.Features.History;
 
 /// <summary>Rolls back all entries of a <see cref="NamedRelease"/> in one write.</summary>
-internal sealed class ReleaseEndpoints(ReplicatedState state, TimeProvider time) : IEndpoints
+internal sealed class ReleaseEndpoints(ReplicatedState state, EmptySubsets emptySubsets, TimeProvider time) : IEndpoints
 {
     /// <summary>Without the release's name, because diagnoses show a reason as the servers' own words.</summary>
     private const string Reason = "rollback of a release";
@@ -93,7 +93,9 @@ internal sealed class ReleaseEndpoints(ReplicatedState state, TimeProvider time)
         if (!isForced)
             RequireUnchanged(release, restorations);
 
-        await _writes.WriteAsync(context, new() { Changes = ChangesOf(restorations, time.GetUtcNow()), Stamp = stamp }, isDryRun);
+        var changes = ChangesOf(restorations, time.GetUtcNow());
+        var (_, after) = await _writes.WriteAsync(context, new() { Changes = changes, Stamp = stamp }, isDryRun);
+        emptySubsets.Warn(context, restorations.Select(restoration => restoration.Name), after);
         await context.JsonAsync(writer => writer.WriteList(restorations, Write));
     }
 }

@@ -89,21 +89,6 @@ internal sealed class CallSampler(
         return new([.. groups], [.. nacks.SelectMany(EvidenceOf).DistinctBy(nack => nack.Group.Source)], notes) { IncludesOutcomes = true };
     }
 
-    private static CallCounts CountsOf(TrafficStats s)
-    {
-        var started = s.Requests + s.Connections + s.CountOf(RequestOutcome.Overdue) - s.CountOf(RequestOutcome.Late);
-        return new(started, s.Errors, s.Denied, s.ClientErrors, [.. s.Latency.TrimEnd(0d).ToArray().Select(n => (long)n)])
-        {
-            Outcomes = new(
-                s.CountOf(RequestOutcome.Unanswered),
-                s.CountOf(RequestOutcome.Unfinished),
-                s.CountOf(RequestOutcome.Retried),
-                s.CountOf(RequestOutcome.Redirects),
-                s.CountOf(RequestOutcome.Unrouted),
-                s.CountOf(RequestOutcome.Unexamined)),
-        };
-    }
-
     private Sample.Series SeriesOf(CallGroup group, SortedDictionary<long, TrafficStats> intervals, long intervalMs)
     {
         var first = intervals.Keys.First();
@@ -117,7 +102,7 @@ internal sealed class CallSampler(
         }
 
         var isSteady = intervals.Count >= MinSteadyIntervals && longestPause <= MaxSteadyPause;
-        return new(group, [.. intervals.Values.Select(CountsOf)], seconds) { IsSteady = isSteady };
+        return new(group, [.. StartedCalls.Of(intervals.Values)], seconds) { IsSteady = isSteady };
     }
 
     private bool Counts(CallScope scope, EdgeKey edge)

@@ -16,7 +16,8 @@ using Konsul.Mesh.State.Rollouts;
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>Guarded changes and canary releases. A rollout needs the permissions of all its entries.</summary>
-internal sealed class RolloutEndpoints(ServerContext server, RolloutPlanner planner, ProgressCache progress) : IEndpoints
+internal sealed class RolloutEndpoints(
+    ServerContext server, RolloutPlanner planner, EmptySubsets emptySubsets, ProgressCache progress) : IEndpoints
 {
     private const int MaxEntries = 64;
 
@@ -99,8 +100,7 @@ internal sealed class RolloutEndpoints(ServerContext server, RolloutPlanner plan
         foreach (var write in command.Changes?.Writes.Where(w => action == "abort" || w.Entry is not ServiceResolver) ?? [])
             ConfigPermissions.RequireWrite(context.Access, write.Entry);
         await _state.ProposeAsync(command with { Stamp = (command.Stamp ?? new()) with { Actor = context.Access.Actor } }, context.Aborted);
-        foreach (var warning in planner.Outages(rollout, _state.View))
-            context.Warn(warning);
+        emptySubsets.Warn(context, rollout.Entries.Select(entry => entry.Name), _state.View);
         await RespondAsync(context, command.Rollout);
     }
 

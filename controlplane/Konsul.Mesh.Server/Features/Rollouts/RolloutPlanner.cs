@@ -1,9 +1,6 @@
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Discovery.Configuration;
-using Konsul.Mesh.Discovery.Diagnosis;
-using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Composition;
@@ -19,7 +16,8 @@ using Konsul.Mesh.State.Rollouts;
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>Validates and rehearses a change, and measures the time before it.</summary>
-internal sealed class RolloutPlanner(ServerContext server, SampleCollector samples, ForecastCollector forecasts, DiscoveryOptions discovery)
+internal sealed class RolloutPlanner(
+    ServerContext server, SampleCollector samples, ForecastCollector forecasts, EmptySubsets emptySubsets)
 {
     private bool DefaultAllow => server.Settings.DefaultIntention == IntentionAction.Allow;
 
@@ -72,12 +70,6 @@ internal sealed class RolloutPlanner(ServerContext server, SampleCollector sampl
         return (new() { Rollout = rollout, Changes = changes, Stamp = RolloutSteps.StampOf(rollout) }, after);
     }
 
-    /// <summary>A warning for each subset that the calls to a rollout's services go to, and that has no healthy instance.</summary>
-    public IEnumerable<string> Outages(Rollout rollout, StateView view) =>
-        from service in rollout.Entries.Select(entry => entry.Name).Distinct()
-        from subset in EmptySubsets(service, view)
-        select $"Calls now go to the subset {subset} of {service}, which has no healthy instance in {server.Datacenter}";
-
     /// <summary>A canary is judged by the state after its promotion, which also moves the peers.</summary>
     private Task<Forecast> ForecastAsync(Rollout rollout, StateView before, StateView after, CancellationToken cancellation)
     {
@@ -88,22 +80,8 @@ internal sealed class RolloutPlanner(ServerContext server, SampleCollector sampl
 
     private void RequireInstances(CanaryPlan plan, StateView after)
     {
-        if (EmptySubsets(plan.Service, after).FirstOrDefault(subset => subset == plan.Canary || subset == plan.Stable) is { } empty)
+        if (emptySubsets.Of(plan.Service, after).FirstOrDefault(subset => subset == plan.Canary || subset == plan.Stable) is { } empty)
             throw ApiException.BadRequest($"The subset {empty} of {plan.Service} has no healthy instance in {server.Datacenter}");
-    }
-
-    /// <summary>Of those that the service's routes lead to. A service that runs only in other datacenters has none.</summary>
-    private IEnumerable<string> EmptySubsets(string service, StateView view)
-    {
-        if (!view.Catalog.HasService(service))
-            return [];
-
-        var resolver = new UpstreamResolver(view, discovery);
-        return
-            from cluster in resolver.Default(service).Clusters
-            where cluster.Service == service && !string.IsNullOrEmpty(cluster.SubsetName) && cluster.IsIn(server.Datacenter)
-            where resolver.Health(cluster, RemoteView.Empty).Healthy == 0
-            select cluster.SubsetName;
     }
 
     /// <summary>Finds the observed calls that the change denies, and the entries that must stay to keep them denied.</summary>

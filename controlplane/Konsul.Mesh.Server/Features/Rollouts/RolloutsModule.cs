@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Server.Composition;
+using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.Server.Replication;
@@ -19,9 +20,10 @@ internal sealed class RolloutsModule
         var samples = new SampleCollector(server, traffic, discovery, links);
         var dialed = new DialedServices(server, discovery);
         var forecasts = new ForecastCollector(server, traffic, dialed, discovery.Options, links);
-        var planner = new RolloutPlanner(server, samples, forecasts, discovery.Options);
+        var emptySubsets = new EmptySubsets(discovery.Options);
+        var planner = new RolloutPlanner(server, samples, forecasts, emptySubsets);
         (_server, Supervisor) = (server, new RolloutSupervisor(server, traffic, samples, forecasts, api));
-        server.Map(samples, forecasts, new RolloutEndpoints(server, planner, new(Supervisor, server.Time)));
+        server.Map(samples, forecasts, new RolloutEndpoints(server, planner, emptySubsets, new(Supervisor, server.Time)));
         server.PeerCalls.Add(PeerCallKind.ListDialed, _ => dialed.OnCall());
         server.PeerCalls.Add(PeerCallKind.ListNacks, _ => samples.OwnNacks().ToByteArray());
     }

@@ -5,6 +5,7 @@ internal enum RequestOutcome
 {
     Overdue,
     Late,
+    LateErrors,
     Unanswered,
     Unfinished,
     Retried,

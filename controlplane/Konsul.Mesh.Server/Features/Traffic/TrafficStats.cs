@@ -171,6 +171,7 @@ internal sealed class TrafficStats
         var overdue = Math.Min(outcomes.Overdue, ReportValidator.MaxCount);
         AddOutcome(RequestOutcome.Overdue, overdue);
         AddOutcome(RequestOutcome.Late, Math.Min(outcomes.Late, requests));
+        AddOutcome(RequestOutcome.LateErrors, Math.Min(outcomes.LateErrors, Math.Min(outcomes.Late, requests)));
         AddOutcome(RequestOutcome.Unanswered, Math.Min(outcomes.Unanswered, requests + overdue));
         AddOutcome(RequestOutcome.Unfinished, Math.Min(outcomes.Unfinished, requests + overdue));
         AddOutcome(RequestOutcome.Retried, Math.Min(outcomes.Retried, requests));

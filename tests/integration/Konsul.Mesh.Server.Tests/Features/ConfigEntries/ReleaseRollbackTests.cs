@@ -94,6 +94,30 @@ public sealed class ReleaseRollbackTests : GuardedServer
     }
 
     [Fact]
+    public async Task Rollback_InAnyNamespace_FindsTheRelease()
+    {
+        await ReleaseAsync("v2&ns=shop", Entries("blue"));
+
+        await MustAsync($"{RollBack}v2&ns=*");
+
+        Assert.Empty(View.Config.OfKind("service-splitter"));
+    }
+
+    [Theory]
+    [InlineData("/v1/mesh/release/rollback?name=v2")]
+    [InlineData("/v1/mesh/release/rollback?name=v2&dry-run")]
+    [InlineData("/v1/mesh/rollback/service-resolver/api")]
+    public async Task Rollback_ToASubsetThatWasRetired_Warns(string path)
+    {
+        await ReleaseAsync("v2", "'Entries':[{'Kind':'service-resolver','Name':'api'}]");
+        await MustAsync("PUT /v1/catalog/deregister", "{'Node':'v1'}");
+
+        var reply = await Acl.MustAsync("POST", path);
+
+        Assert.Contains("subset v1 of api, which has no healthy instance", reply.Headers["X-Konsul-Warning"]);
+    }
+
+    [Fact]
     public async Task Rollback_NameOfSeveralTenants_UndoesOnlyTheOneThatIsMeant()
     {
         var (token, accessor, _) = await Acl.NewTokenAsync("""service "db" { policy = "write" }""");

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Warnings;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.Wire.V1;
 
@@ -53,6 +54,18 @@ public sealed class CanaryTests : GuardedServer
 
         Assert.StartsWith("409", await SendAsync($"POST /v1/mesh/rollout/{Current.Id}?action=abort"));
         Assert.Equal((RolloutStatus.Promoted, "v2=100", "v2"), (Current.Status, Split, View.Config.Resolver("api")!.DefaultSubset));
+    }
+
+    [Fact]
+    public async Task Promote_ExportedService_LeavesASplitterWithoutAWarning()
+    {
+        await WriteAsync("{'Kind':'exported-services','Name':'default','Services':[{'Name':'api','Consumers':[{'Peer':'west'}]}]}");
+        await StartAsync(Request);
+        Assert.NotEmpty(SettingWarnings.Of(View.Config.Splitter("api")!, View.Config));
+
+        await MustAsync($"POST /v1/mesh/rollout/{Current.Id}?action=promote");
+
+        Assert.Empty(SettingWarnings.Of(View.Config.Splitter("api")!, View.Config));
     }
 
     [Fact]

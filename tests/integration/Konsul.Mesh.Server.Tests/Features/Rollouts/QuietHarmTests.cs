@@ -61,6 +61,22 @@ public sealed class QuietHarmTests : GuardedServer
         Assert.Equal(RolloutStatus.Passed, Current.Status);
     }
 
+    [Theory]
+    [InlineData(false, 0, false)]
+    [InlineData(false, 100, false)]
+    [InlineData(true, 100, true)]
+    public async Task Canary_LongCallsEnd_CountOnlyIfTheyBeganInTheStep(bool beganInTheStep, uint errors, bool reverts)
+    {
+        var calls = new EdgeReport(Calls()) { Outcomes = new() { Overdue = beganInTheStep ? 100UL : 0 } };
+        var withLate = new EdgeReport(calls) { Requests = 350, Errors = errors, Latency = { new ulong[17], 100 } };
+        withLate.Outcomes.MergeFrom(new OutcomeReport { Late = 100, LateErrors = errors });
+        await StartAsync(Canary);
+
+        await PassAsync(20, In("v1", calls), In("v2", withLate));
+
+        Assert.Equal(reverts, Current.IsRestored);
+    }
+
     [Fact]
     public async Task Canary_ASmallRouteGets404_RevertsInTheFirstStep()
     {

@@ -61,6 +61,7 @@ internal sealed class SimulatedReports
             counts.Errors += One(request.Ending == Ending.Error);
             counts.ClientErrors += One(request.Ending == Ending.NotFound);
             counts.Outcomes.Late += One(isOverdue);
+            counts.Outcomes.LateErrors += One(isOverdue && request.Ending == Ending.Error);
             counts.Outcomes.Redirects += One(request.Ending == Ending.Redirect);
             counts.Outcomes.Retried += One(isRetried && request.Ending != Ending.Error);
             if (request.Ending == Ending.Abandoned && !isOverdue)
