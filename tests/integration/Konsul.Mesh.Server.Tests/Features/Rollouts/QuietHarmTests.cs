@@ -206,7 +206,8 @@ public sealed class QuietHarmTests : GuardedServer
     public async Task Guard_AServerOfTheLastRelease_StoresNothingThatItLacks_AndIsInconclusive()
     {
         var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.2.0" };
-        var meta = View.Catalog.Instance("node-1", "consul")!.Meta.SetItem("version", old.Version).Remove($"ft_{ServerFeatures.RolloutOutcomes}");
+        var meta = View.Catalog.Instance("node-1", "consul")!.Meta.SetItem("version", old.Version)
+            .Remove($"ft_{ServerFeatures.RolloutOutcomes}");
         var announcement = new Register
         {
             Node = new() { Name = old.Name, Address = "127.0.0.1" },
