@@ -4,6 +4,7 @@ namespace Konsul.Mesh.Cli.Tests;
 
 public sealed class RolloutVerbTests
 {
+    private const string Regression = """{"Regressed":true,"Message":"Errors rose\u0007."}""";
     private const string Guard = "config apply FILE --guard";
     private const string Suffix = "-0000-4000-8000-000000000000";
     private const string Id = "db120000" + Suffix;
@@ -213,6 +214,6 @@ public sealed class RolloutVerbTests
         {"ID":"{{id}}{{Suffix}}","Type":"guard","Status":"{{status}}","Reason":"Because\u009b.","Notes":["Noted\u001b[2J."],
          "Restored":{{(status == "reverted" ? "true" : "false")}},"DurationSeconds":60,"ElapsedSeconds":{{elapsed}},"Calls":40,
          "Entries":[{"Kind":"service-defaults","Name":"{{service}}"}],"PredictedDenials":[{"Source":"job","Destination":"api","Count":3}],
-         "Evidence":[{"Regressed":true,"Message":"Errors rose\u0007."}]}
+         "Evidence":[{{(status == "planned" ? "" : Regression)}}]}
         """;
 }
