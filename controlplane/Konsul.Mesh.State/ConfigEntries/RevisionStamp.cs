@@ -8,7 +8,10 @@ namespace Konsul.Mesh.State.ConfigEntries;
 public sealed record RevisionStamp(
     string Actor = "", string Name = "", string Reason = "", string Rollout = "", DateTimeOffset? Time = null)
 {
-    /// <summary>A release is what one token wrote under one name. It includes the steps of its rollouts, whoever promoted them.</summary>
+    /// <summary>
+    /// Whether two stamps belong to the same release, which is what one token wrote under one name. A release includes the steps of its
+    /// rollouts, whoever promoted them.
+    /// </summary>
     public bool IsSameRelease(RevisionStamp other) =>
         Name == other.Name && (Actor == other.Actor || (Rollout.Length > 0 && Rollout == other.Rollout));
 }

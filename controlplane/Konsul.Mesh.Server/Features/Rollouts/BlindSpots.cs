@@ -60,7 +60,7 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
         return null;
     }
 
-    /// <summary>A mistyped host fails in the TLS handshake or has few calls, and then shows only as a destination without calls.</summary>
+    /// <summary>Finds a destination that a gateway no longer calls. No report has the requests that fail in the TLS handshake.</summary>
     private string? SilentDestination() => (
         from before in rollout.Baselines
         let scope = rollout.Scopes[before.Group.Scope]
