@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Cli.Output;
 
@@ -28,6 +29,20 @@ internal sealed record ApiResponse(HttpResponseMessage Message, byte[] Body) : S
         {
             throw new CliException(
                 CliExit.Failed, "unexpected response from the server: not JSON; check that --address points to konsul-server's HTTP API");
+        }
+    }
+
+    /// <summary>The body as a record of the mesh API. JSON output prints <see cref="Json"/>, which keeps a newer server's fields.</summary>
+    public T Read<T>(JsonTypeInfo<T> type)
+    {
+        try
+        {
+            return Json().Deserialize(type)!;
+        }
+        catch (JsonException e)
+        {
+            var place = TableView.Printable(e.Path ?? "$");
+            throw new CliException(CliExit.Failed, $"unexpected response from the server: the value at {place} has the wrong type");
         }
     }
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
@@ -123,6 +124,10 @@ internal sealed class ApiContext(HttpContext http, ApiRoute route, string parame
     }
 
     public Task JsonAsync(Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => JsonAsync(Render(write), status);
+
+    /// <summary>Responds with a record of the mesh API's contract.</summary>
+    public Task JsonAsync<T>(T response, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) =>
+        JsonAsync(writer => JsonSerializer.Serialize(writer, response, type), status);
 
     /// <summary>Responds with serialized JSON; see <see cref="Render"/>.</summary>
     public Task JsonAsync(ReadOnlyMemory<byte> json, int status = StatusCodes.Status200OK)

@@ -1,0 +1,12 @@
+namespace Konsul.Mesh.Contracts.Routes;
+
+/// <summary>A parameter in a route's query, or in its path if the path names it in braces.</summary>
+/// <param name="Name">The name in the URL.</param>
+/// <param name="Description">Its meaning and default, in whole sentences of Markdown.</param>
+public sealed record RouteParameter(string Name, string Description)
+{
+    public bool IsRequired { get; init; }
+
+    /// <summary>Whether it takes no value, like <c>?dry-run</c>.</summary>
+    public bool IsFlag { get; init; }
+}
