@@ -1,21 +1,33 @@
 namespace Konsul.Mesh.Architecture.Tests;
 
-/// <summary>Rules on source files that no analyzer knows. A file over the cap needs a line with a reason in eng/size-exceptions.txt.</summary>
+/// <summary>Rules on source files that no analyzer knows.</summary>
 public sealed class SourceRulesTests
 {
+    private const int MaxLinesPerType = 400;
+
     private static readonly string[] AllFolders = [.. Repository.ProductFolders, "tests", "samples", "bench"];
 
+    /// <summary>The files <c>Type.cs</c> and <c>Type.Concern.cs</c> count together, because a partial class is not a split.</summary>
     [Fact]
-    public void SourceFiles_StayUnderTheSizeCap()
+    public void Types_OverTheSizeCap_AreExactlyTheListedExceptions()
     {
-        var exceptions = File.ReadLines(Path.Combine(Repository.Root, "eng", "size-exceptions.txt")).Select(line => line.Split(' ')[0]).ToHashSet();
+        var listed = File.ReadLines(Path.Combine(Repository.Root, "eng", "size-exceptions.txt"))
+            .Where(line => line.Length > 0 && !line.StartsWith('#'))
+            .Select(line => line.Split(' ')[0]);
 
         var tooLong = Repository.Files("*.cs", Repository.ProductFolders)
-            .Select(file => (Name: Repository.Relative(file).Replace('\\', '/'), Lines: File.ReadLines(file).Count()))
-            .Where(file => file.Lines > 400 && !exceptions.Contains(file.Name))
-            .Select(file => $"{file.Name}: {file.Lines} lines");
+            .GroupBy(TypeOf, file => File.ReadLines(file).Count())
+            .Where(files => files.Sum() > MaxLinesPerType)
+            .Select(files => files.Key);
 
-        Assert.Empty(tooLong);
+        Assert.Equal(listed.Order(), tooLong.Order());
+
+        static string TypeOf(string file)
+        {
+            var folder = Path.GetDirectoryName(Repository.Relative(file))!.Replace('\\', '/');
+            var name = Path.GetFileName(file).Split('.')[0];
+            return $"{folder}/{name}";
+        }
     }
 
     [Fact]

@@ -51,30 +51,57 @@ internal sealed class AccessFindings(MeshFacts facts, string source, TrafficStat
     /// <param name="service">Whose proxies evaluate the permissions.</param>
     private Finding Evaluate(string name, RequestPermissions permissions, SimulatedRequest request, string service, string edit)
     {
-        var (query, proxies) = (request.Query, new ProxyFindings(facts));
+        var query = request.Query;
         var (isAllowed, providers) = request.Authorize(permissions);
-        var prediction = CallPrediction.Of(new IntentionDecision(false, "", permissions), request.Known);
         var jwt = $"a JWT from {Finding.List(providers)}";
-        var result = (query.IsExact ? isAllowed : prediction.Verdict) switch
-        {
-            true => Finding.Ok($"{name} allows it."),
-            null => Undetermined(
-                $"{name} allows it depending on: {string.Join(", ", prediction.Unknowns)}."
-                + (!isAllowed && providers.Count > 0 ? $" It denies {request.Http.Method} {request.Http.Path} without {jwt}." : "")),
-            _ when !query.IsExact || providers.Count == 0 =>
-                Finding.Error($"{name} has no permission that allows {$"{query.Method} {request.Http.Path}".Trim()}.", edit),
-            _ when request.HasJwt => Finding.Error($"{name} denies it with this JWT. It checks {jwt}.", edit),
-            _ when query.Jwt is null => Finding.Error($"{name} denies it without {jwt}.", "Send the JWT; `--jwt` simulates one."),
-            _ => Finding.Error(
-                $"{name} denies it, because {source} removes the JWT.",
-                "Set Forward in the Locations of the jwt-provider entry, and do not edit that header."),
-        };
+        var decision = query.IsExact ? OfWholeRequest() : OfPartialRequest();
 
         // Missing keys are fatal only to a request that is allowed because of its JWT.
         var needsKeys = isAllowed && !request.Authorize(permissions, hasKeys: false).IsAllowed;
-        var keys = providers.SelectMany(provider => proxies.Unusable(facts.ReceiversOf(service), e => e.JwtProvider == provider)
-            .Select(f => needsKeys && provider == query.Jwt?.Provider.Name ? f : f with { Status = Outcome.Warning }));
-        return Finding.Merge(keys.Prepend(result));
+        return Finding.Merge(providers.SelectMany(MissingKeys).Prepend(decision));
+
+        Finding OfWholeRequest()
+        {
+            if (isAllowed)
+                return Allowed();
+            if (providers.Count == 0)
+                return NoPermission();
+            if (request.HasJwt)
+                return Finding.Error($"{name} denies it with this JWT. It checks {jwt}.", edit);
+            if (query.Jwt is null)
+                return Finding.Error($"{name} denies it without {jwt}.", "Send the JWT; `--jwt` simulates one.");
+            return Finding.Error(
+                $"{name} denies it, because {source} removes the JWT.",
+                "Set Forward in the Locations of the jwt-provider entry, and do not edit that header.");
+        }
+
+        // The user gave at most a method and a path, so the answer must hold for every request that has them.
+        Finding OfPartialRequest()
+        {
+            var prediction = CallPrediction.Of(new IntentionDecision(false, "", permissions), request.Known);
+            if (prediction.Verdict is { } isAlwaysAllowed)
+                return isAlwaysAllowed ? Allowed() : NoPermission();
+
+            var message = $"{name} allows it depending on: {string.Join(", ", prediction.Unknowns)}.";
+            if (!isAllowed && providers.Count > 0)
+                message += $" It denies {request.Http.Method} {request.Http.Path} without {jwt}.";
+            return Undetermined(message);
+        }
+
+        Finding Allowed() => Finding.Ok($"{name} allows it.");
+
+        Finding NoPermission()
+        {
+            var requestLine = $"{query.Method} {request.Http.Path}".Trim();
+            return Finding.Error($"{name} has no permission that allows {requestLine}.", edit);
+        }
+
+        IEnumerable<Finding> MissingKeys(string provider)
+        {
+            var isFatal = needsKeys && provider == query.Jwt?.Provider.Name;
+            var findings = new ProxyFindings(facts).Unusable(facts.ReceiversOf(service), setting => setting.JwtProvider == provider);
+            return isFatal ? findings : findings.Select(finding => finding with { Status = Outcome.Warning });
+        }
     }
 
     private Finding Undetermined(string message)

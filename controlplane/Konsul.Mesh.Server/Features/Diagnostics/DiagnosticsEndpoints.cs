@@ -11,6 +11,7 @@ using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Features.Diagnostics.Explain;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Traffic;
 

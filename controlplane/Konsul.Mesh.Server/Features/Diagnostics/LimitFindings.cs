@@ -15,23 +15,38 @@ internal sealed class LimitFindings(MeshFacts facts, string service, ServiceProt
         if (limits.Count == 0)
             return Finding.Ok($"No rate limit of {service} applies.");
 
-        var (proxies, receivers) = (new ProxyFindings(facts), facts.ReceiversOf(service));
-        var enforced = limits.FindAll(l => l.OnLimit != "log-only");
-        var failsClosed = enforced.Exists(l => l is { Mode: not "local", OnBackendFailure: "closed" });
-        var redis = limits.TrueForAll(l => l.Mode == "local") ? [] : proxies.UnreachableRedis(facts.ProxiesOf(service))
-            .Concat(proxies.Unusable(receivers, e => e is { Kind: SettingError.Redis, Service: "" })).Take(1)
-            .Select(f => f with { Status = failsClosed ? Outcome.Error : Outcome.Warning })
-            .Concat(proxies.Unusable(receivers, e => e.Kind == SettingError.Redis && e.Service == service));
-        var observed = Math.Round(rejected) > 0 && enforced.Count > 0
-            ? Finding.Error(
-                $"A rate limit of {service} rejected {Math.Round(rejected)} calls of this source in the last minute.",
-                "Raise the limit, or slow the caller down. `konsulctl ratelimit top --admin-addr HOST:9090` shows who uses it.")
-            : Finding.Ok($"The rate limits of {service} rejected no call of this source in the last minute.");
+        var enforced = limits.FindAll(limit => limit.OnLimit != "log-only");
+        var usesRedis = limits.Exists(limit => limit.Mode != "local");
+        var redisProblems = usesRedis ? RedisProblems(enforced) : [];
+        var worst = redisProblems.Append(Rejections(enforced, Math.Round(rejected))).MaxBy(finding => finding.Status)!;
+        return worst with { Details = limits.ConvertAll(Describe) };
+    }
+
+    /// <summary>Without Redis calls fail only if a shared limit fails closed, or if the service's own Redis settings are wrong.</summary>
+    private IEnumerable<Finding> RedisProblems(List<RateLimitRule> enforced)
+    {
+        var proxies = new ProxyFindings(facts);
+        var receivers = facts.ReceiversOf(service);
+        var failsClosed = enforced.Exists(limit => limit is { Mode: not "local", OnBackendFailure: "closed" });
+        var unavailable = proxies.UnreachableRedis(facts.ProxiesOf(service))
+            .Concat(proxies.Unusable(receivers, setting => setting is { Kind: SettingError.Redis, Service: "" }))
+            .Take(1)
+            .Select(finding => finding with { Status = failsClosed ? Outcome.Error : Outcome.Warning });
+        var misconfigured = proxies.Unusable(receivers, setting => setting.Kind == SettingError.Redis && setting.Service == service);
+        return unavailable.Concat(misconfigured);
+    }
+
+    private Finding Rejections(List<RateLimitRule> enforced, double rejected)
+    {
+        if (rejected <= 0 || enforced.Count == 0)
+            return Finding.Ok($"The rate limits of {service} rejected no call of this source in the last minute.");
 
         // A limit per header, cookie or claim may have rejected only other users of the same source.
-        if (observed.Status == Outcome.Error && enforced.Exists(l => l.Key.Any(part => part.Contains(':'))))
-            observed = observed with { Status = Outcome.Warning };
-        return redis.Append(observed).MaxBy(f => f.Status)! with { Details = limits.ConvertAll(Describe) };
+        var isPerUser = enforced.Exists(limit => limit.Key.Any(part => part.Contains(':')));
+        return new Finding(
+            isPerUser ? Outcome.Warning : Outcome.Error,
+            $"A rate limit of {service} rejected {rejected} calls of this source in the last minute.",
+            "Raise the limit, or slow the caller down. `konsulctl ratelimit top --admin-addr HOST:9090` shows who uses it.");
     }
 
     private static string UnitOf(RateLimitRule limit) => limit.Unit.Length > 0 ? limit.Unit : "requests";

@@ -91,25 +91,37 @@ internal sealed class PeeringStream(
         _log.LogInformation("Opened a stream to peer {Peer}", peering.Name);
     }
 
+    /// <summary>
+    /// Keeps the peer's copy of our exports current. Each round sends the services that changed since the last one, and then sleeps until
+    /// the next change. Once per <see cref="Heartbeat"/> it sends a message even if nothing changed, because the peer ends a stream that is
+    /// silent for <see cref="Timeout"/>. That message also has our roots and gateways if they differ from those sent last.
+    /// </summary>
+    /// <remarks>
+    /// No change is missed, because each round replaces its wake-up signal before it reads the state. No stale state is sent for long,
+    /// because a server without a leader ends the stream, and the dialer then tries another server.
+    /// </remarks>
     private async Task SendAsync(Peering peering, CancellationToken cancellation)
     {
-        (MeshInfo? Sent, ulong Index, long At) mesh = default;
-        while (_state.View is var view && PeeringWrites.Continues(peering, view.Peerings.Find(peering.Name)))
+        var exports = _exports!;
+        SentHeartbeat? lastHeartbeat = null;
+        while (IsCurrent(peering, _state.View))
         {
             if (_isRestored || _state.Log.Status.Leader.Length == 0)
                 throw new IOException("this server lost its leader, or restored a snapshot");
 
             _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            var (update, isDue) = (_exports!.Next(_state.Store), mesh.Sent is null || _time.GetElapsedTime(mesh.At) >= Heartbeat);
-            if (isDue)
+            var update = exports.Next(_state.Store);
+            var hasChanges = update.Services.Count > 0 || update.Removed.Count > 0;
+            var isHeartbeatDue = lastHeartbeat is null || _time.GetElapsedTime(lastHeartbeat.Timestamp) >= Heartbeat;
+            if (isHeartbeatDue)
             {
-                // Finding the gateways scans the catalog, so it is not done for every change.
-                var current = mesh.Index == view.Index ? mesh.Sent! : MeshMapping.Own(view, server.Datacenter);
-                update.Mesh = current.Equals(mesh.Sent) ? null : current;
-                mesh = (current, view.Index, _time.GetTimestamp());
+                var heartbeat = NextHeartbeat(lastHeartbeat);
+                if (!heartbeat.Mesh.Equals(lastHeartbeat?.Mesh))
+                    update.Mesh = heartbeat.Mesh;
+                lastHeartbeat = heartbeat;
             }
 
-            if (isDue || update.Services.Count + update.Removed.Count > 0)
+            if (hasChanges || isHeartbeatDue)
             {
                 update.TrustedRoots = Volatile.Read(ref _trustedRoots);
                 await output.WriteAsync(update, cancellation);
@@ -117,16 +129,28 @@ internal sealed class PeeringStream(
             }
 
             await Task.Delay(Coalesce, _time, cancellation);
-            if (!_exports.HasPending)
+            if (!exports.HasPending)
                 await _changed.Task.WaitAsync(Heartbeat, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        if (_state.View.Peerings.Find(peering.Name)?.Id != peering.Id)
+        var isDeleted = _state.View.Peerings.Find(peering.Name)?.Id != peering.Id;
+        if (isDeleted)
         {
             // The peer closes the stream. Closing it here could discard the message.
             await output.WriteAsync(new() { Terminated = true }, cancellation);
             await Task.Delay(Timeout, _time, cancellation);
         }
+    }
+
+    /// <summary>False once the peering is deleted or has a new secret, or another stream has replaced this one.</summary>
+    private static bool IsCurrent(Peering peering, StateView view) => PeeringWrites.Continues(peering, view.Peerings.Find(peering.Name));
+
+    /// <summary>Finding the gateways scans the catalog, so it is done only for a heartbeat, and only if the state has changed.</summary>
+    private SentHeartbeat NextHeartbeat(SentHeartbeat? last)
+    {
+        var view = _state.View;
+        var mesh = last is not null && last.StateIndex == view.Index ? last.Mesh : MeshMapping.Own(view, server.Datacenter);
+        return new SentHeartbeat(mesh, view.Index, _time.GetTimestamp());
     }
 
     private async Task ReceiveAsync(Peering peering, CancellationToken cancellation)
@@ -142,12 +166,16 @@ internal sealed class PeeringStream(
         await _state.EditPeeringAsync(peering, PeeringWrites.Terminated, server.Clients.Closing);
     }
 
-    /// <summary>Also ends a replaced stream whose sender is blocked, because the peer does not read.</summary>
+    /// <summary>
+    /// Tells the peer, through the sender, which of its roots our proxies trust, so that it can finish a root rotation. It also ends a
+    /// replaced stream whose sender is blocked, because the peer does not read.
+    /// </summary>
     private async Task AcknowledgeRootsAsync(Peering peering, CancellationToken cancellation)
     {
-        while (_state.View is var view && view.Peerings.Find(peering.Name) is var now && PeeringWrites.Continues(peering, now))
+        for (var view = _state.View; IsCurrent(peering, view); view = _state.View)
         {
-            var digest = MeshMapping.Digest(now.Mesh!.Roots);
+            var peerRoots = view.Peerings.Find(peering.Name)!.Mesh!.Roots;
+            var digest = MeshMapping.Digest(peerRoots);
             if (digest != _trustedRoots && await registry.HavePeerRootsAsync(view, cancellation))
                 Volatile.Write(ref _trustedRoots, digest);
             await Task.Delay(Heartbeat, _time, cancellation);
@@ -172,4 +200,8 @@ internal sealed class PeeringStream(
         if (_exports?.Note(change) == true || change.Topics.Contains(Topic.Peerings))
             _changed.TrySetResult();
     }
+
+    /// <param name="Mesh">Our roots and gateways, as the peer knows them after this heartbeat.</param>
+    /// <param name="StateIndex">The index of the state that they were read from.</param>
+    private sealed record SentHeartbeat(MeshInfo Mesh, ulong StateIndex, long Timestamp);
 }

@@ -3,11 +3,13 @@ using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
-/// <summary>
-/// What the calls of a rollout's current step show. A pure function of the rollout and a sample: <see cref="Comparisons"/> pairs each
-/// group of calls with a baseline, <see cref="RegressionTest"/> judges each pair, and <see cref="BlindSpots"/> asks what was not seen.
-/// </summary>
-/// <param name="Rollout">With the evidence.</param>
+/// <summary>What the calls of a rollout's current step show. It is a pure function of the rollout and a sample of those calls.</summary>
+/// <remarks>
+/// There are three answers. A <see cref="Regression"/> reverts the change at once. A <see cref="Doubt"/> keeps the step from passing. With
+/// neither, the step passes when its time is up; <see cref="RolloutSteps.Next"/> decides that. So a pass needs evidence that the calls are
+/// well, and never follows from the mere absence of bad ones.
+/// </remarks>
+/// <param name="Rollout">A copy of the rollout, with the evidence and the notes of this assessment.</param>
 /// <param name="Doubt">Why the step cannot pass yet; null if it can.</param>
 internal sealed record Assessment(Rollout Rollout, string? Doubt)
 {
@@ -36,14 +38,23 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     public static ImmutableArray<Baseline> BaselinesOfCanary(Sample before) =>
         BaselinesOf(before with { Groups = [.. before.Groups.Where(series => series.Group.Destination is null)] });
 
+    /// <summary>
+    /// <see cref="Comparisons"/> pairs each group of calls with its baseline, and <see cref="RegressionTest"/> judges each pair by each
+    /// metric. The worst results become the evidence, after any proxy that newly rejects its configuration (a NACK), which is a regression
+    /// by itself. Last, <see cref="BlindSpots"/> asks whether harm could hide in calls that the sample lacks.
+    /// </summary>
     /// <param name="seconds">For how long the sample's calls were reported.</param>
     public static Assessment Of(Rollout rollout, Sample sample, double seconds)
     {
         rollout = WithStableBaselines(rollout, sample);
         var comparisons = Comparisons.Of(rollout, sample);
-        var findings = comparisons.SelectMany(
-            comparison => RegressionTest.Compare(comparison, comparisons.Count),
-            (comparison, result) => new Finding(comparison.Series.Group, AllowForDrift(rollout, comparison, result))).ToList();
+        var findings = new List<Finding>();
+        foreach (var comparison in comparisons)
+        {
+            foreach (var result in RegressionTest.Compare(comparison, comparisons.Count))
+                findings.Add(new Finding(comparison.Series.Group, AllowForDrift(rollout, comparison, result)));
+        }
+
         var newNacks = sample.Nacks.Where(nack => !rollout.KnownNacks.Contains(nack.Group.Source!));
         var judged = rollout with
         {
@@ -55,7 +66,7 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
         var doubt = new BlindSpots(judged, sample, seconds).First();
         if (findings.Exists(finding => finding.Result.Verdict == Verdict.Doubtful))
             doubt ??= "Calls are worse than usual, but not clearly because of the change.";
-        return new(judged, doubt) { IsPartial = sample.IsPartial };
+        return new Assessment(judged, doubt) { IsPartial = sample.IsPartial };
     }
 
     /// <summary>The last step has no stable calls, and keeps those of the step before.</summary>
@@ -90,13 +101,21 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
         rollout.Canary is { } plan ? group.IsSubset(plan, plan.Canary) : group.IsTotal;
 
     /// <summary>The worst findings first, and of equal ones the most specific. The summary appears even if it is healthy.</summary>
-    private static IEnumerable<Evidence> EvidenceOf(Rollout rollout, List<Finding> findings) => findings
-        .Where(f => f.Result.Verdict > Verdict.Healthy || (IsSummary(rollout, f.Group) && IsWorthShowing(f.Result)))
-        .OrderByDescending(f => (f.Result.Verdict, f.Result.Rise))
-        .ThenBy(f => (f.Group.Source is null, f.Group.IsTotal))
-        .DistinctBy(f => (f.Group, f.Result.Metric.Name))
-        .DistinctBy(f => (TopicOf(rollout, f.Group), f.Result.Metric.Outcome, f.Result.Verdict, f.Result.Before, f.Result.After))
-        .Select(f => f.ToEvidence(rollout.Canary));
+    private static IEnumerable<Evidence> EvidenceOf(Rollout rollout, List<Finding> findings)
+    {
+        var notable = findings.Where(f => f.Result.Verdict > Verdict.Healthy || (IsSummary(rollout, f.Group) && IsWorthShowing(f.Result)));
+        var worstFirst = notable
+            .OrderByDescending(f => f.Result.Verdict)
+            .ThenByDescending(f => f.Result.Rise)
+            .ThenByDescending(f => f.Group.Source is not null)
+            .ThenBy(f => f.Group.IsTotal);
+
+        // Latency has two tests under one name. And if a service has one caller, the caller's finding repeats the total's.
+        var withoutRepeats = worstFirst
+            .DistinctBy(f => (f.Group, f.Result.Metric.Name))
+            .DistinctBy(f => (TopicOf(rollout, f.Group), f.Result.Metric.Outcome, f.Result.Verdict, f.Result.Before, f.Result.After));
+        return withoutRepeats.Select(f => f.ToEvidence(rollout.Canary));
+    }
 
     /// <summary>Findings with one topic and equal figures say the same. In a wide scope, a caller's finding names no destination.</summary>
     private static CallGroup TopicOf(Rollout rollout, CallGroup group) =>

@@ -2,11 +2,17 @@ using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
-/// <summary>
-/// Decides whether calls got worse, as a pure function of their counts. Every <see cref="CallMetric"/> is a proportion. A regression
-/// exceeds the metric's limit, is significant in a G-test scaled by the baseline's dispersion, and is either severe or holds without its
-/// worst intervals.
-/// </summary>
+/// <summary>Decides whether the calls of one group got worse than their baseline. It is a pure function of their counts.</summary>
+/// <remarks>
+/// Every <see cref="CallMetric"/> is a proportion of bad calls, such as those that failed or were slow. Calls are counted in intervals, one
+/// for each traffic report. A metric has regressed if all of this holds:
+/// <list type="number">
+/// <item>The rise matters: the proportion exceeds a limit, which is about twice what it was.</item>
+/// <item>The rise is no chance: a G-test finds the two proportions about four standard deviations apart.</item>
+/// <item>The rise is no burst: it is still there without the two worst intervals. A severe rise in failures need not wait for that.</item>
+/// </list>
+/// A rise that only nearly meets them is <see cref="Verdict.Doubtful"/>: it reverts nothing, but keeps the step from passing.
+/// </remarks>
 internal static class RegressionTest
 {
     /// <summary>A burst, such as that of a crashed instance, can touch two intervals.</summary>
@@ -32,30 +38,41 @@ internal static class RegressionTest
     /// <summary>A fall in failures of this size is a repair.</summary>
     private const double MinRepair = 0.05;
 
+    /// <summary>Makes a baseline of the calls before a change.</summary>
     /// <param name="intervals">Oldest first; at least one.</param>
     public static Baseline Summarize(CallGroup group, IReadOnlyList<CallCounts> intervals, double seconds)
     {
-        List<CallCounts> usual = [.. intervals.OrderByDescending(c => c.Errors).Skip(intervals.Count / IntervalsPerOutlier)];
+        var outliers = intervals.Count / IntervalsPerOutlier;
+        var usual = intervals.OrderByDescending(interval => interval.Errors).Skip(outliers).ToList();
         var total = CallCounts.Sum(usual);
         var metrics = CallMetric.AllFor(total);
-        var last = intervals.TakeLast(BurstIntervals).MinBy(c => metrics.Sum(metric => metric.Of(c).Rate))!;
-        return new(group, total, last, [.. metrics.Select(metric => Dispersion(metric, usual, total))], seconds);
+        var betterOfLast = intervals.TakeLast(BurstIntervals).MinBy(interval => metrics.Sum(metric => metric.Of(interval).Rate))!;
+        var dispersions = metrics.Select(metric => Dispersion(metric, usual, total));
+        return new Baseline(group, total, betterOfLast, [.. dispersions], seconds);
     }
 
-    /// <summary>A baseline of an older server has fewer dispersions, and is compared by the metrics that it knew.</summary>
+    /// <summary>Gives a result for each metric that applies.</summary>
     /// <param name="groups">How many groups are being compared. More of them need stronger evidence.</param>
     public static IEnumerable<Result> Compare(Comparison comparison, int groups)
     {
         var baseline = comparison.Baseline;
         var total = CallCounts.Sum(comparison.Series.Intervals);
+
+        // Each group is another chance of a false alarm. Adding this to the critical G is about a Bonferroni correction.
         var penalty = 2 * Math.Log(groups);
-        return
-            from pair in CallMetric.AllFor(baseline.Total).Zip(baseline.Dispersion, (metric, dispersion) => (metric, dispersion))
-            where Applies(pair.metric, comparison, total)
-            select Compare(comparison, total, pair.metric, pair.dispersion, penalty);
+
+        // A baseline of an older server has fewer dispersions, and is compared by the metrics that it knew.
+        foreach (var (metric, dispersion) in CallMetric.AllFor(baseline.Total).Zip(baseline.Dispersion))
+        {
+            if (Applies(metric, comparison, total))
+                yield return CompareMetric(comparison, total, metric, dispersion, penalty);
+        }
     }
 
-    /// <summary>Pearson's chi-squared per degree of freedom.</summary>
+    /// <summary>
+    /// How much more a metric varied between intervals than independent calls would: Pearson's chi-squared per degree of freedom. The
+    /// G-test's statistic is divided by it, so a service that is noisy anyway needs stronger evidence.
+    /// </summary>
     private static double Dispersion(CallMetric metric, List<CallCounts> intervals, CallCounts total)
     {
         var rate = metric.Of(total).Rate;
@@ -86,43 +103,76 @@ internal static class RegressionTest
         return retried > 0 && !(retriesClientErrors && comparison.Kind != ComparisonKind.Subsets);
     }
 
-    private static Result Compare(Comparison comparison, CallCounts total, CallMetric metric, double dispersion, double penalty)
+    private static Result CompareMetric(Comparison comparison, CallCounts total, CallMetric metric, double dispersion, double penalty)
     {
         var (series, baseline, kind) = comparison;
-        var before = metric.Of(baseline.Total);
-
-        // An outage that had already begun is not the change's fault.
-        var last = metric.Of(baseline.Last);
-        var reference = last.Rate > before.Rate && Proportion.G(before, last) > CriticalG ? last : before;
-
-        // The limit is twice the reference, but never more than halfway to 100%.
+        var usual = metric.Of(baseline.Total);
+        var reference = ReferenceOf(metric, baseline);
         var minRise = kind == ComparisonKind.Subsets ? metric.MinRiseBetweenSubsets : metric.MinRise;
-        var limit = reference.Rate + Math.Max(minRise, Math.Min(reference.Rate, (1 - reference.Rate) / 2));
+        var limit = LimitOf(reference, minRise);
 
-        var worstFirst = series.Intervals.Select(metric.Of).OrderByDescending(s => s.Bad - (s.Calls * limit));
-        var withoutBurst = worstFirst.Skip(BurstIntervals).Aggregate(default(Proportion), (sum, s) => sum.Plus(s));
-        var after = comparison.SpansRelease ? withoutBurst : metric.Of(total);
+        var withBurst = metric.Of(total);
+        var withoutBurst = WithoutBurst(series, metric, limit);
+        var after = comparison.SpansRelease ? withoutBurst : withBurst;
+        return new Result(metric, Judge(), reference, after);
 
-        // A caller that always fails may be the first to report, which raises the share of bad calls but not their number.
-        var usualBad = baseline.Group == series.Group ? before.Bad * series.Seconds / baseline.Seconds : 0;
-        var isSevere = !metric.IsDuration && metric.Of(total).Bad > 2 * usualBad
-            && Exceeds(after, Math.Max(limit, reference.Rate + SevereRise));
-        return new(metric, isSevere ? Verdict.Regression : MildVerdict(), reference, after);
-
-        Verdict MildVerdict()
+        Verdict Judge()
         {
+            if (IsSevere())
+                return Verdict.Regression;
             if (kind == ComparisonKind.OtherMix)
                 return Verdict.Healthy;
-            if (Exceeds(withoutBurst, limit))
+            if (ClearlyExceeds(withoutBurst, limit))
                 return Verdict.Regression;
-            var isWorse = after.Rate > Math.Min(limit, (2 * before.Rate) + minRise);
-            return isWorse && Proportion.G(before, after) > DoubtfulG + penalty ? Verdict.Doubtful : Verdict.Healthy;
+            return IsDoubtful() ? Verdict.Doubtful : Verdict.Healthy;
         }
 
-        bool Exceeds(Proportion seen, double rate) =>
-            seen.Bad >= MinBadCalls && seen.Rate > rate
-                && Proportion.G(reference, seen) / Math.Min(dispersion, MaxDispersion) > CriticalG + penalty;
+        bool IsSevere()
+        {
+            // A caller that always fails may be the first to report, which raises the share of bad calls but not their number.
+            var usualBadCalls = baseline.Group == series.Group ? usual.Bad * series.Seconds / baseline.Seconds : 0;
+            var hasMoreBadCalls = withBurst.Bad > 2 * usualBadCalls;
+            var severeLimit = Math.Max(limit, reference.Rate + SevereRise);
+            return !metric.IsDuration && hasMoreBadCalls && ClearlyExceeds(after, severeLimit);
+        }
+
+        // This looks at the usual rate and not the reference, so a change cannot pass during an outage that began before it.
+        bool IsDoubtful()
+        {
+            var isWorse = after.Rate > Math.Min(limit, (2 * usual.Rate) + minRise);
+            return isWorse && Proportion.G(usual, after) > DoubtfulG + penalty;
+        }
+
+        bool ClearlyExceeds(Proportion seen, double rate)
+        {
+            var evidence = Proportion.G(reference, seen) / Math.Min(dispersion, MaxDispersion);
+            return seen.Bad >= MinBadCalls && seen.Rate > rate && evidence > CriticalG + penalty;
+        }
     }
+
+    /// <summary>The baseline's usual proportion, or its last one if an outage had already begun: that is not the change's fault.</summary>
+    private static Proportion ReferenceOf(CallMetric metric, Baseline baseline)
+    {
+        var usual = metric.Of(baseline.Total);
+        var last = metric.Of(baseline.Last);
+        var wasOutage = last.Rate > usual.Rate && Proportion.G(usual, last) > CriticalG;
+        return wasOutage ? last : usual;
+    }
+
+    /// <summary>Twice the reference, but no more than halfway to 100%, and in any case the metric's smallest rise above it.</summary>
+    private static double LimitOf(Proportion reference, double minRise)
+    {
+        var halfwayToAll = (1 - reference.Rate) / 2;
+        var rise = Math.Min(reference.Rate, halfwayToAll);
+        return reference.Rate + Math.Max(minRise, rise);
+    }
+
+    /// <summary>The calls without the intervals that have the most bad calls beyond the limit.</summary>
+    private static Proportion WithoutBurst(Sample.Series series, CallMetric metric, double limit) => series.Intervals
+        .Select(metric.Of)
+        .OrderByDescending(interval => interval.Bad - (interval.Calls * limit))
+        .Skip(BurstIntervals)
+        .Aggregate(default(Proportion), (sum, interval) => sum.Plus(interval));
 
     internal sealed record Result(CallMetric Metric, Verdict Verdict, Proportion Before, Proportion After)
     {

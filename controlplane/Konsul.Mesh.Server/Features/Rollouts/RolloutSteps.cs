@@ -14,27 +14,33 @@ internal static class RolloutSteps
     /// <summary>A canary's step is prolonged up to this factor, because a small share takes long to gather calls.</summary>
     public const int MaxProlongation = 5;
 
+    /// <summary>
+    /// A regression ends a rollout at any time. Everything else waits until the step has been watched for its duration, or longer while a
+    /// doubt may still clear. A doubt that remains then makes the rollout inconclusive. Otherwise a guarded change has passed, and a canary
+    /// moves to its next weight, or is promoted after the last.
+    /// </summary>
     /// <param name="watched">For how long the step's calls have been reported.</param>
-    /// <returns>Null to go on watching.</returns>
+    /// <returns>The command that stores the transition, together with its config changes. Null to go on watching.</returns>
     public static SetRollout? Next(Assessment assessment, ConfigView config, TimeSpan watched, DateTimeOffset now)
     {
-        var (rollout, doubt) = assessment;
-        if (assessment.Regression is { Metric: var metric })
+        var rollout = assessment.Rollout;
+        if (assessment.Regression is { } regression)
         {
-            var reason = metric == Assessment.Nack ? "A proxy rejected the change." : $"The affected calls regressed: {metric}.";
+            var reason = regression.Metric == Assessment.Nack
+                ? "A proxy rejected the change."
+                : $"The affected calls regressed: {regression.Metric}.";
             return Restore(rollout, RolloutStatus.Reverted, reason, now);
         }
 
         if (watched < rollout.Duration * ProlongationOf(assessment))
             return null;
-        if (doubt is not null)
+        if (assessment.Doubt is { } doubt)
             return Inconclusive(rollout, doubt, now);
-        return rollout.Canary switch
-        {
-            null => End(rollout, RolloutStatus.Passed, "The affected calls did not regress.", now),
-            { Weight: 100 } plan => Promoted(new() { Rollout = rollout }, $"{plan.Canary} receives all calls of the split.", config, now),
-            var plan => Shift(rollout with { Calls = 0, Evidence = [] }, config, plan.Step + 1, now),
-        };
+        if (rollout.Canary is not { } plan)
+            return End(rollout, RolloutStatus.Passed, "The affected calls did not regress.", now);
+        if (plan.Weight == 100)
+            return Promoted(new() { Rollout = rollout }, $"{plan.Canary} receives all calls of the split.", config, now);
+        return Shift(rollout with { Calls = 0, Evidence = [] }, config, plan.Step + 1, now);
     }
 
     public static SetRollout Inconclusive(Rollout rollout, string reason, DateTimeOffset now) => rollout.RevertsInconclusive
@@ -50,6 +56,10 @@ internal static class RolloutSteps
     public static SetRollout End(Rollout rollout, RolloutStatus status, string reason, DateTimeOffset now) =>
         new() { Rollout = rollout.Ended(status, reason, now) };
 
+    /// <summary>
+    /// Ends a rollout and writes back what its entries were. A kept entry stays: it denies calls on purpose, and a revert must not allow
+    /// them again.
+    /// </summary>
     public static SetRollout Restore(Rollout rollout, RolloutStatus status, string reason, DateTimeOffset now)
     {
         if (rollout.Entries.All(entry => entry.IsKept))
@@ -76,10 +86,11 @@ internal static class RolloutSteps
         ServiceSplit[] splits = [Split(plan.Stable, 100 - plan.Weight), Split(plan.Canary, plan.Weight)];
         return splitter with { Splits = [.. splits.Where(split => split.Weight > 0)] };
 
-        ServiceSplit Split(string subset, int weight) =>
-            (splitter.Splits.FirstOrDefault(s => SubsetOf(s, plan.Service, config) == subset) ?? new())
-            with
-            { ServiceSubset = subset, Weight = weight };
+        ServiceSplit Split(string subset, int weight)
+        {
+            var existing = splitter.Splits.FirstOrDefault(split => SubsetOf(split, plan.Service, config) == subset) ?? new();
+            return existing with { ServiceSubset = subset, Weight = weight };
+        }
     }
 
     /// <returns>Null for a split that leads to another service.</returns>
@@ -127,8 +138,10 @@ internal static class RolloutSteps
     private static SetRollout WithDefaultSubset(SetRollout command, ConfigView config, DateTimeOffset now)
     {
         var rollout = command.Rollout;
-        if (rollout.Canary is not { } plan || ResolverOnStable(plan, config) is not { } resolver || IsManaged(resolver)
-            || rollout.Entries.Any(entry => entry.Kind == resolver.Kind))
+        if (rollout.Canary is not { } plan || ResolverOnStable(plan, config) is not { } resolver)
+            return command;
+        var isAlreadyAnEntry = rollout.Entries.Any(entry => entry.Kind == resolver.Kind);
+        if (isAlreadyAnEntry || IsManaged(resolver))
             return command;
 
         var write = ConfigEndpoints.CommandOf(resolver with { DefaultSubset = plan.Canary }, now);

@@ -18,9 +18,13 @@ internal sealed class RolloutSupervisor(
     private readonly LeaderTenure _tenure = new(server.State, server.Time);
     private readonly ILogger _log = server.Logger<RolloutSupervisor>();
 
-    public Task RunOnceAsync(CancellationToken cancellation) => _tenure.Elapsed() is { } tenure
-        ? Task.WhenAll(server.State.View.Rollouts.All.Where(r => r.IsRunning).Select(r => AdvanceAsync(r, tenure, cancellation)))
-        : Task.CompletedTask;
+    public Task RunOnceAsync(CancellationToken cancellation)
+    {
+        if (_tenure.Elapsed() is not { } tenure)
+            return Task.CompletedTask;
+        var running = server.State.View.Rollouts.All.Where(rollout => rollout.IsRunning);
+        return Task.WhenAll(running.Select(rollout => AdvanceAsync(rollout, tenure, cancellation)));
+    }
 
     public async Task<Assessment> AssessAsync(Rollout rollout, CancellationToken cancellation)
     {
@@ -59,7 +63,8 @@ internal sealed class RolloutSupervisor(
 
     private async Task<SetRollout?> DecideAsync(Rollout rollout, TimeSpan tenure, CancellationToken cancellation)
     {
-        var (config, now) = (server.State.View.Config, server.Time.GetUtcNow());
+        var config = server.State.View.Config;
+        var now = server.Time.GetUtcNow();
         if (api.Primary is { } primary)
             return RolloutSteps.End(rollout, RolloutStatus.Superseded, $"{primary} has become the primary datacenter.", now);
         if (rollout.Entries.FirstOrDefault(entry => entry.IsEdited(config)) is { } edited)
@@ -70,6 +75,7 @@ internal sealed class RolloutSupervisor(
         // A new leader waits for the reports that the old one's proxies send again.
         var isSettled = tenure >= traffic.Settings.Silence || tenure >= now - rollout.StepStartedAt;
         var watched = isSettled ? Watched(rollout) - traffic.Settings.ReportInterval : TimeSpan.Zero;
-        return RolloutSteps.Next(await AssessAsync(rollout, cancellation), config, watched, server.Time.GetUtcNow());
+        var assessment = await AssessAsync(rollout, cancellation);
+        return RolloutSteps.Next(assessment, config, watched, server.Time.GetUtcNow());
     }
 }

@@ -1,0 +1,78 @@
+using Konsul.Mesh.Discovery.Diagnosis;
+using Konsul.Mesh.Model.Egress;
+using Konsul.Mesh.Server.Features.Traffic;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
+
+/// <summary>
+/// Answers <c>konsulctl explain</c>: would a call from one service to another succeed, and if not, where would it fail? It sends nothing.
+/// It follows the call through the state with the translators and evaluators that the proxies use, so that the two cannot disagree.
+/// </summary>
+/// <remarks>
+/// The answer always has the same seven steps, in the order in which a call meets them:
+/// <list type="number">
+/// <item><see cref="SourceStep"/>: does the caller have a working proxy?</item>
+/// <item><see cref="UpstreamStep"/>: does that proxy know the destination?</item>
+/// <item><see cref="RouteStep"/>: which route takes the request?</item>
+/// <item><see cref="EndpointsStep"/>: does the route lead to healthy instances?</item>
+/// <item><see cref="IntentionStep"/>: do intentions, JWT requirements and external authorization allow the call?</item>
+/// <item><see cref="LimitStep"/>: do rate limits reject it?</item>
+/// <item><see cref="TrafficStep"/>: what happened to the real calls of the last minute?</item>
+/// </list>
+/// An error in one step does not end the explanation, because an operator wants to see every obstacle at once. The last five steps are
+/// skipped only if there is no route to follow.
+/// </remarks>
+internal sealed class CallExplainer(MeshFacts facts, string source, string destination, CallQuery query)
+{
+    private static readonly string[] StepsAfterRoute = [EndpointsStep.Name, IntentionStep.Name, LimitStep.Name, TrafficStep.Name];
+
+    private readonly ResolvedCall _call = CallResolver.Resolve(facts, source, destination, query);
+
+    /// <summary>The endpoints of this path in other datacenters must be in <see cref="MeshFacts.Remote"/> before the explanation.</summary>
+    public UpstreamPath Path => _call.Path;
+
+    /// <param name="traffic">The last minute's traffic.</param>
+    public IEnumerable<(string Name, Finding Result)> Explain(TrafficSnapshot traffic)
+    {
+        yield return (SourceStep.Name, new SourceStep(facts, _call).Explain(traffic));
+        yield return (UpstreamStep.Name, new UpstreamStep(facts, _call).Explain());
+
+        if (WhyThereIsNoRoute() is { } reason)
+        {
+            yield return (RouteStep.Name, Finding.Skipped(reason));
+            foreach (var step in StepsAfterRoute)
+                yield return (step, Finding.Skipped(reason));
+            yield break;
+        }
+
+        if (_call.Request?.Refusal is { } refusal)
+        {
+            yield return (RouteStep.Name, refusal);
+            foreach (var step in StepsAfterRoute)
+                yield return (step, RoutedCall.NotForwarded);
+            yield break;
+        }
+
+        var routed = RoutedCall.Of(facts, _call);
+        var observed = ObservedCalls.Of(traffic, _call, routed);
+        yield return (RouteStep.Name, new RouteStep(facts, _call, routed).Explain());
+        yield return (EndpointsStep.Name, new EndpointsStep(facts, _call, routed).Explain());
+        yield return (IntentionStep.Name, new IntentionStep(facts, _call, routed).Explain(observed));
+        yield return (LimitStep.Name, new LimitStep(facts, _call, routed).Explain(observed));
+        yield return (TrafficStep.Name, new TrafficStep(_call, routed).Explain(observed));
+    }
+
+    /// <returns>Null if the mesh routes the call, and the token may see where to.</returns>
+    private string? WhyThereIsNoRoute()
+    {
+        if (ExternalHost.IsAuthority(_call.Destination))
+            return "The call matches no Destination.";
+        if (!Path.Clusters.All(cluster => facts.Sees.Service(cluster.Service)))
+            return "This token may not read every service that the routes lead to.";
+        if (Path.Passthrough != Passthrough.None)
+            return "The call does not use the mesh.";
+        if (_call.Ingress is { Host: null })
+            return "The gateway does not send the request to this service.";
+        return null;
+    }
+}

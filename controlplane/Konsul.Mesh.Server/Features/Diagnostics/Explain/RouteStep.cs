@@ -1,0 +1,115 @@
+using Konsul.Mesh.Discovery.Diagnosis;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Snapshots;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
+
+/// <summary>Step 3: what the matching route does with the request, and whether the source's proxies can carry that out.</summary>
+internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall routed)
+{
+    public const string Name = "route";
+
+    private readonly UpstreamPath _path = call.Path;
+    private readonly RouteRule _rule = routed.Rule;
+    private readonly int _ruleIndex = call.Path.Rules.IndexOf(routed.Rule);
+
+    public Finding Explain()
+    {
+        var action = ActionOfRoute();
+        if (routed.Request is { } request && MayMatchAnotherRoute(request))
+        {
+            var assumption = $"Assumes {request.Http.Method} {request.Http.Target} without headers; other routes may match.";
+            action = action with { Details = [assumption] };
+        }
+
+        // A route's rewrite may produce a path that the destination's proxy refuses.
+        var refusals = routed.Hops.Select(hop => hop.Request?.Refusal).OfType<Finding>();
+        var ignoredByGrpc = call.IsProxyless ? new ProxylessFindings(facts).Route(call.Source, _path, _rule) : [];
+        var ignoredByOlderProxies = new ProxyFindings(facts).Ignoring(_rule, call.SourceProxies);
+        return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies]);
+    }
+
+    /// <summary>In the order in which a proxy applies them: an abort, a response of its own, a delay, and forwarding.</summary>
+    private Finding ActionOfRoute()
+    {
+        var (route, fix) = NameAndFix();
+
+        // Proxyless clients inject no faults.
+        var fault = call.IsProxyless ? null : _rule.Fault;
+        if (fault is { AbortPercent: > 0 })
+        {
+            var severity = fault.AbortPercent >= 100 ? Outcome.Error : Outcome.Warning;
+            return new Finding(severity, $"{route} injects a fault: {fault.AbortPercent}% of requests get {fault.AbortStatus}.", fix);
+        }
+
+        if (_rule.Response is { } response)
+        {
+            var responds = $"{route} responds with {response.StatusCode} itself.";
+            return response.StatusCode >= 400 ? Finding.Error(responds, fix) : Finding.Ok(responds);
+        }
+
+        if (_rule.Redirect is not null)
+            return Finding.Ok($"{route} responds with a redirect.");
+
+        if (fault is { DelayPercent: > 0, Delay.Ticks: > 0 })
+        {
+            var delay = DurationText.Format(fault.Delay);
+            return Finding.Warning($"{route} injects a fault: {fault.DelayPercent}% of requests wait {delay}.", fix);
+        }
+
+        return Forwarding(route);
+    }
+
+    private Finding Forwarding(string route)
+    {
+        var destination = call.Destination;
+        var targets = string.Join(", ", routed.Hops.Select(hop => Describe(hop.Share)));
+        if (call.Ingress is { IsForAnotherBackend: true })
+            return Finding.Warning($"{route} forwards {targets}, not to {destination}.", "Correct the host or the path.");
+
+        var describesRequest = call.Query.IsExact || call.Query.Method.Length > 0 || call.Query.Target.Length > 0;
+        if (describesRequest && !HasHttpRules())
+        {
+            return Finding.Warning(
+                $"No config entry gives {destination} an HTTP protocol, so no route or intention can match on the method or path.",
+                $"Write a service-defaults entry named {destination} with Protocol = \"http\".");
+        }
+
+        return Finding.Ok($"{route} forwards {targets}.");
+    }
+
+    /// <summary>A peer's service may have them there.</summary>
+    private bool HasHttpRules() => _path.Table is not null
+        || PeeredName.IsPeered(call.Destination)
+        || ConfigEntrySets.IsHttpLike(facts.View.Config.ProtocolOf(call.Destination));
+
+    /// <summary>How the user knows the route, and where to change it.</summary>
+    private (string Name, string Fix) NameAndFix()
+    {
+        if (_path.AttachedRoute is "")
+            return ("No route matches, so the gateway", "Correct the request, or the route's hostnames and matches.");
+        if (_path.AttachedRoute is { } entry)
+            return (facts.ResourceOf(entry), "Read the conditions in the route's status.");
+
+        var isDefault = _ruleIndex == _path.Rules.Length - 1;
+        return (isDefault ? "The default route" : $"Routes[{_ruleIndex}]", $"Edit the routes of {call.Destination}.");
+    }
+
+    /// <summary>For example "10% to api subset v2". It names the share's own cluster; the next step tells of a failover.</summary>
+    private string Describe(RouteShare share)
+    {
+        var cluster = new PathFindings(facts).Name(_path.WithFailover(share.Cluster)[0]);
+        return share.Parts == RouteShare.Whole ? $"to {cluster}" : $"{PathFindings.Percent(share)} to {cluster}";
+    }
+
+    /// <summary>Whether the choice of the route depends on something that the user has not said about the request.</summary>
+    private bool MayMatchAnotherRoute(SimulatedRequest request)
+    {
+        if (call.Query.IsExact)
+            return false;
+        var dependsOnHeaders = _rule.Match is { Header.IsEmpty: false };
+        var earlierRules = _path.Rules.Take(_ruleIndex);
+        return dependsOnHeaders || earlierRules.Any(rule => rule.Match is { } match && request.MayMatch(match));
+    }
+}

@@ -1,0 +1,67 @@
+using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Snapshots;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
+
+/// <summary>A call after the source's proxy has chosen its route. The last five steps of an explanation look at this.</summary>
+/// <param name="Request">The request that the routes were matched against. Null for a TCP connection.</param>
+/// <param name="Rule">The first route that matches.</param>
+/// <param name="Hops">Where it sends calls. Empty if it responds itself, such as with a redirect.</param>
+internal sealed record RoutedCall(SimulatedRequest? Request, RouteRule Rule, List<Hop> Hops)
+{
+    public static readonly Finding NotForwarded = Finding.Skipped("The route does not forward the request.");
+
+    /// <summary>The hops to which this mesh's intentions and rate limits apply: their proxy is ours, and accepts the request.</summary>
+    public List<Hop> HopsInThisMesh => Hops.FindAll(hop => !hop.IsAtPeer && hop.Request?.Refusal is null);
+
+    public static RoutedCall Of(MeshFacts facts, ResolvedCall call)
+    {
+        // An ingress gateway edits the headers before it routes.
+        var request = call.Ingress?.Host is { } host ? call.Request?.Admit(host) : call.Request;
+        var defaultRule = call.Path.Rules[^1];
+        var rule = call.Path.Rules.FirstOrDefault(candidate => Matches(candidate, request, call.IsProxyless), defaultRule);
+
+        var paths = new PathFindings(facts);
+        var hops = new List<Hop>();
+        foreach (var share in rule.Shares.Where(share => share.Parts > 0))
+        {
+            // If no cluster has a healthy endpoint, the share's own is the one to explain.
+            var target = paths.Serving(call.Path, share.Cluster) ?? call.Path.WithFailover(share.Cluster)[0];
+            var forwarded = request?.Forward(rule, share);
+            hops.Add(new Hop(share, target, ArrivingAt(facts, call, target, forwarded)));
+        }
+
+        return new RoutedCall(request, rule, hops);
+    }
+
+    /// <summary>The result of a step that has findings for each hop, and so none if the route forwards nothing.</summary>
+    public static Finding Merge(IEnumerable<Finding> findings) => Finding.Merge(findings.DefaultIfEmpty(NotForwarded));
+
+    /// <summary>A peer's intentions and rate limits are not known here.</summary>
+    public IEnumerable<Finding> ReferralsToPeers(string source) => Hops
+        .Where(hop => hop.IsAtPeer)
+        .Select(hop => Finding.Skipped($"{hop.Target.Peer} decides: explain the call there, from {source}@PEER to {hop.Target.Service}."));
+
+    private static bool Matches(RouteRule rule, SimulatedRequest? request, bool isProxyless)
+    {
+        if (request is null)
+            return false;
+
+        // A proxyless client never receives a route whose conditions gRPC cannot express.
+        var match = isProxyless ? ProxylessRoutes.MatchOf(rule) : rule.Match ?? new();
+        return match is not null && new RouteMatcher(match).Matches(request.Http);
+    }
+
+    /// <summary>The destination's protocol decides whether its proxy sees a request, whatever the source takes the traffic for.</summary>
+    private static SimulatedRequest? ArrivingAt(MeshFacts facts, ResolvedCall call, ClusterTarget target, SimulatedRequest? forwarded)
+    {
+        var arriving = facts.Resolver.InboundProtocol(target) switch
+        {
+            ServiceProtocol.Tcp => null,
+            ServiceProtocol.Auto => forwarded,
+            _ => forwarded ?? SimulatedRequest.Of(call.Query, call.Destination),
+        };
+        return arriving?.Normalize(facts.Resolver.Normalizer, target.Service);
+    }
+}
