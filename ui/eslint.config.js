@@ -3,6 +3,16 @@ import { defineConfig } from 'eslint/config';
 import globals from 'globals';
 import typescript from 'typescript-eslint';
 
+/** The folders of src, from the bottom up. Each imports only from those before it. */
+const layers = ['lib', 'api', 'components', 'pages', 'app'];
+
+const importsGoDown = layers.slice(0, -1).map((layer, index) => ({
+  files: [`src/${layer}/**/*.{ts,tsx}`],
+  rules: {
+    'no-restricted-imports': ['error', { patterns: layers.slice(index + 1).map((above) => `**/${above}/*`) }],
+  },
+}));
+
 export default defineConfig(
   { ignores: ['dist'] },
   js.configs.recommended,
@@ -24,5 +34,6 @@ export default defineConfig(
     extends: [typescript.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
   },
+  importsGoDown,
   { files: ['**/*.js'], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 );

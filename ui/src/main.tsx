@@ -1,8 +1,8 @@
 import { render } from 'preact';
 import { restoreSession } from './api/session';
 import { App } from './app/App';
-import { route, startRouter } from './app/router';
-import { startTheme } from './app/theme';
+import { route, startRouter } from './lib/router';
+import { startTheme } from './lib/theme';
 import { loadCanvas } from './pages/map/MapPage';
 import './styles/index.css';
 

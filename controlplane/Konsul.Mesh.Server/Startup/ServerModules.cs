@@ -69,12 +69,15 @@ internal sealed class ServerModules
 
     public ServerModules(ServerContext server, HttpsCredentials? https)
     {
-        (_server, _https, _callers) = (server, https, new CallerIdentity(server.State, server.Acl));
+        _server = server;
+        _https = https;
+        _callers = new CallerIdentity(server.State, server.Acl);
         var (settings, parts, state, queries, time) = (server.Settings, server.Parts, server.State, server.Queries, server.Time);
         var tokens = new AgentTokens();
         foreach (var (name, token) in settings.OwnTokens)
             tokens.TrySet(name, token);
 
+        // The keyring seals the CA's key, and the CA gives federation its certificates, so these three come first.
         Keys = new KeysModule(server);
         _ca = new CaModule(server, Keys.Keyring);
         var federation = new FederationModule(server, _ca, tokens);
@@ -89,6 +92,8 @@ internal sealed class ServerModules
         _peering = new PeeringModule(server, _discovery);
         Sessions = new SessionsModule(server);
         Traffic = new TrafficModule(server, _callers, fleet.Keepalives);
+
+        // The modules below write to the log. They are owned after it, so they stop before it closes.
         var host = new ClusterHost(state, Keys.Keyring, Sessions.Deadlines, server.PeerCalls);
         Log = server.Own(new ServerLog(settings, parts, host));
         Declared = server.Own(
@@ -105,6 +110,7 @@ internal sealed class ServerModules
         _database = new DatabaseModule(server, Keys.Cipher);
         Rollouts = new RolloutsModule(server, Traffic.Store, _discovery, _links, api);
 
+        // Routes are mapped once every module exists, because some need one that is created after their own.
         Keys.Map(() => _ca.Authority.IsOpen);
         federation.Map(_roots.Propagation, Cluster.Members.ForOtherDatacenters, () => Queries.Dns);
         Sessions.Map(api);
@@ -212,6 +218,7 @@ internal sealed class ServerModules
         var liveness = _liveness.Open(Checks.Workloads);
         await Log.RunUntilStoppedAsync(stop => JoinAsync(membership, stop), cancellation);
 
+        // The CA is open now. Links to other datacenters need this server's certificate, and rollouts need the traffic store.
         _ca.Certificate.Start();
         _links.Start(_roots.Publisher, _ca.Settings);
         SnapshotsModule.Start(_server);
@@ -235,6 +242,8 @@ internal sealed class ServerModules
         var bootstrap = _roots.CreateBootstrap(membership.IsAlone, membership.FetchKeysAsync);
         var token = new InitialToken(_server.State, _server.AclSettings, _server.Time, _server.Logger<InitialToken>());
         var joining = membership.EnterAsync(_server.Identity, token, Declared, cancellation);
+
+        // A server that restarts without a leader opens the CA from its saved state, so that it can serve stale reads while it waits.
         Api.HasSavedState = await bootstrap.TryOpenWithoutLeaderAsync(_ca.Authority, joining, cancellation);
         if (Api.HasSavedState)
             _ca.Certificate.Start(isProvisional: true);

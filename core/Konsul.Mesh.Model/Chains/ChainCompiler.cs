@@ -16,7 +16,7 @@ namespace Konsul.Mesh.Model.Chains;
 /// <item>unreachable nodes are dropped; targets stay, since failovers name them</item>
 /// </list>
 /// </summary>
-public sealed partial class ChainCompiler
+public sealed class ChainCompiler
 {
     /// <summary>Caps the flattened splits, since nested splitters multiply.</summary>
     private const int MaxSplits = 1000;
@@ -26,14 +26,19 @@ public sealed partial class ChainCompiler
 
     private readonly IConfigEntrySet _entries;
     private readonly ChainRequest _request;
-    private readonly Dictionary<string, ChainNode> _nodes = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, ChainTarget> _targets = new(StringComparer.Ordinal);
+    private readonly ChainGraph _graph = new();
+    private readonly TargetResolver _resolver;
     private readonly List<string> _splitting = [];
     private string _protocol = "";
     private bool _advanced;
     private bool _plain;
 
-    private ChainCompiler(IConfigEntrySet entries, ChainRequest request) => (_entries, _request) = (entries, request);
+    private ChainCompiler(IConfigEntrySet entries, ChainRequest request)
+    {
+        _entries = entries;
+        _request = request;
+        _resolver = new TargetResolver(entries, request, _graph, RecordProtocol);
+    }
 
     /// <exception cref="ChainException">The entries contradict each other.</exception>
     public static DiscoveryChain Compile(IConfigEntrySet entries, ChainRequest request) => new ChainCompiler(entries, request).Compile();
@@ -55,20 +60,28 @@ public sealed partial class ChainCompiler
                 + ConfigEntrySets.ProtocolHint(service));
         }
 
-        DropUnused(start);
+        _graph.DropUnused(start);
         var overridden = _request.OverrideProtocol.Length > 0 && _request.OverrideProtocol != _protocol;
         return new DiscoveryChain
         {
             ServiceName = service,
             Datacenter = _request.Datacenter,
             CustomizationHash = Customization(overridden),
-            IsDefault = _nodes.Count == 1 && start is ResolverNode { IsDefault: true } only && _targets[only.Target] is { ServiceSubset: "" } target
-                && target.Service == service,
+            IsDefault = IsDefault(start),
             Protocol = overridden ? _request.OverrideProtocol : _protocol,
             StartNode = start.Key,
-            Nodes = _nodes.ToImmutableSortedDictionary(StringComparer.Ordinal),
-            Targets = _targets.ToImmutableSortedDictionary(StringComparer.Ordinal),
+            Nodes = _graph.Nodes.ToImmutableSortedDictionary(StringComparer.Ordinal),
+            Targets = _graph.Targets.ToImmutableSortedDictionary(StringComparer.Ordinal),
         };
+    }
+
+    /// <summary>Whether no config entry has shaped the chain.</summary>
+    private bool IsDefault(ChainNode start)
+    {
+        if (_graph.Nodes.Count != 1 || start is not ResolverNode { IsDefault: true } only)
+            return false;
+        var target = _graph.Targets[only.Target];
+        return target.Service == _request.Service && target.ServiceSubset.Length == 0;
     }
 
     private RouterNode Route(ServiceRouter router)
@@ -94,28 +107,28 @@ public sealed partial class ChainCompiler
             Destination = new ServiceRouteDestination { Service = router.Name },
         };
         routes.Add(new ChainRoute(rest, Next(router.Name, "").Key));
-        return Add(new RouterNode(ChainTarget.IdOf(router.Name), routes.DrainToImmutable()));
+        return _graph.Add(new RouterNode(ChainTarget.IdOf(router.Name), routes.DrainToImmutable()));
     }
 
     private ChainNode Next(string service, string subset) => subset.Length > 0
-        ? Resolve(TargetOf(service) with { ServiceSubset = subset })
+        ? _resolver.Resolve(TargetOf(service) with { ServiceSubset = subset })
         : SplitOrResolve(TargetOf(service));
 
     private ChainNode SplitOrResolve(ChainTarget target)
     {
         if (target.Peer.Length > 0)
         {
-            return Resolve(target);
+            return _resolver.Resolve(target);
         }
 
         RecordProtocol(target.Service);
         if (_plain || _entries.Splitter(target.Service) is not { } splitter)
         {
-            return Resolve(target);
+            return _resolver.Resolve(target);
         }
 
         var key = $"splitter:{ChainTarget.IdOf(splitter.Name)}";
-        return _nodes.TryGetValue(key, out var known) ? known : Split(splitter);
+        return _graph.Nodes.TryGetValue(key, out var known) ? known : Split(splitter);
     }
 
     private SplitterNode Split(ServiceSplitter splitter)
@@ -136,7 +149,9 @@ public sealed partial class ChainCompiler
         foreach (var split in splitter.Splits)
         {
             var service = OwnOr(splitter.Name, split.Service);
-            var next = service == splitter.Name ? Resolve(TargetOf(service) with { ServiceSubset = split.ServiceSubset }) : Next(service, split.ServiceSubset);
+            var next = service == splitter.Name
+                ? _resolver.Resolve(TargetOf(service) with { ServiceSubset = split.ServiceSubset })
+                : Next(service, split.ServiceSubset);
             if (next is SplitterNode inner)
             {
                 splits.AddRange(inner.Splits.Select(s => new ChainSplit(Merge(split, s.Definition), split.Weight * s.Weight / 100, s.NextNode)));
@@ -153,7 +168,7 @@ public sealed partial class ChainCompiler
         }
 
         _splitting.RemoveAt(_splitting.Count - 1);
-        return Add(new SplitterNode(ChainTarget.IdOf(splitter.Name), splits.DrainToImmutable()));
+        return _graph.Add(new SplitterNode(ChainTarget.IdOf(splitter.Name), splits.DrainToImmutable()));
     }
 
     /// <summary>The inner split with the outer one's header edits: where both edit a header, the inner one, which is nearer, wins.</summary>
@@ -162,40 +177,6 @@ public sealed partial class ChainCompiler
         RequestHeaders = HeaderModifiers.Join(outer.RequestHeaders, inner.RequestHeaders),
         ResponseHeaders = HeaderModifiers.Join(outer.ResponseHeaders, inner.ResponseHeaders),
     };
-
-    private void DropUnused(ChainNode start)
-    {
-        var used = new HashSet<string>(StringComparer.Ordinal);
-        var open = new Stack<string>([start.Key]);
-        while (open.TryPop(out var key))
-        {
-            if (key.Length == 0 || !used.Add(key))
-            {
-                continue;
-            }
-
-            foreach (var next in _nodes[key] switch
-            {
-                RouterNode router => router.Routes.SelectMany(r => new[] { r.NextNode, r.MirrorNode }),
-                SplitterNode splitter => splitter.Splits.Select(s => s.NextNode),
-                _ => [],
-            })
-            {
-                open.Push(next);
-            }
-        }
-
-        foreach (var key in _nodes.Keys.Where(k => !used.Contains(k)).ToList())
-        {
-            _nodes.Remove(key);
-        }
-
-        var named = _nodes.Values.OfType<ResolverNode>().SelectMany(r => r.FailoverTargets.Append(r.Target)).ToHashSet(StringComparer.Ordinal);
-        foreach (var id in _targets.Keys.Where(id => !named.Contains(id)).ToList())
-        {
-            _targets.Remove(id);
-        }
-    }
 
     /// <summary>Notes the protocol of a service that the chain touches.</summary>
     private void RecordProtocol(string service)
@@ -216,13 +197,6 @@ public sealed partial class ChainCompiler
     {
         var text = $"{(protocol ? _request.OverrideProtocol : "")}|{_request.OverrideConnectTimeout.Ticks}|{_request.OverrideMeshGateway}";
         return text == "|0|" ? "" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 4));
-    }
-
-    private T Add<T>(T node)
-        where T : ChainNode
-    {
-        _nodes[node.Key] = node;
-        return node;
     }
 
     private ChainTarget TargetOf(string service) =>

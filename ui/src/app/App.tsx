@@ -23,7 +23,7 @@ import { RolloutsPage } from '../pages/rollouts/RolloutsPage';
 import { ServicePage } from '../pages/services/ServicePage';
 import { ServicesPage } from '../pages/services/ServicesPage';
 import { Login } from './Login';
-import { href, route } from './router';
+import { href, route } from '../lib/router';
 import { Shell } from './Shell';
 
 const pages = new Map(Object.entries({

@@ -2,8 +2,8 @@ import { useContext, useState } from 'preact/hooks';
 import { Dialog } from '../components/Dialog';
 import { Icon } from '../components/Icon';
 import { bestMatches, matches } from '../lib/names';
-import { Directory } from './directory';
-import { href, navigate, route, serviceHref } from './router';
+import { Directory } from '../api/directory';
+import { href, navigate, route, serviceHref } from '../lib/router';
 import { sections } from './sections';
 
 /** Finds a page or a service. On the map, it focuses the service instead of leaving. */

@@ -3,8 +3,8 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import { session, signOut } from '../api/session';
 import { Icon, Logo } from '../components/Icon';
 import { Time } from '../components/Time';
-import { Directory, useServiceNames } from './directory';
-import { href, mayLeave, route } from './router';
+import { Directory, useServiceNames } from '../api/directory';
+import { href, mayLeave, route } from '../lib/router';
 import { sections } from './sections';
 import { TopBar } from './TopBar';
 

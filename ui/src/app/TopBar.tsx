@@ -5,10 +5,10 @@ import { Dialog } from '../components/Dialog';
 import { Form, Select, TextField } from '../components/Form';
 import { Icon, IconButton } from '../components/Icon';
 import { split } from '../lib/names';
-import { Directory } from './directory';
-import { href, hrefWith, navigate, route, setParams, useScope, windows } from './router';
+import { Directory } from '../api/directory';
+import { href, hrefWith, navigate, route, setParams, useScope, windows } from '../lib/router';
 import { Search } from './Search';
-import { theme, toggleTheme } from './theme';
+import { theme, toggleTheme } from '../lib/theme';
 
 const other = ' ';
 

@@ -1,5 +1,5 @@
 import type { EntryChange, TimedChange } from '../api/history';
-import { entryHref, rolloutHref } from '../app/router';
+import { entryHref, rolloutHref } from '../lib/router';
 import { clock, plural } from '../lib/format';
 import { Badge } from './Status';
 import { Table, type Column } from './Table';

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { TimedChange } from '../api/history';
-import { cssVariable, theme } from '../app/theme';
+import { cssVariable, theme } from '../lib/theme';
 import { clock, none } from '../lib/format';
 import { ChangeMarks } from './ChangeMarks';
 

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useContext, useId, useState } from 'preact/hooks';
-import { Directory } from '../app/directory';
-import { route, setParams } from '../app/router';
+import { Directory } from '../api/directory';
+import { route, setParams } from '../lib/router';
 import { bestMatches } from '../lib/names';
 import { Icon } from './Icon';
 

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import { href } from '../app/router';
+import { href } from '../lib/router';
 
 interface PageProps {
   title: string;

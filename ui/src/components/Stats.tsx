@@ -1,5 +1,5 @@
 import { successStatus, type Stats } from '../api/traffic';
-import { serviceHref } from '../app/router';
+import { serviceHref } from '../lib/router';
 import { count, latency, none, percent, rate } from '../lib/format';
 import { isExternalHost } from '../lib/names';
 import { Badge, Status } from './Status';

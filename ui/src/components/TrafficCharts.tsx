@@ -3,7 +3,7 @@ import { successRate } from '../api/health';
 import { changesUrl, lacksHistory, type TimedChange } from '../api/history';
 import { isIdle, pointTimes, seriesUrl, type Rates, type Series, type Stats } from '../api/traffic';
 import { useApi, useQuery } from '../api/useQuery';
-import { useScope } from '../app/router';
+import { useScope } from '../lib/router';
 import { count, latency, none, percent, rate } from '../lib/format';
 import type { Params } from '../lib/url';
 import { ChangeList } from './Changes';

@@ -26,9 +26,6 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
     public long BreakdownBytes => Locked(() => _state.Breakdowns.UsedBytes);
 
-    /// <summary>The number of the newest entry that other servers can pull.</summary>
-    public ulong LastEntry => Locked(() => _outbox.Last);
-
     /// <summary>Every proxy that has reported, until a few minutes after its deregistration.</summary>
     public IReadOnlyList<ReportingProxy> Proxies => Locked<IReadOnlyList<ReportingProxy>>(() =>
     [
@@ -38,7 +35,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
     ]);
 
     /// <summary>Validates and stores a report of an authorized proxy. It may change <paramref name="report"/>.</summary>
-    /// <returns><see cref="LastEntry"/> after it.</returns>
+    /// <returns>The number of the newest entry that other servers can pull after it.</returns>
     public ulong Record(string node, string proxyId, string service, ProxyReport report, Func<string, bool>? standsFor = null)
     {
         var (now, status) = (Now, report.Status is null ? null : ReportValidator.Limit(report.Status));

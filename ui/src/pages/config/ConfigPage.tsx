@@ -1,5 +1,5 @@
 import { useQuery } from '../../api/useQuery';
-import { entryHref, route, setParams, useScope } from '../../app/router';
+import { entryHref, route, setParams, useScope } from '../../lib/router';
 import { authorship } from '../../components/Changes';
 import { Empty, NoMatch } from '../../components/Empty';
 import { Filter, Select, useFilter } from '../../components/Form';

@@ -1,7 +1,7 @@
 import { readEntry } from '../../api/catalog';
 import { readHistory } from '../../api/history';
 import { useQuery } from '../../api/useQuery';
-import { route } from '../../app/router';
+import { route } from '../../lib/router';
 import { Empty } from '../../components/Empty';
 import { ErrorNotice, Loaded } from '../../components/Notice';
 import { Card, Page } from '../../components/Page';

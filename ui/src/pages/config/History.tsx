@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { Written } from '../../api/client';
 import { entryText, type Revision } from '../../api/history';
-import { hrefWith, route, setParams } from '../../app/router';
+import { hrefWith, route, setParams } from '../../lib/router';
 import { authorship, ChangeNote } from '../../components/Changes';
 import { Select } from '../../components/Form';
 import { Notice, ServerWarning } from '../../components/Notice';

@@ -3,7 +3,7 @@ import { kubernetesOwner, readEntry } from '../../api/catalog';
 import { get } from '../../api/client';
 import type { IntentionsEntry, Suggestion } from '../../api/intentions';
 import { useAction, useQuery } from '../../api/useQuery';
-import { editorHref, mayLeave, navigate, route, setParams, useLeaveGuard } from '../../app/router';
+import { editorHref, mayLeave, navigate, route, setParams, useLeaveGuard } from '../../lib/router';
 import { Form, ServiceField } from '../../components/Form';
 import { Icon } from '../../components/Icon';
 import { ErrorNotice, Loaded, Notice } from '../../components/Notice';

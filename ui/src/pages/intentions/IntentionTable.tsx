@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { kubernetesOwner } from '../../api/catalog';
 import { sourceName, type IntentionsEntry, type Permission, type Source, type Verdict } from '../../api/intentions';
-import { editorHref } from '../../app/router';
+import { editorHref } from '../../lib/router';
 import { ServiceLink } from '../../components/Stats';
 import { Badge } from '../../components/Status';
 import { Table, type Column } from '../../components/Table';

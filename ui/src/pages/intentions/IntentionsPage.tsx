@@ -1,6 +1,6 @@
 import { intentionsUrl, type IntentionsEntry } from '../../api/intentions';
 import { useApi } from '../../api/useQuery';
-import { editorHref, href, useScope } from '../../app/router';
+import { editorHref, href, useScope } from '../../lib/router';
 import { Empty, NoMatch } from '../../components/Empty';
 import { Filter, useFilter } from '../../components/Form';
 import { Icon } from '../../components/Icon';

@@ -2,7 +2,7 @@ import { kubernetesOwner } from '../../api/catalog';
 import { get } from '../../api/client';
 import { intentionsUrl, type Change, type IntentionsEntry, type Suggestion } from '../../api/intentions';
 import { useQuery } from '../../api/useQuery';
-import { href, navigate, route, setParams, useScope } from '../../app/router';
+import { href, navigate, route, setParams, useScope } from '../../lib/router';
 import { Prose } from '../../components/Command';
 import { Empty } from '../../components/Empty';
 import { Checkbox } from '../../components/Form';

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { deleteKey, readKey, writeKey, type KvEntry } from '../../api/kv';
 import { useAction, useQuery } from '../../api/useQuery';
-import { href, mayLeave, navigate, useLeaveGuard } from '../../app/router';
+import { href, mayLeave, navigate, useLeaveGuard } from '../../lib/router';
 import { Dialog } from '../../components/Dialog';
 import { Empty } from '../../components/Empty';
 import { Form, Segmented, TextField } from '../../components/Form';

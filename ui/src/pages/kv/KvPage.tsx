@@ -1,6 +1,6 @@
 import { listKeys } from '../../api/kv';
 import { useQuery } from '../../api/useQuery';
-import { href, route, useScope } from '../../app/router';
+import { href, route, useScope } from '../../lib/router';
 import { Empty, NoMatch } from '../../components/Empty';
 import { Filter, useFilter } from '../../components/Form';
 import { Icon } from '../../components/Icon';

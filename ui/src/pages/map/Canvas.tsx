@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { isIdle, type MapNode, type ServiceMap } from '../../api/traffic';
-import { theme } from '../../app/theme';
+import { theme } from '../../lib/theme';
 import { Icon, IconButton } from '../../components/Icon';
 import { throughput } from '../../components/Stats';
 import { healthOutcome, Status } from '../../components/Status';

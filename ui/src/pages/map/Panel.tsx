@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { MapEdge, MapNode, ServiceMap, Stats } from '../../api/traffic';
-import { editorHref, href, serviceHref } from '../../app/router';
+import { editorHref, href, serviceHref } from '../../lib/router';
 import { Icon, IconButton } from '../../components/Icon';
 import { Notice } from '../../components/Notice';
 import { Facts } from '../../components/Page';

@@ -1,5 +1,5 @@
 import type { StylesheetJson } from 'cytoscape';
-import { cssVariable } from '../../app/theme';
+import { cssVariable } from '../../lib/theme';
 import { card } from './model';
 
 /** Cards are HTML above the canvas, so in a detailed map the nodes only take clicks and anchor the edges. */

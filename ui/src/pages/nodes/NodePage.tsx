@@ -1,6 +1,6 @@
 import { address, type CatalogNode, type Check, type Instance, type NodeService } from '../../api/catalog';
 import { useApi } from '../../api/useQuery';
-import { route, useScope } from '../../app/router';
+import { route, useScope } from '../../lib/router';
 import { Checks } from '../../components/Checks';
 import { Loaded, Notice } from '../../components/Notice';
 import { Card, Facts, Page } from '../../components/Page';

@@ -1,7 +1,7 @@
 import type { CatalogNode, Check } from '../../api/catalog';
 import { get, list } from '../../api/client';
 import { useQuery } from '../../api/useQuery';
-import { nodeHref, useScope } from '../../app/router';
+import { nodeHref, useScope } from '../../lib/router';
 import { Empty, NoMatch } from '../../components/Empty';
 import { Filter, useFilter } from '../../components/Form';
 import { Loaded, PartialList } from '../../components/Notice';

@@ -1,6 +1,6 @@
 import { isIdle, type Edge, type ServiceList, type ServiceTraffic } from '../../api/traffic';
 import { useApi } from '../../api/useQuery';
-import { href, useScope } from '../../app/router';
+import { href, useScope } from '../../lib/router';
 import { Empty, NoServices } from '../../components/Empty';
 import { Icon } from '../../components/Icon';
 import { Gaps, Loaded } from '../../components/Notice';

@@ -3,7 +3,7 @@ import type { Outcome } from '../../api/diagnostics';
 import { failingCalls } from '../../api/health';
 import { successStatus, type Edge, type ServiceList } from '../../api/traffic';
 import { useApi, type Query } from '../../api/useQuery';
-import { href } from '../../app/router';
+import { href } from '../../lib/router';
 import { Icon, type IconName } from '../../components/Icon';
 import { errorTitle } from '../../components/Notice';
 import { Status } from '../../components/Status';

@@ -1,7 +1,7 @@
 import { list } from '../../api/client';
 import type { Peering } from '../../api/peerings';
 import { useQuery } from '../../api/useQuery';
-import { entryHref, route } from '../../app/router';
+import { entryHref, route } from '../../lib/router';
 import { Empty, NoMatch } from '../../components/Empty';
 import { Filter, useFilter } from '../../components/Form';
 import { Loaded, Notice, PartialList } from '../../components/Notice';

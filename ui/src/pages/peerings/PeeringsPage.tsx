@@ -1,7 +1,7 @@
 import { list } from '../../api/client';
 import type { Peering } from '../../api/peerings';
 import { useQuery } from '../../api/useQuery';
-import { peeringHref } from '../../app/router';
+import { peeringHref } from '../../lib/router';
 import { Empty, NoMatch } from '../../components/Empty';
 import { Filter, useFilter } from '../../components/Form';
 import { Loaded, PartialList } from '../../components/Notice';

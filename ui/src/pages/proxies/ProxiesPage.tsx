@@ -1,6 +1,6 @@
 import { syncState, type Proxy } from '../../api/cluster';
 import { useApi } from '../../api/useQuery';
-import { useScope } from '../../app/router';
+import { useScope } from '../../lib/router';
 import { Empty, NoMatch } from '../../components/Empty';
 import { Filter, useFilter } from '../../components/Form';
 import { Loaded } from '../../components/Notice';

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { Written } from '../../api/client';
 import { rolloutUrl, type Ending, type Rollout } from '../../api/rollouts';
 import { useApi } from '../../api/useQuery';
-import { entryHref, route } from '../../app/router';
+import { entryHref, route } from '../../lib/router';
 import { Prose } from '../../components/Command';
 import { Loaded, ServerWarning } from '../../components/Notice';
 import { Card, Facts, Page } from '../../components/Page';

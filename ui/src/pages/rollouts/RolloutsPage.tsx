@@ -1,7 +1,7 @@
 import { list } from '../../api/client';
 import type { Rollout } from '../../api/rollouts';
 import { useQuery } from '../../api/useQuery';
-import { rolloutHref, useScope } from '../../app/router';
+import { rolloutHref, useScope } from '../../lib/router';
 import { Prose } from '../../components/Command';
 import { Empty, NoMatch } from '../../components/Empty';
 import { Filter, useFilter } from '../../components/Form';

@@ -1,7 +1,7 @@
 import { hasStatus } from '../../api/client';
 import type { Breakdown, Edge, TrafficWindow } from '../../api/traffic';
 import { useApi } from '../../api/useQuery';
-import { route, setParams, useScope } from '../../app/router';
+import { route, setParams, useScope } from '../../lib/router';
 import { Segmented, Select } from '../../components/Form';
 import { Gaps, Loaded, Notice } from '../../components/Notice';
 import { Card } from '../../components/Page';

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { Explanation } from '../../api/diagnostics';
 import { useApi } from '../../api/useQuery';
-import { editorHref, route, setParams } from '../../app/router';
+import { editorHref, route, setParams } from '../../lib/router';
 import { Fix, Prose } from '../../components/Command';
 import { Empty } from '../../components/Empty';
 import { Form, ServiceField, TextField } from '../../components/Form';

@@ -1,7 +1,7 @@
 import { address, healthUrl, type Instance } from '../../api/catalog';
 import { get } from '../../api/client';
 import { useQuery } from '../../api/useQuery';
-import { nodeHref } from '../../app/router';
+import { nodeHref } from '../../lib/router';
 import { Checks } from '../../components/Checks';
 import { Empty } from '../../components/Empty';
 import { Loaded } from '../../components/Notice';

@@ -1,6 +1,6 @@
 import { kubernetesOwner, readEntry, settingsOf, type ConfigEntry } from '../../api/catalog';
 import { useQuery } from '../../api/useQuery';
-import { entryHref } from '../../app/router';
+import { entryHref } from '../../lib/router';
 import { Empty } from '../../components/Empty';
 import { Loaded } from '../../components/Notice';
 import { Card } from '../../components/Page';

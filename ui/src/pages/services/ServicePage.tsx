@@ -1,6 +1,6 @@
 import type { ServiceList, ServiceTraffic } from '../../api/traffic';
 import { useApi } from '../../api/useQuery';
-import { editorHref, href, peeringHref, route, serviceHref, useScope } from '../../app/router';
+import { editorHref, href, peeringHref, route, serviceHref, useScope } from '../../lib/router';
 import { Icon } from '../../components/Icon';
 import { ErrorNotice, Notice } from '../../components/Notice';
 import { Page } from '../../components/Page';

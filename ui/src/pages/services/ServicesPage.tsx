@@ -1,6 +1,6 @@
 import type { ServiceList, ServiceTraffic } from '../../api/traffic';
 import { useApi } from '../../api/useQuery';
-import { useScope } from '../../app/router';
+import { useScope } from '../../lib/router';
 import { NoMatch, NoServices } from '../../components/Empty';
 import { Filter, useFilter } from '../../components/Form';
 import { Gaps, Loaded } from '../../components/Notice';

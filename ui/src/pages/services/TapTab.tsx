@@ -3,7 +3,7 @@ import { toError } from '../../api/client';
 import { tap } from '../../api/tap';
 import type { TapEvent } from '../../api/traffic';
 import { useAbortable, visible } from '../../api/useQuery';
-import { route } from '../../app/router';
+import { route } from '../../lib/router';
 import { Empty } from '../../components/Empty';
 import { Form, ServiceField, TextField } from '../../components/Form';
 import { ErrorNotice } from '../../components/Notice';

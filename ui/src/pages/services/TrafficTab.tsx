@@ -1,6 +1,6 @@
 import type { Edge, ServiceTraffic, TrafficWindow } from '../../api/traffic';
 import { useApi } from '../../api/useQuery';
-import { serviceHref, useScope } from '../../app/router';
+import { serviceHref, useScope } from '../../lib/router';
 import { Gaps, Loaded } from '../../components/Notice';
 import { Card } from '../../components/Page';
 import { Flags, ServiceLink, statColumns } from '../../components/Stats';

@@ -1,8 +1,8 @@
 import { createContext } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { get } from '../api/client';
-import { useQuery } from '../api/useQuery';
-import { route } from './router';
+import { get } from './client';
+import { useQuery } from './useQuery';
+import { route } from '../lib/router';
 
 /** The qualified names of all services that the token may read, for searching and completion. */
 export const Directory = createContext<readonly string[]>([]);

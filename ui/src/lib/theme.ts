@@ -1,5 +1,5 @@
-import { storedValue } from '../lib/storage';
-import { createStore } from '../lib/store';
+import { storedValue } from './storage';
+import { createStore } from './store';
 
 const systemDark = matchMedia('(prefers-color-scheme: dark)');
 const choice = storedValue('localStorage', 'konsul.theme');

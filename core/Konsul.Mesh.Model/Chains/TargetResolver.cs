@@ -5,14 +5,15 @@ using Konsul.Mesh.Model.Identity;
 
 namespace Konsul.Mesh.Model.Chains;
 
-/// <content>Resolves a service and optional subset to a target.</content>
-public sealed partial class ChainCompiler
+/// <summary>Follows redirects, default subsets and failovers from a service to its targets, and adds them to a chain's graph.</summary>
+/// <param name="recordProtocol">Called with each service on the way, as all must share one protocol.</param>
+internal sealed class TargetResolver(IConfigEntrySet entries, ChainRequest request, ChainGraph graph, Action<string> recordProtocol)
 {
     private static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <param name="target">Before redirects and the default subset.</param>
     /// <param name="asFailover">The target is itself a failover, so its own failovers are ignored.</param>
-    private ResolverNode Resolve(ChainTarget target, bool asFailover = false)
+    public ResolverNode Resolve(ChainTarget target, bool asFailover = false)
     {
         var seen = new List<string>();
         while (true)
@@ -20,17 +21,18 @@ public sealed partial class ChainCompiler
             if (target.Peer.Length > 0)
             {
                 // The peer resolves its own services.
-                var own = _entries.SettingsResolver(PeeredName.Of(target.Service, target.Peer));
-                return Add(NodeOf(Keep(target, own, null), own));
+                var own = entries.SettingsResolver(PeeredName.Of(target.Service, target.Peer));
+                return graph.Add(NodeOf(Keep(target, own, null), own));
             }
 
-            RecordProtocol(target.Service);
-            if (_nodes.TryGetValue($"resolver:{target.Id}", out var known) && known is ResolverNode done && (asFailover || done.FailoverTargets.Length > 0))
+            recordProtocol(target.Service);
+            var known = graph.Nodes.GetValueOrDefault($"resolver:{target.Id}");
+            if (known is ResolverNode done && (asFailover || done.FailoverTargets.Length > 0))
             {
                 return done;
             }
 
-            var resolver = _entries.Resolver(target.Service);
+            var resolver = entries.Resolver(target.Service);
             if (resolver?.Redirect is { } redirect)
             {
                 var next = Rewrite(target, redirect.Service, redirect.ServiceSubset, redirect.Datacenter, redirect.Peer);
@@ -71,15 +73,15 @@ public sealed partial class ChainCompiler
         var node = NodeOf(target, resolver);
         if (asFailover || failover is null)
         {
-            return Add(node);
+            return graph.Add(node);
         }
 
         // Add the node first: a failover may refer back to it.
-        Add(node);
-        return Add(node with
+        graph.Add(node);
+        return graph.Add(node with
         {
             FailoverTargets = Failovers(target, failover),
-            FailoverPolicy = failover.Policy ?? _entries.ProxyDefaults()?.FailoverPolicy,
+            FailoverPolicy = failover.Policy ?? entries.ProxyDefaults()?.FailoverPolicy,
         });
     }
 
@@ -93,13 +95,8 @@ public sealed partial class ChainCompiler
 
     private ImmutableArray<string> Failovers(ChainTarget target, ResolverFailover failover)
     {
-        IEnumerable<ChainTarget> candidates =
-            failover.Targets.Length > 0 ? failover.Targets.Select(t => Rewrite(target, t.Service, t.ServiceSubset, t.Datacenter, t.Peer))
-            : failover.Datacenters.Length > 0
-                ? failover.Datacenters.Select(dc => Rewrite(target, failover.Service, failover.ServiceSubset, dc, ""))
-                : [Rewrite(target, failover.Service, failover.ServiceSubset, "", "")];
         var ids = new List<string>();
-        foreach (var candidate in candidates.Where(c => c.Id != target.Id))
+        foreach (var candidate in Candidates(target, failover).Where(c => c.Id != target.Id))
         {
             var id = Resolve(candidate, asFailover: true).Target;
             if (id != target.Id && !ids.Contains(id))
@@ -111,60 +108,94 @@ public sealed partial class ChainCompiler
         return [.. ids];
     }
 
+    private static IEnumerable<ChainTarget> Candidates(ChainTarget target, ResolverFailover failover)
+    {
+        if (failover.Targets.Length > 0)
+            return failover.Targets.Select(t => Rewrite(target, t.Service, t.ServiceSubset, t.Datacenter, t.Peer));
+        if (failover.Datacenters.Length > 0)
+            return failover.Datacenters.Select(datacenter => Rewrite(target, failover.Service, failover.ServiceSubset, datacenter, ""));
+        return [Rewrite(target, failover.Service, failover.ServiceSubset, "", "")];
+    }
+
     /// <summary>A subset is not inherited when the service changes.</summary>
     private static ChainTarget Rewrite(ChainTarget target, string service, string subset, string datacenter, string peer)
     {
         var other = service.Length > 0 && service != target.Service;
+        var inheritedSubset = other || peer.Length > 0 ? "" : target.ServiceSubset;
         return target with
         {
             Service = other ? service : target.Service,
-            ServiceSubset = subset.Length > 0 ? subset : other || peer.Length > 0 ? "" : target.ServiceSubset,
+            ServiceSubset = subset.Length > 0 ? subset : inheritedSubset,
             Datacenter = datacenter.Length > 0 ? datacenter : target.Datacenter,
             Peer = peer.Length > 0 ? peer : target.Peer,
         };
     }
 
+    /// <summary>Completes a target with its settings, and adds it to the graph.</summary>
     private ChainTarget Keep(ChainTarget target, ServiceResolver? resolver, ServiceSubset? subset)
     {
-        var defaults = target.Peer.Length > 0 ? null : _entries.Defaults(target.Service);
-        var name = target.Peer.Length > 0
-            ? $"{QualifiedName.NameOf(target.Service)}.{QualifiedName.NamespaceOf(target.Service)}.{target.Peer}.external.{_request.TrustDomain}"
-            : ServiceSni.ForService(
-                target.Service, target.Datacenter, _request.TrustDomain, target.ServiceSubset.Length > 0 ? target.ServiceSubset : null);
-        var external = defaults is { ExternalSni.Length: > 0 };
-        var gateway = external ? ""
-            : _request.OverrideMeshGateway.Length > 0 ? _request.OverrideMeshGateway
-            : defaults?.MeshGateway is { Mode.Length: > 0 } own ? own.Mode
-            : _entries.ProxyDefaults()?.MeshGateway?.Mode ?? "";
+        var isAtPeer = target.Peer.Length > 0;
+        var defaults = isAtPeer ? null : entries.Defaults(target.Service);
+        var isExternal = defaults is { ExternalSni.Length: > 0 };
+        var name = NameOf(target);
+        var meshSni = isAtPeer ? "" : name;
         var kept = target with
         {
             Subset = subset ?? new ServiceSubset(),
             ConnectTimeout = ConnectTimeout(resolver),
-            MeshGatewayMode = gateway,
-            IsExternal = external,
-            Sni = external ? defaults!.ExternalSni : target.Peer.Length > 0 ? "" : name,
+            MeshGatewayMode = isExternal ? "" : MeshGatewayMode(defaults),
+            IsExternal = isExternal,
+            Sni = isExternal ? defaults!.ExternalSni : meshSni,
             Name = name,
         };
-        _targets[kept.Id] = kept;
+        graph.Targets[kept.Id] = kept;
         return kept;
+    }
+
+    private string NameOf(ChainTarget target)
+    {
+        if (target.Peer.Length > 0)
+        {
+            var service = $"{QualifiedName.NameOf(target.Service)}.{QualifiedName.NamespaceOf(target.Service)}";
+            return $"{service}.{target.Peer}.external.{request.TrustDomain}";
+        }
+
+        var subset = target.ServiceSubset.Length > 0 ? target.ServiceSubset : null;
+        return ServiceSni.ForService(target.Service, target.Datacenter, request.TrustDomain, subset);
+    }
+
+    private string MeshGatewayMode(ServiceDefaults? defaults)
+    {
+        if (request.OverrideMeshGateway.Length > 0)
+            return request.OverrideMeshGateway;
+        if (defaults?.MeshGateway is { Mode.Length: > 0 } own)
+            return own.Mode;
+        return entries.ProxyDefaults()?.MeshGateway?.Mode ?? "";
     }
 
     private void RefuseExternal(ChainTarget target, ServiceResolver? resolver)
     {
-        if (resolver is null || _entries.Defaults(target.Service) is not { ExternalSni.Length: > 0 })
-        {
+        if (resolver is null || entries.Defaults(target.Service) is not { ExternalSni.Length: > 0 })
             return;
-        }
 
-        var what = resolver.Redirect is not null ? "redirects" : !resolver.Subsets.IsEmpty ? "subsets" : !resolver.Failover.IsEmpty ? "failover" : null;
+        var what = resolver switch
+        {
+            { Redirect: not null } => "redirects",
+            { Subsets.IsEmpty: false } => "subsets",
+            { Failover.IsEmpty: false } => "failover",
+            _ => null,
+        };
         if (what is not null)
         {
-            throw new ChainException($"service \"{target.Service}\" has an external SNI set; cannot define {what} for external services");
+            throw new ChainException(
+                $"service \"{target.Service}\" has an external SNI set; cannot define {what} for external services");
         }
     }
 
-    private TimeSpan ConnectTimeout(ServiceResolver? resolver) =>
-        _request.OverrideConnectTimeout > TimeSpan.Zero ? _request.OverrideConnectTimeout
-        : resolver is { ConnectTimeout: var own } && own > TimeSpan.Zero ? own
-        : DefaultConnectTimeout;
+    private TimeSpan ConnectTimeout(ServiceResolver? resolver)
+    {
+        if (request.OverrideConnectTimeout > TimeSpan.Zero)
+            return request.OverrideConnectTimeout;
+        return resolver?.ConnectTimeout > TimeSpan.Zero ? resolver.ConnectTimeout : DefaultConnectTimeout;
+    }
 }
