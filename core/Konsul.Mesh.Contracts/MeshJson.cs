@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Contracts.Json;
+using Konsul.Mesh.Contracts.Rollouts;
 
 namespace Konsul.Mesh.Contracts;
 
@@ -7,6 +9,13 @@ namespace Konsul.Mesh.Contracts;
 [JsonSourceGenerationOptions(Converters = [typeof(UtcTimeConverter)], GenerationMode = JsonSourceGenerationMode.Metadata)]
 
 // Configuration changes
+[JsonSerializable(typeof(ApplyRequest))]
+[JsonSerializable(typeof(IReadOnlyList<AppliedEntry>))]
+[JsonSerializable(typeof(IReadOnlyList<EntryRevision>))]
+[JsonSerializable(typeof(IReadOnlyList<RestoredEntry>))]
+[JsonSerializable(typeof(IReadOnlyList<RevisionSummary>))]
+[JsonSerializable(typeof(IReadOnlyList<RolloutReport>))]
+[JsonSerializable(typeof(StartRolloutRequest))]
 
 // Any list of strings
 [JsonSerializable(typeof(IReadOnlyList<string>))]

@@ -1,0 +1,58 @@
+using Konsul.Mesh.Contracts.Routes;
+
+namespace Konsul.Mesh.Contracts.Rollouts;
+
+/// <summary>The routes of guarded changes and canary releases. The primary datacenter serves them.</summary>
+public static class RolloutRoutes
+{
+    public static readonly MeshRoute List = new("GET", "/v1/mesh/rollouts", "listRollouts")
+    {
+        Summary = "Lists the running and recent rollouts that have an entry in the namespace, newest first.",
+        Permission = "A rollout is left out unless the token may read all its entries.",
+        Parameters =
+        [
+            new("stale", "Lets a server without a leader respond from its own state.") { IsFlag = true },
+            new("consistent", "Makes the read linearizable.") { IsFlag = true },
+        ],
+        Response = MeshJson.Default.IReadOnlyListRolloutReport,
+    };
+
+    public static readonly MeshRoute Start = new("POST", "/v1/mesh/rollouts", "startRollout")
+    {
+        Summary = "Starts a guarded change or a canary release. Repeating a request with its `ID` returns the same rollout. The status "
+            + "is 409 if an entry has changed or is being watched, and 429 if too many rollouts are running.",
+        Permission = "The token must be allowed to read and write each entry. A canary release needs `service:write`.",
+        Parameters =
+        [
+            new("dry-run", "Makes the same checks, and writes nothing.") { IsFlag = true },
+        ],
+        Request = MeshJson.Default.StartRolloutRequest,
+        Response = MeshJson.Default.RolloutReport,
+    };
+
+    public static readonly MeshRoute Get = new("GET", "/v1/mesh/rollout/{id}", "getRollout")
+    {
+        Summary = "Returns a rollout with its current evidence.",
+        Permission = "The token must be allowed to read all its entries. Calls are left out unless it may read their source or their "
+            + "destination.",
+        Parameters =
+        [
+            new("id", "The UUID of the rollout.") { IsRequired = true },
+            new("stale", "Lets a server without a leader respond from its own state.") { IsFlag = true },
+            new("consistent", "Makes the read linearizable.") { IsFlag = true },
+        ],
+        Response = MeshJson.Default.RolloutReport,
+    };
+
+    public static readonly MeshRoute End = new("POST", "/v1/mesh/rollout/{id}", "endRollout")
+    {
+        Summary = "Ends a running rollout. The status is 409 if it has already ended.",
+        Permission = "The token must be allowed to read and write all its entries.",
+        Parameters =
+        [
+            new("id", "The UUID of the rollout.") { IsRequired = true },
+            new("action", "`abort` restores the previous revisions, and `promote` keeps the change.") { IsRequired = true },
+        ],
+        Response = MeshJson.Default.RolloutReport,
+    };
+}
