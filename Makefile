@@ -28,8 +28,9 @@ version: ## copy the version in Directory.Build.props to the chart, manifests an
 install: ## install the programs and systemd units (PREFIX=/usr/local, DESTDIR)
 	@PREFIX="$(or $(PREFIX),/usr/local)" DESTDIR="$(DESTDIR)" eng/install.sh
 
-docs: ## regenerate the option and metric reference pages
+docs: ## regenerate the reference pages, the OpenAPI document and the web UI's API types
 	@KONSUL_UPDATE_GOLDEN=1 dotnet run -c Release --project tests/unit/Konsul.Mesh.Docs.Tests
+	@eng/ui.sh dev && npm run --prefix ui --silent types
 
 lint: ## check analyzers, formatting, line length, scripts, workflows, versions and the web UI
 	@eng/lint.sh

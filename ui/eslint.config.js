@@ -14,7 +14,7 @@ const importsGoDown = layers.slice(0, -1).map((layer, index) => ({
 }));
 
 export default defineConfig(
-  { ignores: ['dist'] },
+  { ignores: ['dist', 'src/api/mesh.generated.ts'] },
   js.configs.recommended,
   typescript.configs.strict,
   {

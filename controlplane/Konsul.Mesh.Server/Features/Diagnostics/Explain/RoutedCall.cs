@@ -1,4 +1,5 @@
 using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Snapshots;
 
