@@ -1,5 +1,10 @@
 using System.Text.Json.Serialization;
+using Konsul.Mesh.Contracts.Diagnosis;
 using Konsul.Mesh.Contracts.Json;
+using Konsul.Mesh.Contracts.Proxies;
+using Konsul.Mesh.Contracts.Rehearsal;
+using Konsul.Mesh.Contracts.Secrets;
+using Konsul.Mesh.Contracts.Traffic;
 
 namespace Konsul.Mesh.Contracts;
 
@@ -12,5 +17,18 @@ namespace Konsul.Mesh.Contracts;
 [JsonSerializable(typeof(IReadOnlyList<string>))]
 
 // Diagnosis and traffic
-
+[JsonSerializable(typeof(MeshCheckReport))]
+[JsonSerializable(typeof(CallExplanation))]
+[JsonSerializable(typeof(IReadOnlyList<ProxyConnection>))]
+[JsonSerializable(typeof(ServiceTrafficReport))]
+[JsonSerializable(typeof(EdgeTrafficReport))]
+[JsonSerializable(typeof(TrafficSeries))]
+[JsonSerializable(typeof(ServiceMap))]
+[JsonSerializable(typeof(TrafficBreakdown))]
+[JsonSerializable(typeof(TappedRequest))]
+[JsonSerializable(typeof(TapEnd))]
+[JsonSerializable(typeof(RehearsalRequest))]
+[JsonSerializable(typeof(RehearsalReport))]
+[JsonSerializable(typeof(IntentionSuggestions))]
+[JsonSerializable(typeof(IReadOnlyList<DeliveredSecret>))]
 public sealed partial class MeshJson : JsonSerializerContext;

@@ -1,0 +1,19 @@
+using Konsul.Mesh.Contracts.Routes;
+
+namespace Konsul.Mesh.Contracts.Proxies;
+
+/// <summary>The route that shows connected proxies.</summary>
+public static class ProxyRoutes
+{
+    public static readonly MeshRoute List = new("GET", "/v1/mesh/proxies", "listProxies")
+    {
+        Summary = "Lists the proxies that are connected to any reachable server of the datacenter, sorted by ID.",
+        Permission = "A proxy is listed if the token has `node:read` and `service:read` on it. With `proxy`, the token also needs to "
+            + "read the whole namespace, or `service:write` on the service.",
+        Parameters =
+        [
+            new("proxy", "Only the proxies with this ID are listed, with the versions of their resources."),
+        ],
+        Response = MeshJson.Default.IReadOnlyListProxyConnection,
+    };
+}
