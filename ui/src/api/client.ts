@@ -1,5 +1,7 @@
 import { storedValue } from '../lib/storage';
 import { chosenDatacenter } from '../lib/url';
+import type { ErrorCode } from './mesh.generated';
+import { errorCodeOf } from './olderServers';
 
 export const token = storedValue('sessionStorage', 'konsul.token');
 
@@ -8,19 +10,21 @@ export const tokenEvents = new EventTarget();
 
 export class ApiError extends Error {
   /** The status is 0 if the server could not be reached. */
-  constructor(readonly status: number, message: string) {
+  constructor(readonly status: number, message: string, readonly code?: ErrorCode) {
     super(message);
   }
 }
 
 export const hasStatus = (error: unknown, status: number) => error instanceof ApiError && error.status === status;
 
+export const hasCode = (error: unknown, code: ErrorCode) => error instanceof ApiError && error.code === code;
+
 export const toError = (error: unknown) => (error instanceof Error ? error : new Error(String(error)));
 
-export const isUnreachable = (error: Error) => hasStatus(error, 500) && error.message.startsWith('No path to datacenter');
+export const isUnreachable = (error: Error) => hasCode(error, 'datacenter-unreachable');
 
 /** The server predates the endpoint. */
-export const isUnsupported = (error: unknown) => hasStatus(error, 404) && toError(error).message.startsWith('Invalid URL path');
+export const isUnsupported = (error: unknown) => hasCode(error, 'unknown-route');
 
 export const selfUrl = '/v1/acl/token/self';
 export const datacentersUrl = '/v1/catalog/datacenters';
@@ -42,14 +46,15 @@ export async function request(url: string, init: RequestInit = {}, secret = toke
   if (response.ok) return response;
 
   const message = (await response.text()).trim() || `HTTP ${response.status}`;
-  if (response.status === 403 && message.endsWith('ACL not found') && secret && secret === token.get()) {
+  const code = (response.headers.get('X-Konsul-Error-Code') as ErrorCode | null) ?? errorCodeOf(response.status, message);
+  if (code === 'unknown-token' && secret && secret === token.get()) {
     // A local token is unknown in other datacenters, so only this server's own answer ends the session.
     if (url === selfUrl) tokenEvents.dispatchEvent(new Event('rejected'));
     else if (await request(selfUrl, { signal: init.signal }).catch(() => null)) {
       throw new ApiError(403, 'Your token is not valid in the datacenter that handles this request.');
     }
   }
-  throw new ApiError(response.status, message);
+  throw new ApiError(response.status, message, code);
 }
 
 export async function get<T>(url: string, signal?: AbortSignal): Promise<T> {

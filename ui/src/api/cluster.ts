@@ -1,3 +1,4 @@
+import type { ProxyConnection } from './mesh.generated';
 export interface Server {
   ID: string;
   Name: string;
@@ -42,15 +43,7 @@ export interface CaRotation {
   Retiring: { RootID: string; TrustedUntil: string }[];
 }
 
-export interface Proxy {
-  ProxyID: string;
-  Node: string;
-  Service: string;
-  ConnectedSince: string;
-  Resources: { Type: string; Sent: number; Acked: number; Nacked: number; LastNackError: string }[];
-}
-
-export function syncState({ Resources }: Proxy) {
+export function syncState({ Resources }: ProxyConnection) {
   if (Resources.some((type) => type.LastNackError)) return 'rejected';
   return Resources.some((type) => type.Sent > type.Acked + type.Nacked) ? 'stale' : 'synced';
 }

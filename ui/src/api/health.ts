@@ -1,7 +1,8 @@
-import { successStatus, type MapEdge, type MapNode, type Rates, type ServiceMap } from './traffic';
+import type { CallRates, MapEdge, MapNode, ServiceMap } from './mesh.generated';
+import { successStatus } from './traffic';
 
 /** The share of the admitted calls that succeeded, from counts or rates. */
-export function successRate(parts: Rates[]): number | null {
+export function successRate(parts: CallRates[]): number | null {
   const admitted = parts.reduce((sum, part) => sum + part.Requests + part.Connections - part.Denied, 0);
   // Rates have four decimals.
   return admitted > 0.0002 ? Math.max(0, 1 - parts.reduce((sum, part) => sum + part.Errors, 0) / admitted) : null;
@@ -11,7 +12,7 @@ export const isFailing = (ratio: number | null): ratio is number => ratio !== nu
 
 /** The groups of edges with too many errors, worst first. Unlike a service's own figures, edges include calls that never arrived. */
 export function failingCalls(edges: MapEdge[], key = (edge: MapEdge) => JSON.stringify([edge.Source, edge.Destination])) {
-  const groups = new Map<string, { edge: MapEdge; parts: Rates[] }>();
+  const groups = new Map<string, { edge: MapEdge; parts: CallRates[] }>();
   for (const edge of edges) {
     const group = groups.get(key(edge)) ?? { edge, parts: [] };
     group.parts.push(edge.Stats);

@@ -1,36 +1,19 @@
 import { withParams, type Params } from '../lib/url';
 import { serviceUrl, settingsOf, type ConfigEntry } from './catalog';
-import { get, hasStatus, isUnsupported, post, toError } from './client';
+import { get, hasCode, hasStatus, isUnsupported, post } from './client';
+import type { EntryRevision, RevisionSummary } from './mesh.generated';
 
-export interface EntryChange {
-  Kind: string;
-  /** Qualified. */
-  Name: string;
-  /** 0 in a secondary datacenter. */
-  Revision: number;
-  Index: number;
-  /** Null if the entry is older than its history. */
-  Time: string | null;
-  Actor: string;
-  ActorName: string;
-  RevisionName: string;
-  Action: 'create' | 'update' | 'delete';
-  Reason: string;
-  Rollout: string;
-}
+export type TimedChange = RevisionSummary & { Time: string };
 
-export type TimedChange = EntryChange & { Time: string };
-
-export interface Revision extends EntryChange {
-  /** Null for a deletion. */
+/** The contract leaves the content of a config entry open. */
+export interface Revision extends Omit<EntryRevision, 'Entry'> {
   Entry: ConfigEntry | null;
 }
 
 export const changesUrl = (params: Params) => withParams('/v1/mesh/changes', params);
 
 /** This server, or another of its cluster, is too old to keep a history. */
-export const lacksHistory = (error: unknown) =>
-  isUnsupported(error) || (hasStatus(error, 503) && toError(error).message.includes('config_history'));
+export const lacksHistory = (error: unknown) => isUnsupported(error) || hasCode(error, 'feature-unavailable');
 
 /** Newest first. */
 export const readHistory = (kind: string, name: string, signal?: AbortSignal) =>

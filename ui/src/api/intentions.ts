@@ -3,7 +3,7 @@ import { withParams } from '../lib/url';
 import { serviceUrl, type ConfigEntry } from './catalog';
 import { send } from './client';
 import { entryText, lacksHistory, readHistory } from './history';
-import type { TrafficWindow } from './traffic';
+import type { ChangedCalls, IntentionSuggestions, RehearsalReport } from './mesh.generated';
 
 export type Action = 'allow' | 'deny';
 
@@ -42,45 +42,18 @@ export interface Change {
   entry: IntentionsEntry;
 }
 
-export type Verdict = Action | 'undetermined';
+export type Verdict = ChangedCalls['Before'];
 
-export interface ChangedCall {
-  Source: string;
-  Destination: string;
-  Protocol: string;
-  Method: string;
-  Path: string;
-  PathIsPrefix: boolean;
-  Count: number;
-  LastSeen: string;
-  Before: Verdict;
-  After: Verdict;
-  Effect: 'deny' | 'may-deny' | 'allow' | 'may-allow';
-  Reason: string;
-}
-
-export interface RehearsalResult {
-  Window: TrafficWindow;
-  Observed: number;
-  Unchanged: number;
-  Changes: ChangedCall[];
-  /** How many of the changes deny, or may deny. */
-  Denied: number;
-  Notes: string[];
-}
-
-export interface Suggestion {
-  Window: TrafficWindow;
+/** The contract leaves the content of a config entry open. */
+export interface Suggestion extends Omit<IntentionSuggestions, 'Entries'> {
   Entries: IntentionsEntry[];
-  Notes: string[];
-  Skipped: { Source: string; Destination: string; Reason: string }[];
 }
 
 export const intentionsUrl = (ns: string) => withParams('/v1/config/service-intentions', { ns });
 
 const deletes = (change: Change) => change.entry.Sources.length === 0;
 
-export const rehearse = (changes: Change[], defaultDeny: boolean) => send<RehearsalResult>('POST', '/v1/mesh/intentions/rehearse', {
+export const rehearse = (changes: Change[], defaultDeny: boolean) => send<RehearsalReport>('POST', '/v1/mesh/intentions/rehearse', {
   Entries: changes.filter((change) => !deletes(change)).map((change) => change.entry),
   Delete: changes.filter(deletes).map((change) => change.destination),
   DefaultPolicy: defaultDeny ? 'deny' : undefined,

@@ -1,4 +1,5 @@
-import type { EntryChange, TimedChange } from '../api/history';
+import type { TimedChange } from '../api/history';
+import type { RevisionSummary } from '../api/mesh.generated';
 import { entryHref, rolloutHref } from '../lib/router';
 import { clock, plural } from '../lib/format';
 import { Badge } from './Status';
@@ -7,17 +8,17 @@ import { Time } from './Time';
 
 const verbs = { create: 'Created', update: 'Updated', delete: 'Deleted' };
 
-export const changeKey = ({ Kind, Name, Index }: EntryChange) => `${Kind} ${Name} ${Index}`;
+export const changeKey = ({ Kind, Name, Index }: RevisionSummary) => `${Kind} ${Name} ${Index}`;
 
-export const changeHref = ({ Kind, Name, Revision }: EntryChange) => entryHref(Kind, Name, { revision: Revision || null });
+export const changeHref = ({ Kind, Name, Revision }: RevisionSummary) => entryHref(Kind, Name, { revision: Revision || null });
 
 /** "Updated by deploy bot". There is no actor without ACLs, and no description of the token without acl:read. */
-export const authorship = ({ Action, Actor, ActorName }: EntryChange) =>
+export const authorship = ({ Action, Actor, ActorName }: RevisionSummary) =>
   Actor ? `${verbs[Action]} by ${ActorName || `token ${Actor.slice(0, 8)}`}` : verbs[Action];
 
 export const describe = (change: TimedChange) => `${change.Kind} ${change.Name} · ${authorship(change)} at ${clock(change.Time)}`;
 
-export function ChangeNote({ change: { RevisionName, Reason, Rollout } }: { change: EntryChange }) {
+export function ChangeNote({ change: { RevisionName, Reason, Rollout } }: { change: RevisionSummary }) {
   return RevisionName || Reason || Rollout ? (
     <span class="inline">
       {RevisionName && <Badge><span class="truncate" title={RevisionName}>{RevisionName}</span></Badge>}

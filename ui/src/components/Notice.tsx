@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { hasStatus, isUnreachable, isUnsupported } from '../api/client';
-import type { TrafficWindow } from '../api/traffic';
+import type { ObservedWindow } from '../api/mesh.generated';
 import type { Query } from '../api/useQuery';
 import { count, plural } from '../lib/format';
 import { Icon } from './Icon';
@@ -51,7 +51,7 @@ export const PartialList = () => <Notice status="info">This list omits what your
 const maxGaps = 20;
 
 /** What the traffic figures do not cover. */
-export function Gaps({ window: { Gaps: gaps }, open }: { window: TrafficWindow; open?: boolean }) {
+export function Gaps({ window: { Gaps: gaps }, open }: { window: ObservedWindow; open?: boolean }) {
   return gaps.length === 0 ? null : (
     <details class="gaps" open={open}>
       <summary><Icon name="warning" />{plural(gaps.length, 'gap')} in the observed traffic</summary>

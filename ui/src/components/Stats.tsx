@@ -1,4 +1,5 @@
-import { successStatus, type Stats } from '../api/traffic';
+import type { CallStats } from '../api/mesh.generated';
+import { successStatus } from '../api/traffic';
 import { serviceHref } from '../lib/router';
 import { count, latency, none, percent, rate } from '../lib/format';
 import { isExternalHost } from '../lib/names';
@@ -12,24 +13,25 @@ export function ServiceLink({ name }: { name: string }) {
   return <a class="name" href={serviceHref(name)}>{name}</a>;
 }
 
-export function SuccessRate({ stats: { SuccessRate: ratio } }: { stats: Stats }) {
+export function SuccessRate({ stats: { SuccessRate: ratio } }: { stats: CallStats }) {
   if (ratio === null) return <>{none}</>;
   return successStatus(ratio) === 'ok' ? <>{percent(ratio)}</> : <Status status={successStatus(ratio)}>{percent(ratio)}</Status>;
 }
 
-export const Denied = ({ stats }: { stats: Stats }) =>
+export const Denied = ({ stats }: { stats: CallStats }) =>
   stats.Denied > 0 ? <Badge tone="error" icon="deny">{count(stats.Denied)}</Badge> : <>{none}</>;
 
 /** Requests per second, or the number of connections for plain TCP. */
-export function throughput({ Requests, RequestsPerSecond, Connections, OpenConnections }: Stats) {
+export function throughput({ Requests, RequestsPerSecond, Connections, OpenConnections }: CallStats) {
   if (Requests > 0) return `${rate(RequestsPerSecond)} rps`;
-  return Connections + OpenConnections > 0 ? `${count(Math.max(Connections, OpenConnections))} conn` : none;
+  const connections = Math.max(Connections, OpenConnections ?? 0);
+  return connections > 0 ? `${count(connections)} conn` : none;
 }
 
-const latencyColumn = (header: string, field: `LatencyP${50 | 95 | 99}Ms`): Column<{ Stats: Stats }> =>
+const latencyColumn = (header: string, field: `LatencyP${50 | 95 | 99}Ms`): Column<{ Stats: CallStats }> =>
   ({ header, numeric: true, optional: true, sort: (row) => row.Stats[field], cell: (row) => latency(row.Stats[field]) });
 
-export const statColumns: Column<{ Stats: Stats }>[] = [
+export const statColumns: Column<{ Stats: CallStats }>[] = [
   { header: 'Rate', numeric: true, sort: (row) => row.Stats.RequestsPerSecond, cell: (row) => throughput(row.Stats) },
   { header: 'Success', numeric: true, sort: (row) => row.Stats.SuccessRate, cell: (row) => <SuccessRate stats={row.Stats} /> },
   latencyColumn('p50', 'LatencyP50Ms'),
@@ -54,7 +56,7 @@ const flagMeanings: Record<string, string | undefined> = {
   NI: 'The proxy has no certificate',
 };
 
-export function Flags({ stats }: { stats: Stats }) {
+export function Flags({ stats }: { stats: CallStats }) {
   const flags = Object.entries(stats.Flags);
   return flags.length === 0 ? null : (
     <ul class="flags">

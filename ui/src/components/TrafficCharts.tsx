@@ -1,7 +1,8 @@
 import { get } from '../api/client';
 import { successRate } from '../api/health';
 import { changesUrl, lacksHistory, type TimedChange } from '../api/history';
-import { isIdle, pointTimes, seriesUrl, type Rates, type Series, type Stats } from '../api/traffic';
+import type { CallRates, CallStats, TrafficSeries } from '../api/mesh.generated';
+import { isIdle, pointTimes, seriesUrl } from '../api/traffic';
 import { useApi, useQuery } from '../api/useQuery';
 import { useScope } from '../lib/router';
 import { count, latency, none, percent, rate } from '../lib/format';
@@ -14,13 +15,14 @@ import { SuccessRate } from './Stats';
 
 const maxChanges = 100;
 
-const deniedShare = ({ Requests, Connections, Denied }: Rates) =>
+const deniedShare = ({ Requests, Connections, Denied }: CallRates) =>
   Requests + Connections > 0 ? Math.min(1, Denied / (Requests + Connections)) : null;
 
-function Charts({ series, total, changes }: { series: Series; total?: Stats; changes: TimedChange[] }) {
+function Charts({ series, total, changes }: { series: TrafficSeries; total?: CallStats; changes: TimedChange[] }) {
   const { Points } = series;
   const times = pointTimes(series);
-  const line = (label: string, color: Line['color'], value: (stats: Stats, rates: Rates) => number | null, style?: Partial<Line>): Line =>
+  type Value = (stats: CallStats, rates: CallRates) => number | null;
+  const line = (label: string, color: Line['color'], value: Value, style?: Partial<Line>): Line =>
     ({ label, color, values: Points.map(({ Stats, PerSecond }) => (Stats && PerSecond ? value(Stats, PerSecond) : null)), ...style });
   const denied = total && total.Denied > 0 ? `${count(total.Denied)} denied` : undefined;
   return (
@@ -50,7 +52,7 @@ function Charts({ series, total, changes }: { series: Series; total?: Stats; cha
 
 /** The series over `span`, and the total of the same calls in `window`. */
 async function load(scope: Params, span: string, window: string, signal: AbortSignal) {
-  const read = (length: string) => get<Series>(seriesUrl({ ...scope, window: length }), signal);
+  const read = (length: string) => get<TrafficSeries>(seriesUrl({ ...scope, window: length }), signal);
   const [series, recent] = await Promise.all([read(span), window === span ? null : read(window)]);
   return { series, total: (recent ?? series).Total };
 }
@@ -59,7 +61,7 @@ async function load(scope: Params, span: string, window: string, signal: AbortSi
  * Rate, success and latency of the calls to one service, or of all calls. The charts cover at least five minutes. `fallback` stands in for
  * the total on an older server; it is the sum of the listed services, without calls to peers, other hosts and other namespaces.
  */
-export function TrafficCharts({ service, fallback }: { service?: string; fallback?: Stats }) {
+export function TrafficCharts({ service, fallback }: { service?: string; fallback?: CallStats }) {
   const { ns, window } = useScope();
   const scope = service ? { to: service } : { ns };
   const span = window === '1m' ? '5m' : window;

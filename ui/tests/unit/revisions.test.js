@@ -23,6 +23,12 @@ test('a rollback offers neither a rejected revision nor a canary’s step', () =
   }
 });
 
+test('the server’s field outranks the reason that older servers are recognized by', () => {
+  const [newest, ...older] = history(['a'], guarded('b'), ['a', 'r', 'another wording']);
+  const revisions = [{ ...newest, UndoesRollout: true }, ...older];
+  assert.equal(isUndone(revisions[1], revisions), true);
+});
+
 test('only what a rollout took back is undone', () => {
   const revisions = history(['10', 'p', 'canary at 10%'], ['100', 'p', 'canary at 100%'], guarded('b'), reverted('100'));
   assert.deepEqual(revisions.filter((revision) => isUndone(revision, revisions)).map(({ Revision }) => Revision), [3]);

@@ -1,6 +1,7 @@
 import { kubernetesOwner, type ConfigEntry } from '../../api/catalog';
-import { get, hasStatus, list, toError } from '../../api/client';
-import { changesUrl, type EntryChange } from '../../api/history';
+import { get, hasCode, list, toError } from '../../api/client';
+import { changesUrl } from '../../api/history';
+import type { RevisionSummary } from '../../api/mesh.generated';
 import { qualify } from '../../lib/names';
 import { withParams } from '../../lib/url';
 
@@ -16,11 +17,11 @@ export interface EntryRow {
   kind: string;
   name: string;
   state: '' | 'deleted' | 'kubernetes';
-  change?: EntryChange;
+  change?: RevisionSummary;
 }
 
 /** Joins the entries with their last changes and adds the deleted ones. Like `changes`, the result is newest first. */
-function toRows(entries: ConfigEntry[], changes: EntryChange[]): EntryRow[] {
+function toRows(entries: ConfigEntry[], changes: RevisionSummary[]): EntryRow[] {
   const last = new Map(changes.toReversed().map((change) => [`${change.Kind} ${change.Name}`, change]));
   const rows = new Map<string, EntryRow>();
   for (const [key, change] of last) {
@@ -36,11 +37,11 @@ function toRows(entries: ConfigEntry[], changes: EntryChange[]): EntryRow[] {
 export async function loadEntries(ns: string, signal: AbortSignal) {
   const ofKind = (kind: string) => list<ConfigEntry>(withParams(`/v1/config/${kind}`, { ns }), signal).catch((error: unknown) => {
     // An older server lacks some kinds.
-    if (hasStatus(error, 400) && toError(error).message.startsWith('invalid config entry kind')) return { items: [], partial: false };
+    if (hasCode(error, 'unknown-config-kind')) return { items: [], partial: false };
     throw error;
   });
   const [history, ...lists] = await Promise.all([
-    get<EntryChange[]>(changesUrl({ ns, limit: maxChanges }), signal).catch(toError), ...kinds.map(ofKind),
+    get<RevisionSummary[]>(changesUrl({ ns, limit: maxChanges }), signal).catch(toError), ...kinds.map(ofKind),
   ]);
   const [changes, historyError] = history instanceof Error ? [[], history] : [history, undefined];
   return {

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { toError } from '../../api/client';
-import { apply, rehearse, type Change, type ChangedCall, type RehearsalResult } from '../../api/intentions';
+import { apply, rehearse, type Change } from '../../api/intentions';
+import type { ChangedCalls, RehearsalReport } from '../../api/mesh.generated';
 import { useAction } from '../../api/useQuery';
 import { Prose } from '../../components/Command';
 import { Checkbox } from '../../components/Form';
@@ -12,10 +13,10 @@ import { Time } from '../../components/Time';
 import { clock, count, duration, plural } from '../../lib/format';
 import { VerdictBadge } from './IntentionTable';
 
-const request = ({ Method, Path, PathIsPrefix, Protocol }: ChangedCall) =>
+const request = ({ Method, Path, PathIsPrefix, Protocol }: ChangedCalls) =>
   Method || Path ? `${Method} ${Path}${PathIsPrefix ? '*' : ''}` : `all ${Protocol}`;
 
-const columns: Column<ChangedCall>[] = [
+const columns: Column<ChangedCalls>[] = [
   { header: 'Source', cell: (call) => <span class="name">{call.Source}</span> },
   { header: 'Destination', cell: (call) => <span class="name">{call.Destination}</span> },
   { header: 'Calls', cell: (call) => <code class="wrap">{request(call)}</code> },
@@ -32,8 +33,8 @@ const columns: Column<ChangedCall>[] = [
   { header: 'Reason', optional: true, cell: (call) => <span class="muted wrap">{call.Reason}</span> },
 ];
 
-function Verdict({ result: { Window, Observed, Changes } }: { result: RehearsalResult }) {
-  const total = (effect: ChangedCall['Effect']) => Changes.reduce((sum, call) => sum + (call.Effect === effect ? call.Count : 0), 0);
+function Verdict({ result: { Window, Observed, Changes } }: { result: RehearsalReport }) {
+  const total = (effect: ChangedCalls['Effect']) => Changes.reduce((sum, call) => sum + (call.Effect === effect ? call.Count : 0), 0);
   const effects = ([['deny', 'would be denied'], ['may-deny', 'may be denied'], ['allow', 'would be newly allowed'],
     ['may-allow', 'may be newly allowed']] as const).filter(([effect]) => total(effect) > 0);
   const title = effects.map(([effect, text]) => `${plural(total(effect), 'call')} ${text}`).join(', ');
@@ -66,7 +67,7 @@ interface RehearsalProps {
 /** Apply is available only for exactly the changes that were last rehearsed. */
 export function Rehearsal({ changes, readOnly, onApplied, onReload, ...props }: RehearsalProps) {
   const [defaultDeny, setDefaultDeny] = useState(props.defaultDeny ?? false);
-  const [last, setLast] = useState<{ subject: string; result: RehearsalResult }>();
+  const [last, setLast] = useState<{ subject: string; result: RehearsalReport }>();
   const [rehearsing, applying] = [useAction(), useAction()];
   const subject = JSON.stringify([changes, defaultDeny]);
   const result = last?.subject === subject ? last.result : undefined;

@@ -1,5 +1,6 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { isIdle, type MapNode, type ServiceMap } from '../../api/traffic';
+import type { MapNode, ServiceMap } from '../../api/mesh.generated';
+import { isIdle } from '../../api/traffic';
 import { theme } from '../../lib/theme';
 import { Icon, IconButton } from '../../components/Icon';
 import { throughput } from '../../components/Stats';

@@ -1,8 +1,8 @@
 import { useContext, useMemo, useState } from 'preact/hooks';
 import { withCallHealth } from '../../api/health';
-import type { ServiceMap } from '../../api/traffic';
 import { useApi, useQuery } from '../../api/useQuery';
 import { Directory } from '../../api/directory';
+import type { ServiceMap } from '../../api/mesh.generated';
 import { href, navigate, route, serviceHref, setParams, useScope } from '../../lib/router';
 import { Empty, NoServices } from '../../components/Empty';
 import { Form, Segmented, ServiceField } from '../../components/Form';

@@ -1,4 +1,4 @@
-import type { MapEdge, MapNode, ServiceMap } from '../../api/traffic';
+import type { MapEdge, MapNode, ServiceMap } from '../../api/mesh.generated';
 import { statColumns } from '../../components/Stats';
 import { healthOutcome, Status } from '../../components/Status';
 import { Table, type Column } from '../../components/Table';

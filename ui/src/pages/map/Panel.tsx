@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { MapEdge, MapNode, ServiceMap, Stats } from '../../api/traffic';
+import type { CallStats, MapEdge, MapNode, ServiceMap } from '../../api/mesh.generated';
 import { editorHref, href, serviceHref } from '../../lib/router';
 import { Icon, IconButton } from '../../components/Icon';
 import { Notice } from '../../components/Notice';
@@ -21,7 +21,7 @@ interface PanelProps {
 const maxPeers = 30;
 const tones = { critical: 'error', denied: 'error', failing: 'warning', healthy: '', idle: '' } as const;
 
-function Figures({ stats }: { stats: Stats }) {
+function Figures({ stats }: { stats: CallStats }) {
   return (
     <>
       <Facts facts={{

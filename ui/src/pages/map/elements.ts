@@ -1,5 +1,5 @@
 import type { ElementDefinition } from 'cytoscape';
-import type { MapEdge, MapNode, Stats } from '../../api/traffic';
+import type { CallStats, MapEdge, MapNode } from '../../api/mesh.generated';
 import type { Layout } from './layout';
 import { edgeId, edgeLabel, edgeState, type Selection } from './model';
 
@@ -8,7 +8,7 @@ export const elementId = (selection: NonNullable<Selection>) =>
   'node' in selection ? JSON.stringify([selection.node]) : edgeId({ Source: selection.from, Destination: selection.to });
 
 /** The order of magnitude of the traffic, from 0 to 4. Whole steps keep small changes of the rate from restyling an element. */
-const weight = (stats: Stats) => Math.min(4, Math.round(Math.log10(1 + stats.RequestsPerSecond + stats.OpenConnections)));
+const weight = (stats: CallStats) => Math.min(4, Math.round(Math.log10(1 + stats.RequestsPerSecond + (stats.OpenConnections ?? 0))));
 
 export function nodeElement({ ID, Label, Kind, Health, Services, Stats }: MapNode, { positions }: Layout): ElementDefinition {
   const selection = { node: ID };

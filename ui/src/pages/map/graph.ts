@@ -1,5 +1,5 @@
 import cytoscape, { type ElementDefinition, type EventObjectEdge, type EventObjectNode } from 'cytoscape';
-import type { MapEdge, ServiceMap } from '../../api/traffic';
+import type { MapEdge, ServiceMap } from '../../api/mesh.generated';
 import { curve } from './curve';
 import { edgeElement, elementId, nodeElement } from './elements';
 import { uncoverLabel } from './labels';

@@ -1,5 +1,6 @@
 import { isFailing } from '../../api/health';
-import { isIdle, successStatus, type MapEdge, type ServiceMap, type Stats } from '../../api/traffic';
+import type { CallStats, MapEdge, ServiceMap } from '../../api/mesh.generated';
+import { isIdle, successStatus } from '../../api/traffic';
 import { throughput } from '../../components/Stats';
 import { count, percent } from '../../lib/format';
 
@@ -14,7 +15,7 @@ export function isSelected({ Source, Destination }: MapEdge, selection: Selectio
 }
 
 /** Errors have the same two levels as on nodes and in tables. */
-export function edgeState(stats: Stats) {
+export function edgeState(stats: CallStats) {
   if (successStatus(stats.SuccessRate ?? 1) === 'error') return 'critical';
   if (stats.Denied > 0) return 'denied';
   if (isFailing(stats.SuccessRate)) return 'failing';
@@ -22,7 +23,7 @@ export function edgeState(stats: Stats) {
 }
 
 /** An edge has one color, so with both errors and denials the label names each, on a line of its own. */
-export function edgeLabel(stats: Stats) {
+export function edgeLabel(stats: CallStats) {
   const problems = [];
   if (isFailing(stats.SuccessRate)) problems.push(`${percent(1 - stats.SuccessRate)} errors`);
   if (stats.Denied > 0) problems.push(`${count(stats.Denied)} denied`);

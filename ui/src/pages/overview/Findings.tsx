@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
-import type { CheckReport, Finding } from '../../api/diagnostics';
 import { failingCalls } from '../../api/health';
-import { successStatus, type Edge } from '../../api/traffic';
+import type { CheckFinding, EdgeTraffic, MeshCheckReport } from '../../api/mesh.generated';
+import { successStatus } from '../../api/traffic';
 import { useApi, type Query } from '../../api/useQuery';
 import { Code, Fix, Prose } from '../../components/Command';
 import { Empty } from '../../components/Empty';
@@ -10,7 +10,7 @@ import { Card } from '../../components/Page';
 import { Status } from '../../components/Status';
 import { count, percent, plural, shellWord } from '../../lib/format';
 
-const callFindings = (edges: Edge[]) => failingCalls(edges).map(({ Source, Destination, ratio }): Finding => ({
+const callFindings = (edges: EdgeTraffic[]) => failingCalls(edges).map(({ Source, Destination, ratio }): CheckFinding => ({
   Status: successStatus(ratio),
   Subject: `${Source || 'Outside the mesh'} → ${Destination}`,
   Message: `${percent(1 - ratio)} of the calls failed in this time window.`,
@@ -21,10 +21,10 @@ const callFindings = (edges: Edge[]) => failingCalls(edges).map(({ Source, Desti
 }));
 
 interface FindingsProps {
-  edges: Query<{ Edges: Edge[] }>;
+  edges: Query<{ Edges: EdgeTraffic[] }>;
 }
 
-function Report({ report: { Checks }, edges }: FindingsProps & { report: CheckReport }) {
+function Report({ report: { Checks }, edges }: FindingsProps & { report: MeshCheckReport }) {
   const [limit, setLimit] = useState(5);
   const findings = Checks
     .flatMap((check) => check.Findings)
@@ -70,7 +70,7 @@ function Report({ report: { Checks }, edges }: FindingsProps & { report: CheckRe
 }
 
 export function Findings({ edges }: FindingsProps) {
-  const query = useApi<CheckReport>('/v1/mesh/check', 15_000);
+  const query = useApi<MeshCheckReport>('/v1/mesh/check', 15_000);
   return (
     <Card title="Findings" actions={<Code>konsulctl check</Code>}>
       <Loaded query={query}>{(report) => <Report report={report} edges={edges} />}</Loaded>

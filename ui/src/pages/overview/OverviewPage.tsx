@@ -1,4 +1,5 @@
-import { isIdle, type Edge, type ServiceList, type ServiceTraffic } from '../../api/traffic';
+import type { EdgeTrafficReport, ServiceTraffic, ServiceTrafficReport } from '../../api/mesh.generated';
+import { isIdle } from '../../api/traffic';
 import { useApi } from '../../api/useQuery';
 import { href, useScope } from '../../lib/router';
 import { Empty, NoServices } from '../../components/Empty';
@@ -26,8 +27,8 @@ const topServices = (services: ServiceTraffic[]) => services
 
 export function OverviewPage() {
   const scope = useScope();
-  const services = useApi<ServiceList>(withParams('/v1/mesh/traffic/services', scope));
-  const edges = useApi<{ Edges: Edge[] }>(withParams('/v1/mesh/traffic/edges', scope), 15_000);
+  const services = useApi<ServiceTrafficReport>(withParams('/v1/mesh/traffic/services', scope));
+  const edges = useApi<EdgeTrafficReport>(withParams('/v1/mesh/traffic/edges', scope), 15_000);
   return (
     <Page title="Overview" actions={<a class="button" href={href('map')}><Icon name="map" />Open the map</a>}>
       <Tiles services={services} edges={edges.data?.Edges ?? []} />

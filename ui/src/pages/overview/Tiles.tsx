@@ -1,7 +1,8 @@
-import { expiryStatus, syncState, type CaRoots, type ClusterState, type Proxy } from '../../api/cluster';
+import { expiryStatus, syncState, type CaRoots, type ClusterState } from '../../api/cluster';
 import type { Outcome } from '../../api/diagnostics';
 import { failingCalls } from '../../api/health';
-import { successStatus, type Edge, type ServiceList } from '../../api/traffic';
+import type { EdgeTraffic, ProxyConnection, ServiceTrafficReport } from '../../api/mesh.generated';
+import { successStatus } from '../../api/traffic';
 import { useApi, type Query } from '../../api/useQuery';
 import { href } from '../../lib/router';
 import { Icon, type IconName } from '../../components/Icon';
@@ -28,7 +29,7 @@ function Tile<T>(props: { title: string; icon: IconName; path: string; query: Qu
   );
 }
 
-function services({ Services }: ServiceList, edges: Edge[]): Summary {
+function services({ Services }: ServiceTrafficReport, edges: EdgeTraffic[]): Summary {
   const degraded = Services.filter((service) => service.Healthy < service.Instances).length;
   const value = count(Services.length);
   if (Services.length === 0) return { value, status: 'skipped', detail: 'None registered' };
@@ -38,7 +39,7 @@ function services({ Services }: ServiceList, edges: Edge[]): Summary {
   return { value, status: 'warning', detail: `${count(degraded)} with failing instances` };
 }
 
-function proxies(all: Proxy[]): Summary {
+function proxies(all: ProxyConnection[]): Summary {
   const [rejected, stale] = ['rejected', 'stale'].map((state) => all.filter((proxy) => syncState(proxy) === state).length);
   const value = `${count(all.filter((proxy) => syncState(proxy) === 'synced').length)} / ${count(all.length)}`;
   if (rejected) return { value, status: 'error', detail: `${count(rejected)} rejected an update` };
@@ -60,11 +61,12 @@ function authority({ Roots }: CaRoots): Summary {
   return { value: relative(root.NotAfter), status: expiryStatus(root), detail: `On ${root.NotAfter.slice(0, 10)}` };
 }
 
-export function Tiles(props: { services: Query<ServiceList>; edges: Edge[] }) {
+export function Tiles(props: { services: Query<ServiceTrafficReport>; edges: EdgeTraffic[] }) {
   return (
     <div class="grid four">
       <Tile title="Services" icon="service" path="services" query={props.services} summarize={(list) => services(list, props.edges)} />
-      <Tile title="Proxies in sync" icon="proxy" path="proxies" query={useApi<Proxy[]>('/v1/mesh/proxies', 10_000)} summarize={proxies} />
+      <Tile title="Proxies in sync" icon="proxy" path="proxies" query={useApi<ProxyConnection[]>('/v1/mesh/proxies', 10_000)}
+        summarize={proxies} />
       <Tile title="Healthy servers" icon="server" path="cluster" query={useApi<ClusterState>('/v1/operator/autopilot/state')}
         summarize={servers} />
       <Tile title="CA root expires" icon="certificate" path="cluster" query={useApi<CaRoots>('/v1/connect/ca/roots', 60_000)}

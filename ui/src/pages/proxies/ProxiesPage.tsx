@@ -1,4 +1,5 @@
-import { syncState, type Proxy } from '../../api/cluster';
+import { syncState } from '../../api/cluster';
+import type { ProxyConnection } from '../../api/mesh.generated';
 import { useApi } from '../../api/useQuery';
 import { useScope } from '../../lib/router';
 import { Empty, NoMatch } from '../../components/Empty';
@@ -18,7 +19,7 @@ const states = {
   synced: <Status status="ok">Synced</Status>,
 };
 
-function Updates({ proxy: { Resources } }: { proxy: Proxy }) {
+function Updates({ proxy: { Resources } }: { proxy: ProxyConnection }) {
   const total = (field: 'Sent' | 'Acked') => count(Resources.reduce((sum, type) => sum + type[field], 0));
   return (
     <>
@@ -31,7 +32,7 @@ function Updates({ proxy: { Resources } }: { proxy: Proxy }) {
   );
 }
 
-const columns: Column<Proxy>[] = [
+const columns: Column<ProxyConnection>[] = [
   { header: 'Proxy', sort: (proxy) => proxy.ProxyID, cell: (proxy) => <span class="name">{proxy.ProxyID}</span> },
   { header: 'Status', sort: syncState, cell: (proxy) => states[syncState(proxy)] },
   { header: 'Service', sort: (proxy) => proxy.Service, cell: (proxy) => <ServiceLink name={proxy.Service} /> },
@@ -47,9 +48,9 @@ const noProxies = (
 );
 
 export function ProxiesPage() {
-  const query = useApi<Proxy[]>('/v1/mesh/proxies');
+  const query = useApi<ProxyConnection[]>('/v1/mesh/proxies');
   const [{ ns }, filter] = [useScope(), useFilter()];
-  const isShown = (proxy: Proxy) => (ns === '*' || split(proxy.Service).Namespace === ns)
+  const isShown = (proxy: ProxyConnection) => (ns === '*' || split(proxy.Service).Namespace === ns)
     && matches(filter, proxy.ProxyID, proxy.Service, proxy.Node, syncState(proxy));
   return (
     <Page title="Proxies" summary="Connected sidecars and gateways, and whether they run the latest configuration"

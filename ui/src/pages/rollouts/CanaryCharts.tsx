@@ -1,8 +1,8 @@
 import { get } from '../../api/client';
 import { successRate } from '../../api/health';
 import { changesUrl, type TimedChange } from '../../api/history';
-import type { Canary, Rollout } from '../../api/rollouts';
-import { pointTimes, seriesUrl, type Rates, type Series, type Stats } from '../../api/traffic';
+import type { CallRates, CallStats, CanaryProgress, RolloutReport, TrafficSeries } from '../../api/mesh.generated';
+import { pointTimes, seriesUrl } from '../../api/traffic';
 import { useQuery } from '../../api/useQuery';
 import { Chart, ChartCard } from '../../components/Chart';
 import { Gaps, Loaded, Notice } from '../../components/Notice';
@@ -13,19 +13,19 @@ const maxSeconds = 3600;
 const minSeconds = 120;
 
 interface Comparison {
-  stable: Series;
-  canary: Series;
+  stable: TrafficSeries;
+  canary: TrafficSeries;
   changes: TimedChange[];
   seconds: number;
 }
 
 interface Metric {
   title: string;
-  value: (stats: Stats, counts: Rates) => number | null;
+  value: (stats: CallStats, counts: CallRates) => number | null;
   format: (value: number) => string;
 }
 
-function errorRate(counts: Rates) {
+function errorRate(counts: CallRates) {
   const success = successRate([counts]);
   return success === null ? null : 1 - success;
 }
@@ -38,27 +38,27 @@ const metrics: Metric[] = [
 
 const secondsSince = (time: string) => (Date.now() - Date.parse(time)) / 1000;
 
-async function load(rollout: Rollout, { Service, Stable, Canary }: Canary, signal: AbortSignal): Promise<Comparison> {
+async function load(rollout: RolloutReport, { Service, Stable, Canary }: CanaryProgress, signal: AbortSignal): Promise<Comparison> {
   const seconds = Math.min(maxSeconds, Math.max(minSeconds, 60 * Math.ceil(secondsSince(rollout.StartedAt) / 60)));
   const window = `${seconds}s`;
-  const series = (subset: string) => get<Series>(seriesUrl({ to: Service, subset, window }), signal);
+  const series = (subset: string) => get<TrafficSeries>(seriesUrl({ to: Service, subset, window }), signal);
   const [stable, canary, changes] = await Promise.all([
     series(Stable), series(Canary), get<TimedChange[]>(changesUrl({ service: Service, ns: '*', window, limit: 100 }), signal),
   ]);
   return { stable, canary, changes, seconds };
 }
 
-function MetricChart({ metric, plan, comparison }: { metric: Metric; plan: Canary; comparison: Comparison }) {
+function MetricChart({ metric, plan, comparison }: { metric: Metric; plan: CanaryProgress; comparison: Comparison }) {
   const { stable, canary, changes } = comparison;
   // The two series are separate responses, so one can have a step that the other lacks.
-  const values = ({ Points }: Series) => {
+  const values = ({ Points }: TrafficSeries) => {
     const byTime = new Map(Points.map((point) => [point.Time, point]));
     return canary.Points.map(({ Time }) => {
       const { Stats, PerSecond } = byTime.get(Time) ?? {};
       return Stats && PerSecond ? metric.value(Stats, PerSecond) : null;
     });
   };
-  const total = ({ Total }: Series) => {
+  const total = ({ Total }: TrafficSeries) => {
     const value = Total ? metric.value(Total, Total) : null;
     return value === null ? none : metric.format(value);
   };
@@ -72,7 +72,7 @@ function MetricChart({ metric, plan, comparison }: { metric: Metric; plan: Canar
   );
 }
 
-function Charts({ rollout, plan }: { rollout: Rollout; plan: Canary }) {
+function Charts({ rollout, plan }: { rollout: RolloutReport; plan: CanaryProgress }) {
   return (
     <Loaded query={useQuery(rollout.ID, (signal) => load(rollout, plan, signal))}>
       {(comparison) => {
@@ -97,7 +97,7 @@ function Charts({ rollout, plan }: { rollout: Rollout; plan: Canary }) {
 }
 
 /** The canary against the stable subset since the rollout began, for as long as the servers have that traffic. */
-export function CanaryCharts({ rollout }: { rollout: Rollout }) {
+export function CanaryCharts({ rollout }: { rollout: RolloutReport }) {
   const isExpired = rollout.EndedAt !== null && secondsSince(rollout.EndedAt) > maxSeconds;
   return rollout.Canary && !isExpired ? <Charts rollout={rollout} plan={rollout.Canary} /> : null;
 }

@@ -1,18 +1,19 @@
 import { hasStatus, type Written } from '../../api/client';
-import { endRollout, type Ending, type Rollout } from '../../api/rollouts';
+import type { RolloutReport } from '../../api/mesh.generated';
+import { endRollout, type Ending } from '../../api/rollouts';
 import { useAction } from '../../api/useQuery';
 import { Dialog } from '../../components/Dialog';
 import { ErrorNotice } from '../../components/Notice';
 import { subject } from './Summary';
 
 interface EndDialogProps {
-  rollout: Rollout;
+  rollout: RolloutReport;
   ending: Ending;
   /** Without a result if the user cancels. */
-  onClose: (result?: Written<Rollout>) => void;
+  onClose: (result?: Written<RolloutReport>) => void;
 }
 
-function effect({ Canary, Entries }: Rollout, ending: Ending) {
+function effect({ Canary, Entries }: RolloutReport, ending: Ending) {
   if (Canary) {
     return ending === 'abort'
       ? `The calls to ${Canary.Service} go where they went before the rollout.`

@@ -1,4 +1,4 @@
-import type { Rollout } from '../../api/rollouts';
+import type { RolloutReport } from '../../api/mesh.generated';
 import { Prose } from '../../components/Command';
 import { Icon } from '../../components/Icon';
 import { Card } from '../../components/Page';
@@ -14,7 +14,7 @@ function Mark({ regressed, passed }: { regressed: boolean; passed: boolean }) {
   return passed ? <Status status="ok" /> : <span class="status"><Icon name="info" label="No regression found" /></span>;
 }
 
-export function Evidence({ rollout }: { rollout: Rollout }) {
+export function Evidence({ rollout }: { rollout: RolloutReport }) {
   const passed = ['passed', 'promoted'].includes(rollout.Status);
   const denials = rollout.PredictedDenials
     .map((call) => `Predicted denial: ${call.Source} → ${call.Destination}, ${plural(call.Count, 'call')}.`);

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { Written } from '../../api/client';
-import { rolloutUrl, type Ending, type Rollout } from '../../api/rollouts';
+import type { RolloutReport } from '../../api/mesh.generated';
+import { rolloutUrl, type Ending } from '../../api/rollouts';
 import { useApi } from '../../api/useQuery';
 import { entryHref, route } from '../../lib/router';
 import { Prose } from '../../components/Command';
@@ -14,10 +15,8 @@ import { EndDialog } from './EndDialog';
 import { Evidence } from './Evidence';
 import { RolloutStatus, state, subject } from './Summary';
 
-function Details({ rollout }: { rollout: Rollout }) {
-  const { Entries, EndedAt, Restored } = rollout;
-  // The servers end a rollout as it starts if they can tell that it would fail calls.
-  const isRefused = EndedAt === rollout.StartedAt;
+function Details({ rollout }: { rollout: RolloutReport }) {
+  const { Entries, EndedAt, Refused, Restored } = rollout;
   return (
     <>
       <div class="card">
@@ -43,7 +42,7 @@ function Details({ rollout }: { rollout: Rollout }) {
             {Entries.map(({ Kind, Name, Kept }) => (
               <li key={`${Kind} ${Name}`} class="spread">
                 <a class="name wrap" href={entryHref(Kind, Name)}>{Kind} {Name}</a>
-                {Kept ? <Badge>Kept: predicted denial</Badge> : Restored && <Badge>{isRefused ? 'Not written' : 'Restored'}</Badge>}
+                {Kept ? <Badge>Kept: predicted denial</Badge> : Restored && <Badge>{Refused ? 'Not written' : 'Restored'}</Badge>}
               </li>
             ))}
           </ul>
@@ -54,12 +53,12 @@ function Details({ rollout }: { rollout: Rollout }) {
 }
 
 function View({ id }: { id: string }) {
-  const query = useApi<Rollout>(rolloutUrl(id));
+  const query = useApi<RolloutReport>(rolloutUrl(id));
   const [ending, setEnding] = useState<Ending>();
-  const [ended, setEnded] = useState<Written<Rollout>>();
+  const [ended, setEnded] = useState<Written<RolloutReport>>();
   const rollout = ended?.result ?? query.data;
 
-  const close = (result?: Written<Rollout>) => {
+  const close = (result?: Written<RolloutReport>) => {
     setEnding(undefined);
     if (result) setEnded(result);
     else query.reload();

@@ -1,5 +1,5 @@
 import { list } from '../../api/client';
-import type { Rollout } from '../../api/rollouts';
+import type { RolloutReport } from '../../api/mesh.generated';
 import { useQuery } from '../../api/useQuery';
 import { rolloutHref, useScope } from '../../lib/router';
 import { Prose } from '../../components/Command';
@@ -13,7 +13,7 @@ import { matches } from '../../lib/names';
 import { withParams } from '../../lib/url';
 import { RolloutStatus, state, subject } from './Summary';
 
-const columns: Column<Rollout>[] = [
+const columns: Column<RolloutReport>[] = [
   { header: 'Rollout', sort: subject, cell: (rollout) => <a class="name" href={rolloutHref(rollout.ID)}>{subject(rollout)}</a> },
   { header: 'Status', sort: (rollout) => rollout.Status, cell: (rollout) => <RolloutStatus rollout={rollout} /> },
   { header: 'Started', sort: (rollout) => rollout.StartedAt, cell: (rollout) => <Time value={rollout.StartedAt} /> },
@@ -28,8 +28,9 @@ const noRollouts = (
 
 export function RolloutsPage() {
   const [{ ns }, filter] = [useScope(), useFilter()];
-  const query = useQuery(ns, (signal) => list<Rollout>(withParams('/v1/mesh/rollouts', { ns }), signal));
-  const isShown = (one: Rollout) => matches(filter, subject(one), one.Status, one.RevisionName, ...one.Entries.map(({ Name }) => Name));
+  const query = useQuery(ns, (signal) => list<RolloutReport>(withParams('/v1/mesh/rollouts', { ns }), signal));
+  const isShown = (one: RolloutReport) =>
+    matches(filter, subject(one), one.Status, one.RevisionName, ...one.Entries.map(({ Name }) => Name));
   return (
     <Page title="Rollouts" summary="Guarded changes and canary releases" actions={<Filter label="Filter rollouts" />}>
       {query.data?.partial && <PartialList />}

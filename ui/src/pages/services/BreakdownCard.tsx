@@ -1,5 +1,5 @@
 import { hasStatus } from '../../api/client';
-import type { Breakdown, Edge, TrafficWindow } from '../../api/traffic';
+import type { EdgeTraffic, ObservedWindow, TrafficBreakdown } from '../../api/mesh.generated';
 import { useApi } from '../../api/useQuery';
 import { route, setParams, useScope } from '../../lib/router';
 import { Segmented, Select } from '../../components/Form';
@@ -10,7 +10,7 @@ import { Table, type Column } from '../../components/Table';
 import { count, none } from '../../lib/format';
 import { withParams } from '../../lib/url';
 
-type Row = Breakdown['Rows'][number];
+type Row = TrafficBreakdown['Rows'][number];
 
 const dimensions = [['route', 'Route'], ['status', 'Status'], ['instance', 'Instance']] as const;
 
@@ -21,10 +21,10 @@ const columns = (header: string, rows: Row[]): Column<Row>[] => [
   ...statColumns.filter((column) => rows.some((row) => column.sort?.(row) !== null)),
 ];
 
-export function BreakdownCard({ name, edges, shownGaps }: { name: string; edges: Edge[]; shownGaps: TrafficWindow['Gaps'] }) {
+export function BreakdownCard({ name, edges, shownGaps }: { name: string; edges: EdgeTraffic[]; shownGaps: ObservedWindow['Gaps'] }) {
   const { by: wanted, from = '' } = route.use().params;
   const [by, header] = dimensions.find(([id]) => id === wanted) ?? dimensions[0];
-  const query = useApi<Breakdown>(withParams('/v1/mesh/traffic/breakdown', { by, service: name, from, window: useScope().window }));
+  const query = useApi<TrafficBreakdown>(withParams('/v1/mesh/traffic/breakdown', { by, service: name, from, window: useScope().window }));
   const callers = new Set([from, ...edges.filter((edge) => edge.Destination === name).map((edge) => edge.Source)].filter(Boolean).sort());
   const gaps = query.data?.Window.Gaps.filter((gap) => !shownGaps.some(({ Kind }) => Kind === gap.Kind)) ?? [];
   const actions = (

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { Explanation } from '../../api/diagnostics';
+import type { CallExplanation } from '../../api/mesh.generated';
 import { useApi } from '../../api/useQuery';
 import { editorHref, route, setParams } from '../../lib/router';
 import { Fix, Prose } from '../../components/Command';
@@ -12,7 +12,7 @@ import { withParams } from '../../lib/url';
 
 function Steps({ url }: { url: string }) {
   return (
-    <Loaded query={useApi<Explanation>(url)}>
+    <Loaded query={useApi<CallExplanation>(url)}>
       {({ Source, Destination, Success, FailedStep, Steps }) => (
         <div class="card-body stack">
           <Notice status={Success ? 'ok' : 'error'}

@@ -1,5 +1,6 @@
 import { isFailing } from '../../api/health';
-import { successStatus, type ServiceTraffic } from '../../api/traffic';
+import type { ServiceTraffic } from '../../api/mesh.generated';
+import { successStatus } from '../../api/traffic';
 import { Badge, Status } from '../../components/Status';
 import { count, percent } from '../../lib/format';
 

@@ -1,4 +1,4 @@
-import type { ServiceList, ServiceTraffic } from '../../api/traffic';
+import type { ServiceTraffic, ServiceTrafficReport } from '../../api/mesh.generated';
 import { useApi } from '../../api/useQuery';
 import { editorHref, href, peeringHref, route, serviceHref, useScope } from '../../lib/router';
 import { Icon } from '../../components/Icon';
@@ -43,7 +43,7 @@ export function ServicePage({ name }: { name: string }) {
   const { peer } = splitPeer(name);
   const shownTabs = peer ? peerTabs : tabs;
   const tab = shownTabs.find(({ id }) => id === params.tab) ?? tabs[0];
-  const query = useApi<ServiceList>(withParams('/v1/mesh/traffic/services', { service: name, window: useScope().window }));
+  const query = useApi<ServiceTrafficReport>(withParams('/v1/mesh/traffic/services', { service: name, window: useScope().window }));
   const service = query.data?.Services.find((candidate) => candidate.Name === name);
   const actions = (
     <>

@@ -1,4 +1,4 @@
-import type { ServiceList, ServiceTraffic } from '../../api/traffic';
+import type { ServiceTraffic, ServiceTrafficReport } from '../../api/mesh.generated';
 import { useApi } from '../../api/useQuery';
 import { useScope } from '../../lib/router';
 import { NoMatch, NoServices } from '../../components/Empty';
@@ -20,7 +20,7 @@ const columns: Column<ServiceTraffic>[] = [
 ];
 
 export function ServicesPage() {
-  const query = useApi<ServiceList>(withParams('/v1/mesh/traffic/services', useScope()));
+  const query = useApi<ServiceTrafficReport>(withParams('/v1/mesh/traffic/services', useScope()));
   const filter = useFilter();
   return (
     <Page title="Services" summary={`${query.data ? plural(query.data.Services.length, 'service') : 'Services'}; rates are inbound`}

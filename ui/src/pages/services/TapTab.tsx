@@ -1,7 +1,7 @@
 import { useRef, useState } from 'preact/hooks';
 import { toError } from '../../api/client';
+import type { TappedRequest } from '../../api/mesh.generated';
 import { tap } from '../../api/tap';
-import type { TapEvent } from '../../api/traffic';
 import { useAbortable, visible } from '../../api/useQuery';
 import { route } from '../../lib/router';
 import { Empty } from '../../components/Empty';
@@ -14,11 +14,11 @@ import { Time } from '../../components/Time';
 import { bytes, latency, shellWord } from '../../lib/format';
 import type { Params } from '../../lib/url';
 
-type Row = TapEvent & { id: number };
+type Row = TappedRequest & { id: number };
 
 const maxRows = 100;
 
-function Response({ event: { Status: status, GrpcStatus: grpc, Flag: flag } }: { event: TapEvent }) {
+function Response({ event: { Status: status, GrpcStatus: grpc, Flag: flag } }: { event: TappedRequest }) {
   return (
     <span class="inline">
       {status > 0 && <Badge tone={status >= 500 ? 'error' : status >= 400 ? 'warning' : 'ok'}>{status}</Badge>}
@@ -49,7 +49,7 @@ export function TapTab({ name }: { name: string }) {
 
   useAbortable((signal) => {
     if (!running || !isVisible) return;
-    const receive = (events: TapEvent[]) => {
+    const receive = (events: TappedRequest[]) => {
       const added = events.map((event) => ({ ...event, id: nextId.current++ })).reverse();
       if (added.length > 0) setRows((last) => [...added, ...last].slice(0, maxRows));
     };

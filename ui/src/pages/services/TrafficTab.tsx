@@ -1,4 +1,4 @@
-import type { Edge, ServiceTraffic, TrafficWindow } from '../../api/traffic';
+import type { EdgeTraffic, EdgeTrafficReport, ServiceTraffic } from '../../api/mesh.generated';
 import { useApi } from '../../api/useQuery';
 import { serviceHref, useScope } from '../../lib/router';
 import { Gaps, Loaded } from '../../components/Notice';
@@ -11,7 +11,9 @@ import { withParams } from '../../lib/url';
 import { isExternalHost, isPeered } from '../../lib/names';
 import { BreakdownCard } from './BreakdownCard';
 
-const edgeColumns = (header: string, peer: (edge: Edge) => string, datacenter = (edge: Edge) => edge.Datacenter): Column<Edge>[] => [
+type EdgeText = (edge: EdgeTraffic) => string;
+
+const edgeColumns = (header: string, peer: EdgeText, datacenter: EdgeText = (edge) => edge.Datacenter): Column<EdgeTraffic>[] => [
   {
     header,
     sort: peer,
@@ -42,12 +44,12 @@ const subsetColumns: Column<ServiceTraffic['Subsets'][number]>[] = [
   ...statColumns,
 ];
 
-const edgeKey = (edge: Edge) =>
+const edgeKey = (edge: EdgeTraffic) =>
   [edge.Source, edge.SourceDatacenter, edge.Destination, edge.Datacenter, edge.Subset, edge.Protocol, edge.MutualTLS].join(' ');
 
 export function TrafficTab({ name, service }: { name: string; service?: ServiceTraffic }) {
   const url = withParams('/v1/mesh/traffic/edges', { service: name, ns: '*', window: useScope().window });
-  const query = useApi<{ Window: TrafficWindow; Edges: Edge[] }>(url);
+  const query = useApi<EdgeTrafficReport>(url);
   const subsets = service?.Subsets ?? [];
   return (
     <>
