@@ -32,6 +32,9 @@ docs: ## regenerate the reference pages, the OpenAPI document and the web UI's A
 	@KONSUL_UPDATE_GOLDEN=1 dotnet run -c Release --project tests/unit/Konsul.Mesh.Docs.Tests
 	@eng/ui.sh dev && npm run --prefix ui --silent types
 
+site: ## build the manual as a static site with search in dist/site (BASE=/path/)
+	@eng/site/build.sh
+
 lint: ## check analyzers, formatting, line length, scripts, workflows, versions and the web UI
 	@eng/lint.sh
 

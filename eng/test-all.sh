@@ -22,6 +22,7 @@ export KONSUL_BIN=$PWD/dist/bin
 suite e2e-k8s CLUSTER=local &
 step previous-release eng/previous-release.sh
 suite lint
+suite site
 suite test-simulation
 NO_BUILD=1 step partition eng/test.sh partition
 wait

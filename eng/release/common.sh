@@ -26,7 +26,7 @@ write_tarball() {
   cp -RL deploy/{grafana,prometheus} "$stage/"
   cp deploy/README.md "$stage/DEPLOYING.md"
   cp bench/README.md "$stage/bench/"
-  cp -R samples/Konsul.Samples.Api "$stage/samples/" # the app of the README's walkthrough
+  cp -R samples/Konsul.Samples.Api "$stage/samples/" # the app of the quick start
   stage_deployments "$stage"
   chmod -R u=rwX,go=rX "$stage"
   tar -C "$work" --owner 0 --group 0 --numeric-owner -czf "$3/$name.tar.gz" "$name"

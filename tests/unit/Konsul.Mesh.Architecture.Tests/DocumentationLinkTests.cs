@@ -18,15 +18,30 @@ public sealed class DocumentationLinkTests
     }
 
     [Fact]
-    public void MarkdownLinks_Resolve()
+    public void MarkdownLinks_LeadToAFileAndAHeading()
     {
-        var broken =
-            from page in Repository.Files("*.md", Folders).Concat(Directory.EnumerateFiles(Repository.Root, "*.md"))
-            from target in Matches(page, @"\]\(([\w./-]+)[#)]")
-            where !Path.Exists(Path.Combine(Path.GetDirectoryName(page)!, target))
-            select $"{Repository.Relative(page)}: {target}";
+        var files = Repository.Files("*.md", Folders)
+            .Concat(Directory.EnumerateFiles(Repository.Root, "*.md"))
+            .Append(Path.Combine(Repository.Root, "ui", "README.md"));
+        var pages = files.ToDictionary(file => file, file => new MarkdownPage(file));
 
-        Assert.Empty(broken);
+        var broken =
+            from page in pages
+            from link in page.Value.LocalLinks
+            where !Path.Exists(link.File) || (link.Anchor is not null && pages.GetValueOrDefault(link.File)?.HasAnchor(link.Anchor) != true)
+            select $"{Repository.Relative(page.Key)}: {link.Text}";
+
+        Assert.True(!broken.Any(), string.Join('\n', broken));
+    }
+
+    [Fact]
+    public void Index_ListsEveryPageOfTheManual()
+    {
+        var index = Path.Combine(Repository.Root, "docs", "README.md");
+
+        var listed = new MarkdownPage(index).LocalLinks.Select(link => link.File).Append(index);
+
+        Assert.Empty(Repository.Files("*.md", "docs").Except(listed).Select(Repository.Relative));
     }
 
     [Fact]

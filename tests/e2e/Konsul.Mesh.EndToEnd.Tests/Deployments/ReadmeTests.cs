@@ -6,7 +6,7 @@ namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
 public sealed partial class ReadmeTests
 {
     [Theory]
-    [InlineData("README.md", 15)]
+    [InlineData("docs/quickstart.md", 14)]
     [InlineData("docs/guides/cluster.md", 4)]
     public async Task Commands_RunInOrder_AllSucceedAndKeepRunning(string page, int atLeast)
     {
