@@ -96,9 +96,14 @@ internal sealed class RolloutEndpoints(
             ? RolloutSteps.Restore(rollout, RolloutStatus.Aborted, "Aborted on request.", server.Time.GetUtcNow())
             : RolloutSteps.Promote(rollout, _state.View.Config, server.Time.GetUtcNow());
 
-        // A promotion changes only the resolver's default subset, so what else the resolver refers to needs no permission.
-        foreach (var write in command.Changes?.Writes.Where(w => action == "abort" || w.Entry is not ServiceResolver) ?? [])
-            ConfigPermissions.RequireWrite(context.Access, write.Entry);
+        foreach (var write in command.Changes?.Writes ?? [])
+        {
+            // A canary only moves the resolver's default subset forth or back, so what else the resolver refers to needs no permission.
+            var movesDefaultSubset = rollout.Canary is not null && write.Entry is ServiceResolver;
+            if (!movesDefaultSubset)
+                ConfigPermissions.RequireWrite(context.Access, write.Entry);
+        }
+
         await _state.ProposeAsync(command with { Stamp = (command.Stamp ?? new()) with { Actor = context.Access.Actor } }, context.Aborted);
         emptySubsets.Warn(context, rollout.Entries.Select(entry => entry.Name), _state.View);
         await RespondAsync(context, command.Rollout);
