@@ -38,11 +38,11 @@ internal sealed class AgentRouter(
         }
         catch (ApiException e)
         {
-            await BufferedResponse.Error(e.Status, e.Message).WriteToAsync(http.Response);
+            await BufferedResponse.Error(e).WriteToAsync(http.Response);
         }
         catch (BadHttpRequestException e)
         {
-            await BufferedResponse.Error(e.StatusCode, e.Message).WriteToAsync(http.Response);
+            await BufferedResponse.Error(new ApiException(e.StatusCode, e.Message)).WriteToAsync(http.Response);
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {

@@ -1,3 +1,5 @@
+using Konsul.Mesh.ApiClient;
+
 namespace Konsul.Mesh.Cli;
 
 /// <summary>Ends the run with a code and one sentence on standard error.</summary>
@@ -7,4 +9,7 @@ internal sealed class CliException(int code, string message) : Exception(message
 
     /// <summary>The status of the HTTP response that caused it, or 0.</summary>
     public int Status { get; init; }
+
+    /// <summary>The cause that the HTTP response gave.</summary>
+    public ApiError Error { get; init; } = ApiError.Unknown;
 }

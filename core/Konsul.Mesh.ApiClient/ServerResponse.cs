@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
+using Konsul.Mesh.Contracts.Errors;
 
 namespace Konsul.Mesh.ApiClient;
 
@@ -16,6 +17,11 @@ public record ServerResponse(HttpResponseMessage Message, byte[] Body)
     public bool IsFound => Status != HttpStatusCode.NotFound;
 
     public string Text => Encoding.UTF8.GetString(Body).Trim();
+
+    /// <summary>Why the request failed. It means nothing for a successful response.</summary>
+    public ApiError Error => Header(ApiErrorHeaders.Code) is { } code
+        ? new(code, Header(ApiErrorHeaders.Feature) ?? "")
+        : ApiError.FromReleasedText(Text);
 
     /// <summary>For the next blocking query; 0 without one.</summary>
     public ulong Index => ulong.TryParse(Header(IndexHeader), NumberStyles.None, CultureInfo.InvariantCulture, out var index) ? index : 0;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
@@ -77,7 +77,7 @@ internal sealed class CachedReads(
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
-            return new CacheResult(BufferedResponse.Error(503, "The agent is shutting down"), CacheOutcome.Error);
+            return new CacheResult(BufferedResponse.Error(new ApiException(503, "The agent is shutting down")), CacheOutcome.Error);
         }
     }
 
@@ -146,7 +146,7 @@ internal sealed class CachedReads(
     private async Task<CacheResult> OfflineAsync(ClientRequest request, CacheResult result)
     {
         if (tokens.IsRevoked(request.Token))
-            return new CacheResult(BufferedResponse.Error(403, AclCaller.NotFound), CacheOutcome.Error);
+            return new CacheResult(BufferedResponse.UnknownToken(), CacheOutcome.Error);
         foreach (var source in offline)
         {
             if (await source.ReadAsync(request, result.Outcome == CacheOutcome.Stale ? result.Response : null) is { } response)

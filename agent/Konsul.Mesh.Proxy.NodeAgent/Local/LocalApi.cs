@@ -45,7 +45,7 @@ internal sealed class LocalApi(ProgramContext context, string node, TokenCache t
         }
         catch (ApiException e)
         {
-            await BufferedResponse.Error(e.Status, e.Message).WriteToAsync(http.Response);
+            await BufferedResponse.Error(e).WriteToAsync(http.Response);
             return;
         }
 

@@ -1,7 +1,10 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Serialization;
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.ApiClient;
+using Konsul.Mesh.Contracts.Errors;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -14,12 +17,15 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
     private static readonly string[] Kept =
     [
         "Content-Type", "Content-Security-Policy", "X-Content-Type-Options", "X-Consul-Results-Filtered-By-ACLs",
-        "X-Consul-Default-ACL-Policy",
+        "X-Consul-Default-ACL-Policy", ApiErrorHeaders.Code, ApiErrorHeaders.Feature,
     ];
 
-    /// <summary>No server responded.</summary>
+    /// <summary>Why no server responded; null if one did.</summary>
     [JsonIgnore]
-    public bool IsUnreachable { get; private init; }
+    public string? UnreachableReason { get; private init; }
+
+    [JsonIgnore]
+    public bool IsUnreachable => UnreachableReason is not null;
 
     /// <summary>The same request may succeed later.</summary>
     [JsonIgnore]
@@ -32,11 +38,21 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
         status, body, ulong.TryParse(header(ServerResponse.IndexHeader), CultureInfo.InvariantCulture, out var index) ? index : 0,
         Kept.Where(name => header(name) is not null).ToDictionary(name => name, name => header(name)!));
 
-    public static BufferedResponse Error(int status, string text) =>
-        Of(status, Encoding.UTF8.GetBytes(text), name => name == "Content-Type" ? "text/plain; charset=utf-8" : null);
+    public static BufferedResponse Error(ApiException error) => Of(error.Status, Encoding.UTF8.GetBytes(error.Message), name => name switch
+    {
+        "Content-Type" => "text/plain; charset=utf-8",
+        ApiErrorHeaders.Code => error.Code,
+        ApiErrorHeaders.Feature => error.Feature,
+        _ => null,
+    });
 
-    public static BufferedResponse Unreachable(string reason) =>
-        Error(503, $"No server is reachable: {reason}") with { IsUnreachable = true };
+    public static BufferedResponse UnknownToken() => Error(ApiException.UnknownToken(AclCaller.NotFound));
+
+    public static BufferedResponse Unreachable(string reason)
+    {
+        var error = new ApiException(503, $"No server is reachable: {reason}") { Code = ApiErrorCode.ServerUnreachable };
+        return Error(error) with { UnreachableReason = reason };
+    }
 
     /// <summary>Calls a handler in this process.</summary>
     public static async Task<BufferedResponse> FromAsync(RequestDelegate handler, string method, string target, string? token, byte[] body)

@@ -67,7 +67,7 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
 
     public void RecordFailure(BufferedResponse response, bool isUnreachable)
     {
-        LastError = response.Text.Replace("No server is reachable: ", "", StringComparison.Ordinal);
+        LastError = response.UnreachableReason ?? response.Text;
         (_isUnreachable, IsLeaderless) = (isUnreachable, !response.IsUnreachable);
         if (Interlocked.Exchange(ref _isOnline, false))
             Changed.Set();
@@ -80,7 +80,7 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
         ServerLink? link = null)
     {
         if (token.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-            return BufferedResponse.Error(403, Api.Authorization.AclCaller.NotFound);
+            return BufferedResponse.UnknownToken();
         using var request = ApiCall.Request(method, token is "" ? null : token, body is null ? null : new ByteArrayContent(body));
         request.Options.Set(ServerPool.OwnToken, true);
         request.Headers.TryAddWithoutValidation(ApiContext.AgentHeader, node);

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts.Errors;
 
 namespace Konsul.Mesh.Cli.Api;
 
@@ -14,7 +15,7 @@ internal sealed record ApiResponse(HttpResponseMessage Message, byte[] Body) : S
     {
         if (IsFound)
             return this;
-        if (Text.Length == 0 || Text.StartsWith("Invalid URL path", StringComparison.Ordinal))
+        if (Text.Length == 0 || Error.Code == ApiErrorCode.UnknownRoute)
             throw new CliException(CliExit.Failed, $"this server has no {feature}; upgrade it") { Status = 404 };
         throw new CliException(CliExit.Failed, TableView.Printable(Text)) { Status = 404 };
     }

@@ -191,7 +191,8 @@ internal sealed class HttpApi : IDisposable
         var status = (int)response.Status;
         if (response.Status is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized)
         {
-            throw new CliException(CliExit.PermissionDenied, response.Text.Length > 0 ? Line(response.Text) : "permission denied");
+            var message = response.Text.Length > 0 ? Line(response.Text) : "permission denied";
+            throw new CliException(CliExit.PermissionDenied, message) { Error = response.Error };
         }
 
         if (!response.IsSuccess && response.IsFound)
@@ -203,6 +204,7 @@ internal sealed class HttpApi : IDisposable
                     : string.Create(CultureInfo.InvariantCulture, $"the server responded with status {status}"))
             {
                 Status = status,
+                Error = response.Error,
             };
         }
 

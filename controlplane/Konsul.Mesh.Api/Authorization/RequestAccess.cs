@@ -64,7 +64,7 @@ internal sealed class RequestAccess
         }
         catch (ApiException e)
         {
-            throw new ApiException(e.Status, $"{e.Message.TrimEnd('.')}. {reason}");
+            throw e.WithText($"{e.Message.TrimEnd('.')}. {reason}");
         }
     }
 
@@ -105,8 +105,11 @@ internal sealed class RequestAccess
         return true;
     }
 
-    private AclCaller Find() => _acl is null ? AclCaller.Unchecked : Identify(_acl.Find(_secret)) ?? throw new ApiException(
-        403, _acl.IsBootstrapped ? AclCaller.NotFound : $"ACL system must be bootstrapped before making any requests that require authorization: {AclCaller.NotFound}");
+    private AclCaller Find() => _acl is null ? AclCaller.Unchecked : Identify(_acl.Find(_secret)) ?? throw UnknownToken(_acl);
+
+    private static ApiException UnknownToken(IAclResolver acl) => ApiException.UnknownToken(acl.IsBootstrapped
+        ? AclCaller.NotFound
+        : $"ACL system must be bootstrapped before making any requests that require authorization: {AclCaller.NotFound}");
 
     private AclCaller? Identify(AclCaller? caller)
     {

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -16,7 +17,7 @@ namespace Konsul.Mesh.Api.Http;
 /// <item>decode the path parameter and parse the query</item>
 /// <item>resolve the datacenter (a remote one gets the request forwarded) and the tenancy parameters</item>
 /// <item>resolve the token once and apply the method's rule</item>
-/// <item>run the handler, and map its errors to a status and plain text</item>
+/// <item>run the handler, and map its errors to a status, an error code and plain text</item>
 /// </list>
 /// </summary>
 internal sealed class ApiMiddleware
@@ -70,15 +71,15 @@ internal sealed class ApiMiddleware
         }
         catch (ApiException e)
         {
-            await RefuseAsync(http, e.Status, e.Message);
+            await RefuseAsync(http, e);
         }
         catch (DecodeException e)
         {
-            await RefuseAsync(http, StatusCodes.Status400BadRequest, $"Request decode failed: {e.Message}");
+            await RefuseAsync(http, ApiException.BadRequest($"Request decode failed: {e.Message}"));
         }
         catch (BadHttpRequestException e)
         {
-            await RefuseAsync(http, e.StatusCode, e.Message);
+            await RefuseAsync(http, new ApiException(e.StatusCode, e.Message));
         }
         catch (Exception) when (http.RequestAborted.IsCancellationRequested)
         {
@@ -88,7 +89,7 @@ internal sealed class ApiMiddleware
         catch (Exception e)
         {
             _log.LogError(e, "Request to {Path} failed", route.Pattern);
-            await RefuseAsync(http, StatusCodes.Status500InternalServerError, "Internal error; see the server log");
+            await RefuseAsync(http, ApiException.Failed("Internal error; see the server log"));
         }
         finally
         {
@@ -182,7 +183,7 @@ internal sealed class ApiMiddleware
         if (!_router.TryMatch(clean, out var found, out var rest))
         {
             if (!_router.WantsSlash(clean))
-                throw ApiException.NotFound(UnknownPath);
+                throw new ApiException(StatusCodes.Status404NotFound, UnknownPath) { Code = ApiErrorCode.UnknownRoute };
             clean += "/";
         }
 
@@ -246,7 +247,7 @@ internal sealed class ApiMiddleware
             throw ApiException.BadRequest($"Invalid query parameter: \"{name}\" - {what} other than \"default\" are not supported");
     }
 
-    private static async Task RefuseAsync(HttpContext http, int status, string text)
+    private static async Task RefuseAsync(HttpContext http, ApiException error)
     {
         if (http.Response.HasStarted)
         {
@@ -257,6 +258,7 @@ internal sealed class ApiMiddleware
 
         var context = new ApiContext(http, Unrouted, "", QueryParameters.Empty);
         http.Response.Headers.Remove("Vary");
-        await context.TextAsync(status, text);
+        error.SetHeaders(http.Response);
+        await context.TextAsync(error.Status, error.Message);
     }
 }

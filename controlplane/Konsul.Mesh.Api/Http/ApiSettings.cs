@@ -6,9 +6,6 @@ namespace Konsul.Mesh.Api.Http;
 /// <param name="Datacenter">The local datacenter.</param>
 internal sealed record ApiSettings(string Datacenter)
 {
-    /// <summary>Consul's error text for an unreachable datacenter.</summary>
-    public const string NoPath = "No path to datacenter";
-
     public AgentTokens Tokens { get; init; } = new();
 
     /// <summary>Null without federation.</summary>
@@ -22,5 +19,5 @@ internal sealed record ApiSettings(string Datacenter)
     /// <summary>Forwards the request to another datacenter.</summary>
     /// <exception cref="ApiException">The datacenter is unreachable.</exception>
     public Task ForwardToAsync(ApiContext context, string datacenter) =>
-        Remote?.ForwardAsync(context, datacenter) ?? throw ApiException.Failed(NoPath);
+        Remote?.ForwardAsync(context, datacenter) ?? throw ApiException.DatacenterUnreachable();
 }

@@ -32,8 +32,9 @@ internal sealed class FeatureGate(ReplicatedState state)
         await state.BarrierAsync(cancellationToken);
         if (ServersLacking(feature) is [_, ..] servers)
         {
-            throw new ApiException(
+            throw ApiException.FeatureUnavailable(
                 status,
+                feature,
                 $"The feature \"{feature}\" is not available until all servers support it: upgrade and restart, or remove, "
                 + string.Join(", ", servers));
         }
@@ -73,8 +74,9 @@ internal sealed class FeatureGate(ReplicatedState state)
         await secondaries.RefreshAsync(cancellationToken);
         if (secondaries.Lacking(feature) is [_, ..] datacenters)
         {
-            throw new ApiException(
+            throw ApiException.FeatureUnavailable(
                 503,
+                feature,
                 $"The feature \"{feature}\" is not available in replicated records until all datacenters support it: "
                 + "upgrade, reconnect or remove " + string.Join(", ", datacenters));
         }

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Versioning;
@@ -21,9 +22,6 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
     private const int OldestMaxCommand = 1536 * 1024;
 
     private volatile IReplicatedLog _log = PendingLog.Instance;
-
-    /// <summary>Consul's error text, which clients match.</summary>
-    public const string NoLeader = "No cluster leader";
 
     /// <summary>This server's catalog node.</summary>
     public string NodeName { get; } = nodeName;
@@ -134,10 +132,14 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         catch (ProposalRefusedException e)
         {
             metrics.Refused(ReasonOf(e.Refusal)).Inc();
-            throw e.Refusal == ProposalRefusal.TooLarge ? new ApiException(413, e.Message)
-                : e.Refusal == ProposalRefusal.Overloaded ? new ApiException(
-                    503, "rate limit exceeded for operation that can only be performed by the leader, try again later")
-                : ApiException.Failed(e.Refusal == ProposalRefusal.NoLeader ? NoLeader : e.Message);
+            throw e.Refusal switch
+            {
+                ProposalRefusal.TooLarge => new ApiException(413, e.Message),
+                ProposalRefusal.Overloaded => new ApiException(
+                    503, "rate limit exceeded for operation that can only be performed by the leader, try again later"),
+                ProposalRefusal.NoLeader => ApiException.NoLeader(),
+                _ => ApiException.Failed(e.Message),
+            };
         }
         catch (TimeoutException e)
         {
@@ -147,7 +149,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         catch (LogStoppedException)
         {
             metrics.Refused("stopped").Inc();
-            throw ApiException.Failed($"{NoLeader}: this server's log has stopped; the write may or may not take effect");
+            throw ApiException.NoLeader("this server's log has stopped; the write may or may not take effect");
         }
     }
 
@@ -164,7 +166,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
         }
         catch (Exception e) when (e is ProposalRefusedException or LogStoppedException)
         {
-            throw ApiException.Failed(NoLeader);
+            throw ApiException.NoLeader();
         }
     }
 
@@ -179,6 +181,7 @@ internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetr
 
     public static ApiException Refused(ApplyResult result) => result.Failure switch
     {
+        ApplyFailure.Invalid when result.IsProtocolMismatch => new(400, result.Reason) { Code = ApiErrorCode.InconsistentProtocols },
         ApplyFailure.Invalid => ApiException.BadRequest(result.Reason),
         ApplyFailure.NotFound => ApiException.NotFound(result.Reason),
         ApplyFailure.Conflict => new ApiException(409, result.Reason),

@@ -60,6 +60,9 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
 
     public Problem? FailureOf(EntryKey key) => _failures.GetValueOrDefault(key)?.Problem;
 
+    /// <summary>The servers' error code for the entry's last write; null unless they refused it.</summary>
+    public string? ErrorCodeOf(EntryKey key) => _failures.GetValueOrDefault(key)?.ErrorCode;
+
     /// <summary>Whether the entry's last write failed and nothing has changed since that might let it succeed.</summary>
     public bool IsStuck(EntryKey key) => _failures.TryGetValue(key, out var failure) && failure.Changes == ChangesAround(key);
 
@@ -124,6 +127,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
                 return;
             var changes = ChangesAround(key);
             Problem? problem;
+            string? errorCode = null;
             try
             {
                 problem = unreachable ?? await WriteAsync(key, stored, desired, names, cancellationToken);
@@ -131,6 +135,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
             catch (ServerException e)
             {
                 problem = e.Status < 500 ? new(Refused, $"the server refused {key}: {e.Text}") : new("ServerError", e.Message);
+                errorCode = e.Error.Code;
             }
             catch (HttpRequestException e)
             {
@@ -149,7 +154,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
             if (attempts == 3)
                 log.LogWarning("Cannot {Action} {Entry}, retrying: {Reason}", desired is null ? "delete" : "write", key, problem.Message);
             var delay = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, attempts - 3), problem.Reason == Refused ? 30 : 2));
-            _failures[key] = new Failure(desired?.Digest, problem, attempts, time.GetUtcNow() + delay, changes);
+            _failures[key] = new Failure(desired?.Digest, problem, errorCode, attempts, time.GetUtcNow() + delay, changes);
             if (problem != last?.Problem)
                 changed();
         }
@@ -303,5 +308,5 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
         ? _changes.GetValueOrDefault(QualifiedName.NamespaceOf(key.Name))
         : _changes.Sum(c => c.Value));
 
-    private sealed record Failure(string? Digest, Problem Problem, int Attempts, DateTimeOffset RetryAt, long Changes);
+    private sealed record Failure(string? Digest, Problem Problem, string? ErrorCode, int Attempts, DateTimeOffset RetryAt, long Changes);
 }

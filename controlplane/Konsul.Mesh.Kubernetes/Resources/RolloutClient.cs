@@ -11,8 +11,7 @@ namespace Konsul.Mesh.Kubernetes.Resources;
 /// <summary>Rollouts and entries' histories. The primary datacenter answers, so they may be ahead of the local entries.</summary>
 internal sealed class RolloutClient(ServerClient server)
 {
-    public static bool IsUnsupported(ServerException e) =>
-        e.Status == 404 || (e.Status == 503 && e.Text.Contains(ServerFeatures.ConfigHistory, StringComparison.Ordinal));
+    public static bool IsUnsupported(ServerException e) => e.Status == 404 || e.Error.IsLackOf(ServerFeatures.ConfigHistory);
 
     /// <summary>Null for a deletion.</summary>
     public static ManagedEntry? EntryOf(JsonNode? revision) =>

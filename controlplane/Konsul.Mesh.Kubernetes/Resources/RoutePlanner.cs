@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Model.Chains;
@@ -163,8 +164,7 @@ internal sealed class RoutePlanner(RouteResolver resolver, EntryStore store, Att
 
         // Entries are written one at a time and a chain must always have one protocol, so changing it takes the chain down for a pass.
         if (store.Find(key) is { Routes: not null } stored && StoredProtocol(parent.Service) != protocol
-            && store.FailureOf(EntryKey.Defaults(parent.Service)) is { } refusal
-            && refusal.Message.Contains("inconsistent protocols", StringComparison.Ordinal))
+            && store.ErrorCodeOf(EntryKey.Defaults(parent.Service)) == ApiErrorCode.InconsistentProtocols)
         {
             routers.Remove(stored);
             plan.Desired.Remove(key);

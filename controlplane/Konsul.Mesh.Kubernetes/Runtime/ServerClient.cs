@@ -86,7 +86,7 @@ internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func
             if (!response.IsFound && body is null)
                 return (null, response.Index);
             if (!response.IsSuccess)
-                throw new ServerException((int)response.Status, response.Text);
+                throw new ServerException((int)response.Status, response.Text) { Error = response.Error };
             return (response.Body.Length == 0 ? null : JsonNode.Parse(response.Body), response.Index);
         }
         catch (TimeoutException e)

@@ -1,3 +1,5 @@
+using Konsul.Mesh.ApiClient;
+
 namespace Konsul.Mesh.Kubernetes.Runtime;
 
 /// <summary>An error response from the servers' HTTP API.</summary>
@@ -7,4 +9,6 @@ internal sealed class ServerException(int status, string text) : Exception($"the
 
     /// <summary>The response body.</summary>
     public string Text => text;
+
+    public ApiError Error { get; init; } = ApiError.Unknown;
 }

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Contracts.Errors;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -26,6 +27,7 @@ internal sealed class MetricsPortGuard
         }
 
         http.Response.StatusCode = StatusCodes.Status403Forbidden;
+        http.Response.Headers[ApiErrorHeaders.Code] = ApiErrorCode.PermissionDenied;
         return http.Response.WriteAsync("This port serves only metrics and health probes", http.RequestAborted);
     }
 }

@@ -1,4 +1,5 @@
-using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Server.Features.Ca;
 using Microsoft.AspNetCore.Http;
 
@@ -20,7 +21,8 @@ internal static class StaleReadGuard
         }
 
         http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
-        return http.Response.WriteAsync(ReplicatedState.NoLeader, http.RequestAborted);
+        http.Response.Headers[ApiErrorHeaders.Code] = ApiErrorCode.NoLeader;
+        return http.Response.WriteAsync(ApiException.NoLeaderText, http.RequestAborted);
     }
 
     private static bool IsStaleRead(HttpRequest request, ServerCertificate certificate) => HttpMethods.IsGet(request.Method)

@@ -15,6 +15,9 @@ public sealed record ApplyResult
     /// <summary>A sentence for the user; empty on success.</summary>
     public string Reason { get; init; } = "";
 
+    /// <summary>Whether a config entry is invalid because its chain would lead to services of different protocols.</summary>
+    public bool IsProtocolMismatch { get; init; }
+
     /// <summary>
     /// False if a <see cref="Kv.KvSet"/> or <see cref="Kv.KvDelete"/> lost its CAS or lock. Not a failure, but nothing was
     /// written.

@@ -148,8 +148,8 @@ internal static class ConfigCommands
 
     /// <summary>Runs cross-entry validation after a change to this entry.</summary>
     public static ApplyResult Validate(StateDraft draft, string kind, string name) =>
-        ConfigGraph.Problem(View(draft), kind, name) is { } problem
-            ? ApplyResult.Fail(ApplyFailure.Invalid, problem)
+        ConfigGraph.Problem(View(draft), kind, name, out var isProtocolMismatch) is { } problem
+            ? ApplyResult.Fail(ApplyFailure.Invalid, problem) with { IsProtocolMismatch = isProtocolMismatch }
             : new ApplyResult();
 
     /// <summary>Replaces the destination's intentions with the entry's. Unchanged ones keep their indexes.</summary>

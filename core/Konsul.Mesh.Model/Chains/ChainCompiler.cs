@@ -208,7 +208,11 @@ public sealed partial class ChainCompiler
         else if (_protocol != protocol)
         {
             throw new ChainException(
-                $"discovery chain \"{_request.Service}\" uses inconsistent protocols; service \"{service}\" has \"{protocol}\" which is not \"{_protocol}\"");
+                $"discovery chain \"{_request.Service}\" uses inconsistent protocols; "
+                + $"service \"{service}\" has \"{protocol}\" which is not \"{_protocol}\"")
+            {
+                IsProtocolMismatch = true,
+            };
         }
     }
 

@@ -8,13 +8,18 @@ public static class ConfigGraph
 {
     /// <summary>Checks everything that a change of one entry, its removal included, may have broken.</summary>
     /// <returns>The error, or null if valid.</returns>
-    public static string? Problem(IConfigEntrySet entries, string kind, string name)
+    public static string? Problem(IConfigEntrySet entries, string kind, string name) => Problem(entries, kind, name, out _);
+
+    /// <inheritdoc cref="Problem(IConfigEntrySet, string, string)"/>
+    /// <param name="isProtocolMismatch">Whether the error is a chain that leads to services of different protocols.</param>
+    public static string? Problem(IConfigEntrySet entries, string kind, string name, out bool isProtocolMismatch)
     {
+        isProtocolMismatch = false;
         try
         {
             return kind switch
             {
-                ProxyDefaults.KindWord => Permissive(entries, entries.ProxyDefaults()?.MutualTlsMode) ?? Problem(entries),
+                ProxyDefaults.KindWord => Permissive(entries, entries.ProxyDefaults()?.MutualTlsMode) ?? CheckAll(entries),
                 ServiceDefaults.KindWord =>
                     Permissive(entries, entries.Defaults(name)?.MutualTlsMode) ?? CheckDependents(entries, name),
                 ServiceRouter.KindWord or ServiceSplitter.KindWord or ServiceResolver.KindWord => CheckDependents(entries, name),
@@ -27,6 +32,7 @@ public static class ConfigGraph
         }
         catch (ChainException e)
         {
+            isProtocolMismatch = e.IsProtocolMismatch;
             return e.Message;
         }
     }
@@ -36,19 +42,24 @@ public static class ConfigGraph
     {
         try
         {
-            foreach (var service in Chained(entries))
-            {
-                Compile(entries, service);
-            }
-
-            return First(entries.OfKind(ServiceIntentions.KindWord), e => OfIntentions(entries, (ServiceIntentions)e))
-                ?? First(entries.OfKind(IngressGateway.KindWord), e => OfGateway(entries, (IngressGateway)e))
-                ?? First(entries.OfKind(ServiceDefaults.KindWord), e => Permissive(entries, ((ServiceDefaults)e).MutualTlsMode));
+            return CheckAll(entries);
         }
         catch (ChainException e)
         {
             return e.Message;
         }
+    }
+
+    private static string? CheckAll(IConfigEntrySet entries)
+    {
+        foreach (var service in Chained(entries))
+        {
+            Compile(entries, service);
+        }
+
+        return First(entries.OfKind(ServiceIntentions.KindWord), e => OfIntentions(entries, (ServiceIntentions)e))
+            ?? First(entries.OfKind(IngressGateway.KindWord), e => OfGateway(entries, (IngressGateway)e))
+            ?? First(entries.OfKind(ServiceDefaults.KindWord), e => Permissive(entries, ((ServiceDefaults)e).MutualTlsMode));
     }
 
     /// <summary>The chains that touch a service, and what else depends on its protocol.</summary>

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Hosting.Admin;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -22,7 +23,7 @@ internal sealed class AgentFrontend(ServerPool servers, Func<bool> isConnected, 
         }
         else if ((!OffersAllRoutes || browsers.IsCrossSite(context)) && browsers.Refusal(context) is { } refusal)
         {
-            await PlainResponse.WriteAsync(context, StatusCodes.Status403Forbidden, refusal);
+            await RefuseAsync(context, StatusCodes.Status403Forbidden, ApiErrorCode.PermissionDenied, refusal);
         }
         else if (AgentRoute.TryMatch(request.Method, request.RawTarget, out var route))
         {
@@ -35,8 +36,14 @@ internal sealed class AgentFrontend(ServerPool servers, Func<bool> isConnected, 
         }
         else
         {
-            await PlainResponse.WriteAsync(context, StatusCodes.Status404NotFound, "Unknown agent API path.");
+            await RefuseAsync(context, StatusCodes.Status404NotFound, ApiErrorCode.UnknownRoute, "Unknown agent API path.");
         }
+    }
+
+    private static Task RefuseAsync(HttpContext context, int status, string code, string text)
+    {
+        context.Response.Headers[ApiErrorHeaders.Code] = code;
+        return PlainResponse.WriteAsync(context, status, text);
     }
 
     private async Task RegisterAsync(HttpContext context)
@@ -45,7 +52,7 @@ internal sealed class AgentFrontend(ServerPool servers, Func<bool> isConnected, 
         await context.Request.Body.CopyToAsync(body, context.RequestAborted);
         if (ShortRegistration.TryTranslate(body.GetBuffer().AsSpan(0, (int)body.Length), out var translated) is { } reason)
         {
-            await PlainResponse.WriteAsync(context, StatusCodes.Status400BadRequest, reason);
+            await RefuseAsync(context, StatusCodes.Status400BadRequest, ApiErrorCode.BadRequest, reason);
             return;
         }
 

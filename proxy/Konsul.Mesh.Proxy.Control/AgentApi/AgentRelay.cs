@@ -1,3 +1,4 @@
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Transport.Streams;
 using Microsoft.AspNetCore.Http;
@@ -64,10 +65,15 @@ internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool 
         HttpContext context, HttpResponseMessage? response, CancellationToken cancellationToken)
     {
         if (response is LocalReply reply)
+        {
+            context.Response.Headers[ApiErrorHeaders.Code] = reply.Code;
             await PlainResponse.WriteAsync(context, reply.Status, reply.Text);
-        else if (await base.TransformResponseAsync(context, response, cancellationToken) && context.Response.ContentLength is null)
+            return false;
+        }
+
+        if (await base.TransformResponseAsync(context, response, cancellationToken) && context.Response.ContentLength is null)
             await context.Response.Body.FlushAsync(cancellationToken);
-        return response is not LocalReply;
+        return true;
     }
 
     /// <summary>Completes an early response before the forwarder waits for the request body.</summary>
@@ -85,19 +91,22 @@ internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool 
         }
         catch (HttpRequestException e) when (e.GetBaseException() is BadHttpRequestException bad)
         {
-            return new LocalReply(bad.StatusCode, bad.Message);
+            return new LocalReply(bad.StatusCode, ApiErrorCode.ForStatus(bad.StatusCode), bad.Message);
         }
         catch (HttpRequestException e)
         {
             log.LogDebug("Request to {Target} failed: {Reason}", rawTarget, e.Message);
-            return new LocalReply(StatusCodes.Status503ServiceUnavailable, $"No server is reachable: {e.Message}");
+            return new LocalReply(
+                StatusCodes.Status503ServiceUnavailable, ApiErrorCode.ServerUnreachable, $"No server is reachable: {e.Message}");
         }
     }
 
     /// <summary>Unlike an exception, it is sent without waiting for the request body.</summary>
-    private sealed class LocalReply(int status, string text) : HttpResponseMessage
+    private sealed class LocalReply(int status, string code, string text) : HttpResponseMessage
     {
         public int Status => status;
+
+        public string Code => code;
 
         public string Text => text;
     }

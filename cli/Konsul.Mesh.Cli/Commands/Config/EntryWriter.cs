@@ -47,7 +47,7 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
         {
             return TooLarge;
         }
-        catch (CliException e) when (e.Status == 503 && e.Message.Contains($"\"{ServerFeatures.ConfigSets}\"", StringComparison.Ordinal))
+        catch (CliException e) when (e.Error.IsLackOf(ServerFeatures.ConfigSets))
         {
             return e.Message;
         }

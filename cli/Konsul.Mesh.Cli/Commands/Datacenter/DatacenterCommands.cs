@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts.Errors;
 
 namespace Konsul.Mesh.Cli.Commands.Datacenter;
 
@@ -18,7 +19,7 @@ internal static class DatacenterCommands
     /// <exception cref="CliException">The server has no such route or datacenter.</exception>
     public static ApiResponse Found(ApiResponse response) => response.IsFound ? response : throw new CliException(
         CliExit.Failed,
-        response.Text.Contains("datacenter", StringComparison.Ordinal)
+        response.Error.Code == ApiErrorCode.NotFound
             ? TableView.Printable(response.Text)
             : "this server runs an older version, or is not konsul-server");
 

@@ -102,13 +102,14 @@ internal sealed class AclMigration(Migration migration)
             return AclRecords.Portable(listed);
         }
 
-        var (response, error) = await migration.GetAsync(api, $"/v1/acl/{kind}/{ApiPath.Segment(listed.Text(idField))}");
+        var (response, refusal) = await migration.GetAsync(api, $"/v1/acl/{kind}/{ApiPath.Segment(listed.Text(idField))}");
         if (response is { IsFound: true })
         {
             return AclRecords.Portable(response.Object());
         }
 
-        Skip(kind, name, $"cannot read it {(api == migration.Source ? "in Consul" : "at the target")}: {error ?? "not found"}");
+        var place = api == migration.Source ? "in Consul" : "at the target";
+        Skip(kind, name, $"cannot read it {place}: {refusal?.Message ?? "not found"}");
         return null;
     }
 

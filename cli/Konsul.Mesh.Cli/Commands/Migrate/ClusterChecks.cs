@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Contracts.Errors;
 
 namespace Konsul.Mesh.Cli.Commands.Migrate;
 
@@ -56,26 +57,26 @@ internal sealed class ClusterChecks(Migration migration, Settings source)
     /// <summary>An empty listing is a 404, so without this any web server would pass for an empty cluster.</summary>
     private async Task RequireApiAsync(HttpApi api, string what)
     {
-        var (response, error) = await migration.GetAsync(api, "/v1/status/leader");
+        var (response, refusal) = await migration.GetAsync(api, "/v1/status/leader");
         if (response is not { IsFound: true, Text: ['"', .., '"'] })
         {
-            throw new CliException(
-                CliExit.Failed, $"{what} does not respond like Consul's HTTP API: {error ?? "unexpected response to /v1/status/leader"}");
+            var reason = refusal?.Message ?? "unexpected response to /v1/status/leader";
+            throw new CliException(CliExit.Failed, $"{what} does not respond like Consul's HTTP API: {reason}");
         }
     }
 
     /// <returns>Whether the source has ACLs enabled.</returns>
     private async Task<bool> CheckTokenAsync(string version, bool readsFilteredLists)
     {
-        var (response, error) = await migration.GetAsync(migration.Source, "/v1/acl/token/self");
-        if (response is { IsFound: false } || error?.Contains("ACL support disabled", StringComparison.Ordinal) == true)
+        var (response, refusal) = await migration.GetAsync(migration.Source, "/v1/acl/token/self");
+        if (response is { IsFound: false } || refusal?.Error.Code == ApiErrorCode.AclDisabled)
         {
             return false;
         }
 
-        if (error is not null && source.Token is not null)
+        if (refusal is not null && source.Token is not null)
         {
-            throw new CliException(CliExit.PermissionDenied, $"Consul refused the source token: {error}");
+            throw new CliException(CliExit.PermissionDenied, $"Consul refused the source token: {refusal.Message}");
         }
 
         // Any other policy might contain a deny rule.

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 
@@ -34,7 +35,7 @@ internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, boo
     public string EntriesPath(string kind) => $"/v1/config/{kind}{(HasNamespaces && ConfigEntryReader.IsNamespaced(kind) ? "?ns=*" : "")}";
 
     /// <summary>Has no size limit, and restarts the timeout whenever data arrives.</summary>
-    public async Task<(ApiResponse? Response, string? Error)> GetAsync(HttpApi api, string path)
+    public async Task<(ApiResponse? Response, CliException? Refusal)> GetAsync(HttpApi api, string path)
     {
         try
         {
@@ -45,7 +46,7 @@ internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, boo
         }
         catch (CliException e) when (IsRejection(e))
         {
-            return (null, e.Message);
+            return (null, e);
         }
     }
 
@@ -56,15 +57,14 @@ internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, boo
     /// <summary>Lists objects at the source, and reports it if the list fails or is incomplete.</summary>
     public async Task<(List<JsonObject> Items, bool Complete)> ListSourceAsync(string kind, string path)
     {
-        var (response, error) = await GetAsync(source, path);
+        var (response, refusal) = await GetAsync(source, path);
         if (response is null)
         {
             // The feature is disabled, or newer than this Consul.
-            var absent = error!.Contains("ACL support disabled", StringComparison.Ordinal)
-                || error.Contains("invalid config entry kind", StringComparison.Ordinal);
+            var absent = refusal!.Error.Code is ApiErrorCode.AclDisabled or ApiErrorCode.UnknownConfigKind;
             if (!absent)
             {
-                Report.Skip(kind, "(all)", $"Consul refused the listing: {error}");
+                Report.Skip(kind, "(all)", $"Consul refused the listing: {refusal.Message}");
             }
 
             return ([], absent);
@@ -82,10 +82,10 @@ internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, boo
     /// <summary>Lists objects at the target. If that fails, nothing can be compared: it is reported, and the result is null.</summary>
     public async Task<List<JsonObject>?> ListTargetAsync(string kind, string path)
     {
-        var (response, error) = await GetAsync(Target, path);
+        var (response, refusal) = await GetAsync(Target, path);
         if (response is null)
         {
-            Report.Skip(kind, "(all)", $"the target refused the listing: {error}");
+            Report.Skip(kind, "(all)", $"the target refused the listing: {refusal!.Message}");
         }
 
         return response is null ? null : Items(response);

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts.Errors;
 
 namespace Konsul.Mesh.Cli.Commands.Peering;
 
@@ -116,5 +117,5 @@ internal static class PeeringCommands
 
     private static ApiResponse Found(ApiResponse response) => response.IsFound ? response : throw new CliException(
         CliExit.Failed,
-        response.Text.StartsWith("Peering", StringComparison.Ordinal) ? TableView.Printable(response.Text) : "this server has no peering");
+        response.Error.Code == ApiErrorCode.NotFound ? TableView.Printable(response.Text) : "this server has no peering");
 }

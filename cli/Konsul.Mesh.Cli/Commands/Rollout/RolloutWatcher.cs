@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Rollout;
@@ -116,7 +117,7 @@ internal sealed class RolloutWatcher(Invocation run)
     private bool IsTransient(CliException e) => e.Status switch
     {
         // Waiting does not finish an upgrade.
-        503 when e.Message.StartsWith("The feature ", StringComparison.Ordinal) => _isStarted,
+        503 when e.Error.Code == ApiErrorCode.FeatureUnavailable => _isStarted,
 
         // A server that is catching up may lack the rollout. At the start, 429 means that too many are running.
         404 or 429 => _isStarted,

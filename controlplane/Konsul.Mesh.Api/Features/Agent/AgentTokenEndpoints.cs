@@ -14,7 +14,7 @@ internal sealed class AgentTokenEndpoints(ApiSettings settings, IAclResolver acl
     private async Task SetAsync(ApiContext context)
     {
         if (!acl.Enabled)
-            throw new ApiException(401, "ACL support disabled");
+            throw ApiException.AclDisabled();
         var body = await context.DecodeAsync(TokenRequest.Shape);
         if (!settings.Tokens.TrySet(context.Parameter, body.Token))
             throw ApiException.NotFound($"Token \"{JsonValues.Shown(context.Parameter)}\" is unknown");

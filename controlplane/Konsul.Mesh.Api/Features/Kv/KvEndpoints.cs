@@ -50,7 +50,7 @@ internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries
         RequireKey(context);
         context.Access.Require(AclResource.Key, AclAccess.Read, key);
         if (context.ReadsCopies && (query.Has("versions") || query.Has("version")))
-            throw ApiException.Failed($"{ApiSettings.NoPath}: only the primary datacenter has the versions of a global key");
+            throw ApiException.DatacenterUnreachable("only the primary datacenter has the versions of a global key");
         if (query.Has("versions"))
             return VersionsAsync(context, key);
         return query.Has("version") ? VersionAsync(context, key, Number(query, "version")!.Value) : OneAsync(context, stored);

@@ -32,7 +32,7 @@ internal sealed class AclApi(ReplicatedState state, BlockingQueries queries, IAc
     public void RequireEnabled()
     {
         if (!acl.Enabled)
-            throw new ApiException(401, "ACL support disabled");
+            throw ApiException.AclDisabled();
     }
 
     /// <exception cref="ApiException">401: ACLs are off. 403: the token does not allow it.</exception>

@@ -43,7 +43,7 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
         api.RequireEnabled();
         var acl = await api.ReadConsistentAsync(context);
         context.SetReadHeaders(acl.Index);
-        var token = acl.Token(context.Caller.AccessorId) ?? throw new ApiException(403, AclCaller.NotFound);
+        var token = acl.Token(context.Caller.AccessorId) ?? throw ApiException.UnknownToken(AclCaller.NotFound);
         await SendAsync(context, token, acl);
     }
 

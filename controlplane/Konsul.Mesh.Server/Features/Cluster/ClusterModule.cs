@@ -27,7 +27,7 @@ internal sealed class ClusterModule(ServerContext server, DatacenterLinks links)
         new JoinEndpoints(server.State, Members),
         new StatusEndpoints(server.State, server.Identity, HealthAsync),
         new PeerEndpoints(host, server.Datacenter),
-        new RaftEndpoints(server.State, (id, c) => _membership?.ForgetAsync(id, c) ?? throw ApiException.Failed("No cluster leader")),
+        new RaftEndpoints(server.State, (id, c) => _membership?.ForgetAsync(id, c) ?? throw ApiException.NoLeader()),
         new AutopilotEndpoints(server.State, HealthAsync));
 
     /// <summary>Call with either the Raft node or the etcd log.</summary>

@@ -27,7 +27,7 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
 
     private IConsensus Consensus => state.Consensus ?? throw (state.HasLog
         ? ApiException.BadRequest("Raft operations are not available with --log etcd: etcd replicates the log")
-        : ApiException.Failed("No cluster leader"));
+        : ApiException.NoLeader());
 
     /// <summary>Matches Consul's response when it has no gossip key: clients treat 404 as "no keys".</summary>
     private static Task NoKeysAsync(ApiContext context) => throw ApiException.Failed(

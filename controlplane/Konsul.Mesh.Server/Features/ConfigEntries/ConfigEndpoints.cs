@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
@@ -123,7 +124,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         if (kind.Length == 0)
             throw ApiException.BadRequest(missing);
         if (!ConfigEntryReader.IsKind(kind))
-            throw ApiException.BadRequest($"invalid config entry kind: {JsonValues.Shown(kind)}");
+            throw new ApiException(400, $"invalid config entry kind: {JsonValues.Shown(kind)}") { Code = ApiErrorCode.UnknownConfigKind };
         var name = slash < 0 ? "" : text[(slash + 1)..];
         return name.Length == 0 || !ConfigEntryReader.IsNamespaced(kind) ? (kind, name)
             : name == Intention.Wildcard && context.Query.Value("ns") == Intention.Wildcard ? (kind, Intention.Everything)

@@ -136,7 +136,7 @@ internal sealed class LeaseEndpoints(DatabaseLeases leases, BlockingQueries quer
             }
             catch (ApiException e) when (!force)
             {
-                throw new ApiException(e.Status, $"The revocation is recorded and will be retried. {e.Message}");
+                throw e.WithText($"The revocation is recorded and will be retried. {e.Message}");
             }
             catch (ApiException)
             {

@@ -15,8 +15,6 @@ namespace Konsul.Mesh.Server.Features.Federation;
 /// <summary>Sends requests to servers in other datacenters over mTLS, with server certificates on both sides. Thread-safe.</summary>
 internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCertificate certificate) : IDisposable
 {
-    public const string NoPath = ApiSettings.NoPath;
-
     /// <summary>The size limit for a buffered response, in bytes.</summary>
     private const int MaxResponseBytes = 64 * 1024 * 1024;
 
@@ -53,7 +51,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
             }
             catch (HttpRequestException e)
             {
-                throw ApiException.Failed($"{NoPath}: {e.Message}");
+                throw ApiException.DatacenterUnreachable(e.Message);
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
@@ -61,7 +59,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
             }
         }
 
-        throw ApiException.Failed(NoPath);
+        throw ApiException.DatacenterUnreachable();
     }
 
     /// <param name="datacenter">The server's expected datacenter; empty for any.</param>
@@ -120,7 +118,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         }
         catch (AuthenticationException e)
         {
-            throw ApiException.Failed($"{NoPath}: {e.Message}");
+            throw ApiException.DatacenterUnreachable(e.Message);
         }
 
         return _links.AddOrUpdate(datacenter, Make, (name, old) => ReferenceEquals(old.Shown, shown) ? old : Make(name)).Invoker;

@@ -121,7 +121,7 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
             return true;
         var (lag, config) = (Replication.Lag ?? default, Replication.Config);
         if (Replication.Progress is not { HasSynced: true })
-            throw ApiException.Failed($"{ApiSettings.NoPath}: global keys have not been replicated from {primary} yet");
+            throw ApiException.DatacenterUnreachable($"global keys have not been replicated from {primary} yet");
         if (config.RefuseStaleReads && lag > config.LagLimit)
             throw new ApiException(503, $"The copies of global keys are {lag.TotalSeconds:0} s behind {primary}, more than the lag limit");
         context.ReadsCopies = true;

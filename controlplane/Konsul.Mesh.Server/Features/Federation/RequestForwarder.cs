@@ -61,7 +61,7 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
     {
         var passed = context.Http.Request.Headers[Via].ToString();
         if (passed.Split(',').Contains(directory.Own))
-            throw ApiException.Failed($"{DatacenterClient.NoPath}: forwarding loop detected");
+            throw ApiException.DatacenterUnreachable("forwarding loop detected");
         if (context.Audit is { } audit)
             await audit.BeforeForwardingAsync(datacenter);
         if (context.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
@@ -71,12 +71,12 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         {
             using var answer = await client.SendAsync(datacenter, server => Copy(context, server, passed), ended.Token);
             if (!passesFaults && (int)answer.StatusCode >= 500)
-                throw ApiException.Failed(DatacenterClient.NoPath);
+                throw ApiException.DatacenterUnreachable();
             await ReturnAsync(answer, context.Http.Response, ended.Token);
         }
         catch (Exception e) when (!context.Aborted.IsCancellationRequested && e is HttpRequestException or IOException or OperationCanceledException)
         {
-            throw ApiException.Failed($"{DatacenterClient.NoPath}: the response was truncated");
+            throw ApiException.DatacenterUnreachable("the response was truncated");
         }
     }
 

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Server.Features.Ca;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -32,6 +33,7 @@ internal sealed class WanGuard
         }
 
         http.Response.StatusCode = StatusCodes.Status403Forbidden;
+        http.Response.Headers[ApiErrorHeaders.Code] = ApiErrorCode.PermissionDenied;
         return http.Response.WriteAsync("Only mesh servers may use this port", http.RequestAborted);
     }
 }

@@ -32,7 +32,7 @@ internal sealed class VaultLoginEndpoints(AclApi api, LoginService logins, Vault
     {
         await RequireTokenAsync(context);
         var acl = await api.ReadConsistentAsync(context);
-        var token = acl.Token(context.Caller.AccessorId) ?? throw new ApiException(403, AclCaller.NotFound);
+        var token = acl.Token(context.Caller.AccessorId) ?? throw ApiException.UnknownToken(AclCaller.NotFound);
         await context.DataAsync(auth.Describe(token, acl));
     }
 

@@ -39,7 +39,7 @@ internal sealed class NodeAgentEndpoints(
 
         BlockingResult<TokenGrants> Read(StateView view)
         {
-            var token = view.Acl.Token(context.Caller.AccessorId) ?? throw new ApiException(403, AclCaller.NotFound);
+            var token = view.Acl.Token(context.Caller.AccessorId) ?? throw ApiException.UnknownToken(AclCaller.NotFound);
             var policies = view.Acl.PoliciesOf(token, settings.Datacenter).Select(policy => new PolicyRules(policy.Id, policy.Rules));
             return new(Math.Max(token.ModifyIndex, view.Acl.GrantsIndex), new TokenGrants(token.Id, token.ExpirationTime, [.. policies]));
         }

@@ -37,7 +37,7 @@ internal sealed class SessionRenewal(ReplicatedState state, DeadlineService dead
             await Task.Delay(RetryEvery, time, cancellationToken);
         }
 
-        throw ApiException.Failed(ReplicatedState.NoLeader);
+        throw ApiException.NoLeader();
     }
 
     /// <summary>Handles the renewal RPC.</summary>

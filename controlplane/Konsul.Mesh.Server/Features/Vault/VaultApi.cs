@@ -67,6 +67,7 @@ internal static class VaultApi
         }
         catch (ApiException e) when (!context.Http.Response.HasStarted)
         {
+            e.SetHeaders(context.Http.Response);
             await context.JsonAsync(writer => WriteError(writer, e.Message), e.Status);
         }
     };

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
@@ -79,6 +80,7 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
     private static async Task RefuseAsync(HttpContext http, int status, string text)
     {
         http.Response.StatusCode = status;
+        http.Response.Headers[ApiErrorHeaders.Code] = ApiErrorCode.ForStatus(status);
         http.Response.ContentType = "text/plain; charset=utf-8";
         http.Response.ContentLength = Encoding.UTF8.GetByteCount(text);
         await http.Response.WriteAsync(text, http.RequestAborted);

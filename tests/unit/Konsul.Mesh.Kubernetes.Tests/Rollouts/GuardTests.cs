@@ -16,7 +16,7 @@ public sealed class GuardTests
 
     [Theory]
     [InlineData("true", HttpStatusCode.NotFound, "", "Unsupported")]
-    [InlineData("2m", HttpStatusCode.ServiceUnavailable, "a server lacks config_history", "Unsupported")]
+    [InlineData("2m", HttpStatusCode.ServiceUnavailable, "The feature \"config_history\" is not available", "Unsupported")]
     [InlineData("yes", HttpStatusCode.NotFound, "", "InvalidAnnotation")]
     public async Task Apply_CannotBeGuarded_WritesNothingUntilTheAnnotationIsRemoved(
         string guard, HttpStatusCode status, string text, string reason)
