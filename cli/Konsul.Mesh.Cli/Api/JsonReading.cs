@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Cli.Output;
 
 namespace Konsul.Mesh.Cli.Api;
 
@@ -33,9 +34,7 @@ internal static class JsonReading
         node.Member(name) is JsonArray list ? list.OfType<JsonNode>() : [];
 
     public static string Time(this JsonNode? node, string name) =>
-        DateTimeOffset.TryParse(node.Text(name), CultureInfo.InvariantCulture, out var time)
-            ? time.ToUniversalTime().ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture)
-            : "";
+        DateTimeOffset.TryParse(node.Text(name), CultureInfo.InvariantCulture, out var time) ? TimeCell.Of(time) : "";
 
     public static double Number(this JsonNode? node, string name) =>
         node.Member(name) is JsonValue value && value.TryGetValue(out double number) ? number : 0;

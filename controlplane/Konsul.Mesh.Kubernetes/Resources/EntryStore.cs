@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model;
@@ -200,16 +202,17 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
         if (writes.Exists(write => write.Stored is { } stored && stored.Owner != Owner))
             return;
 
-        var (entries, cas) = (new JsonArray(), new JsonObject());
+        var cas = new Dictionary<string, ulong>();
         foreach (var (desired, stored) in writes)
         {
             var expected = await FindInPrimaryAsync(stored, cancellationToken) ?? stored;
-            entries.Add(JsonNode.Parse(EntryContent.Of(desired.WithStandbys(stored?.Standbys ?? []).Entry)));
             cas[$"{desired.Key.Kind}/{desired.Key.Name}"] = expected?.Entry.ModifyIndex ?? 0;
         }
 
         var path = $"/v1/mesh/apply?revision-name={Uri.EscapeDataString(names.For(set.MinBy(entry => EntryOrder.Of(entry.Entry))!))}";
-        if (await server.PostAsync(path, new JsonObject { ["Entries"] = entries, ["Cas"] = cas }, cancellationToken) is null)
+        var request = new ApplyRequest { Entries = writes.ConvertAll(w => RolloutClient.ToJson(w.Desired, w.Stored)), Cas = cas };
+        var body = JsonSerializer.SerializeToNode(request, MeshJson.Default.ApplyRequest)!;
+        if (await server.PostAsync(path, body, cancellationToken) is null)
             return;
         foreach (var (desired, stored) in writes)
         {
@@ -282,7 +285,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
     {
         if (replica is null)
             return null;
-        var original = RolloutClient.EntryOf((await _rollouts.HistoryAsync(replica.Key, cancellationToken)).FirstOrDefault());
+        var original = RolloutClient.CurrentEntryOf(await _rollouts.HistoryAsync(replica.Key, cancellationToken));
         return original?.Digest == replica.Digest && original.Standbys.SequenceEqual(replica.Standbys) ? original : null;
     }
 

@@ -1,5 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Kubernetes.Rollouts;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -14,43 +18,60 @@ internal sealed class RolloutClient(ServerClient server)
     public static bool IsUnsupported(ServerException e) => e.Status == 404 || e.Error.IsLackOf(ServerFeatures.ConfigHistory);
 
     /// <summary>Null for a deletion.</summary>
-    public static ManagedEntry? EntryOf(JsonNode? revision) =>
-        revision?["Entry"] is { } json ? new(ConfigEntryReader.ReadStored(JsonSerializer.SerializeToUtf8Bytes(json))) : null;
+    public static ManagedEntry? EntryOf(EntryRevision revision) =>
+        revision.Entry is { } json ? new(ConfigEntryReader.ReadStored(JsonSerializer.SerializeToUtf8Bytes(json))) : null;
 
-    public Task<JsonNode?> FindAsync(string id, CancellationToken cancellationToken) =>
-        ReadAsync($"/v1/mesh/rollout/{id}?consistent", cancellationToken);
+    /// <summary>Null for an entry that is deleted or has no history.</summary>
+    public static ManagedEntry? CurrentEntryOf(IReadOnlyList<EntryRevision> history) =>
+        history is [var newest, ..] ? EntryOf(newest) : null;
+
+    /// <summary>The entry as a member of a request. It keeps the standbys of the stored one.</summary>
+    public static JsonObject ToJson(ManagedEntry desired, ManagedEntry? stored) =>
+        JsonNode.Parse(EntryContent.Of(desired.WithStandbys(stored?.Standbys ?? []).Entry))!.AsObject();
+
+    public Task<RolloutReport?> FindAsync(string id, CancellationToken cancellationToken) =>
+        ReadAsync($"/v1/mesh/rollout/{id}?consistent", MeshJson.Default.RolloutReport, cancellationToken);
 
     /// <summary>Newest first.</summary>
-    public async Task<JsonArray> HistoryAsync(EntryKey key, CancellationToken cancellationToken) =>
-        await ReadAsync($"/v1/mesh/history/{key.PathAndQuery}&consistent", cancellationToken) as JsonArray ?? [];
+    public async Task<IReadOnlyList<EntryRevision>> HistoryAsync(EntryKey key, CancellationToken cancellationToken)
+    {
+        var path = $"/v1/mesh/history/{key.PathAndQuery}&consistent";
+        return await ReadAsync(path, MeshJson.Default.IReadOnlyListEntryRevision, cancellationToken) ?? [];
+    }
 
     /// <summary>The ID of the rollout that a write to the entry would supersede, or null.</summary>
-    public async Task<string?> RunningAsync(JsonArray history, CancellationToken cancellationToken) =>
-        (string?)history.FirstOrDefault()?["Rollout"] is { Length: > 0 } id
-        && (string?)(await FindAsync(id, cancellationToken))?["Status"] == "running" ? id : null;
+    public async Task<string?> RunningAsync(IReadOnlyList<EntryRevision> history, CancellationToken cancellationToken)
+    {
+        if (history is not [{ Rollout.Length: > 0 } newest, ..])
+            return null;
+        var rollout = await FindAsync(newest.Rollout, cancellationToken);
+        return rollout?.Status == RolloutStatusName.Running ? newest.Rollout : null;
+    }
 
-    public async Task<JsonNode> StartAsync(
+    public async Task<RolloutReport> StartAsync(
         GuardState guard, string revisionName, List<(ManagedEntry Desired, ManagedEntry? Stored)> writes,
         CancellationToken cancellationToken)
     {
-        var (entries, cas) = (new JsonArray(), new JsonObject());
-        foreach (var (desired, stored) in writes)
+        var request = new StartRolloutRequest
         {
-            entries.Add(JsonNode.Parse(EntryContent.Of(desired.WithStandbys(stored?.Standbys ?? []).Entry)));
-            cas[$"{desired.Key.Kind}/{desired.Key.Name}"] = stored?.Entry.ModifyIndex ?? 0;
-        }
-
-        var body = new JsonObject { ["ID"] = guard.RolloutId, ["RevisionName"] = revisionName, ["Entries"] = entries, ["Cas"] = cas };
-        if (guard.Annotation?.Duration is { } duration)
-            body["Duration"] = duration;
-        return (await server.PostAsync("/v1/mesh/rollouts", body, cancellationToken))!;
+            Id = guard.RolloutId,
+            RevisionName = revisionName,
+            Duration = guard.Annotation?.Duration,
+            Entries = writes.ConvertAll(write => ToJson(write.Desired, write.Stored)),
+            Cas = writes.ToDictionary(
+                write => $"{write.Desired.Key.Kind}/{write.Desired.Key.Name}", write => write.Stored?.Entry.ModifyIndex ?? 0),
+        };
+        var body = JsonSerializer.SerializeToNode(request, MeshJson.Default.StartRolloutRequest)!;
+        return (await server.PostAsync("/v1/mesh/rollouts", body, cancellationToken)).Deserialize(MeshJson.Default.RolloutReport)!;
     }
 
-    private async Task<JsonNode?> ReadAsync(string path, CancellationToken cancellationToken)
+    /// <summary>Null if there is no such object, or the servers are too old to have one.</summary>
+    private async Task<T?> ReadAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class
     {
         try
         {
-            return await server.GetAsync(path, cancellationToken);
+            return (await server.GetAsync(path, cancellationToken))?.Deserialize(type);
         }
         catch (ServerException e) when (IsUnsupported(e))
         {

@@ -36,7 +36,7 @@ internal sealed class RolloutDriver(
             foreach (var (guard, key) in routers)
             {
                 if (await client.HistoryAsync(key, cancellationToken) is [var newest, var previous, ..]
-                    && (string?)newest!["Rollout"] is { Length: > 0 } && RolloutClient.EntryOf(previous) is { } replaced)
+                    && newest.Rollout.Length > 0 && RolloutClient.EntryOf(previous) is { } replaced)
                     guard.ReplacedRouters[key.Name] = replaced.Entry;
             }
         }
@@ -116,13 +116,13 @@ internal sealed class RolloutDriver(
     {
         var tenant = resource.Id.Namespace == releaseNamespace ? null : resource.Id.Namespace;
         if (await client.FindAsync(guard.RolloutId, cancellationToken) is { } rollout)
-            return RolloutTranslator.Translate(rollout, tenant);
+            return RolloutTranslator.Translate(rollout, tenant, store.Datacenter);
 
         // The servers keep few ended rollouts, but the revisions that one wrote outlast it.
         var keys = plan.GuardedEntries.GetValueOrDefault(resource) ?? [];
         var histories = await Task.WhenAll(keys.Select(key => client.HistoryAsync(key, cancellationToken)));
         if (guard.Condition.Reason == GuardReason.Progressing
-            || histories.Any(history => history.Any(revision => (string?)revision!["Rollout"] == guard.RolloutId)))
+            || histories.Any(history => history.Any(revision => revision.Rollout == guard.RolloutId)))
         {
             return new(
                 GuardReason.Expired,
@@ -141,7 +141,7 @@ internal sealed class RolloutDriver(
         }
 
         // The local copies may predate a revert, and have indexes of their own in a secondary datacenter.
-        var stored = Array.ConvertAll(histories, history => RolloutClient.EntryOf(history.FirstOrDefault()));
+        var stored = Array.ConvertAll(histories, RolloutClient.CurrentEntryOf);
         if (stored.Any(entry => entry is not null && entry.Owner != store.Owner))
             return GuardState.Starting;
         foreach (var router in stored.Select(entry => entry?.Entry).OfType<ServiceRouter>())
@@ -157,7 +157,8 @@ internal sealed class RolloutDriver(
         writes = [.. writes.Where(write => write.Desired.Digest != write.Stored?.Digest).DefaultIfEmpty(writes[^1])];
         try
         {
-            return RolloutTranslator.Translate(await client.StartAsync(guard, resource.RevisionName, writes, cancellationToken), tenant);
+            var rollout = await client.StartAsync(guard, resource.RevisionName, writes, cancellationToken);
+            return RolloutTranslator.Translate(rollout, tenant, store.Datacenter);
         }
         catch (ServerException e) when (RolloutClient.IsUnsupported(e))
         {

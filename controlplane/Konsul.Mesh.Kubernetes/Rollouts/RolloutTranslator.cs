@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Kubernetes.Rollouts;
@@ -12,53 +12,71 @@ internal static class RolloutTranslator
     private const int ProgressStepSeconds = 10;
 
     /// <param name="tenant">The only namespace whose services may be named; null for all.</param>
-    public static GuardCondition Translate(JsonNode rollout, string? tenant)
+    /// <param name="datacenter">The controller's own.</param>
+    public static GuardCondition Translate(RolloutReport rollout, string? tenant, string datacenter)
     {
-        var elapsed = (int)(double)rollout["ElapsedSeconds"]! / ProgressStepSeconds * ProgressStepSeconds;
-        var (reason, summary) = (string?)rollout["Status"] switch
+        var elapsed = (int)rollout.ElapsedSeconds / ProgressStepSeconds * ProgressStepSeconds;
+        var (reason, summary) = rollout.Status switch
         {
-            "running" => (GuardReason.Progressing, $"has run for {elapsed} of {rollout["DurationSeconds"]} s"),
-            "passed" => (GuardReason.Passed, "found no regression"),
-            "promoted" => (GuardReason.Promoted, "was promoted on request"),
-            "unchanged" => (GuardReason.Unchanged, "had nothing to write"),
-            "inconclusive" => (GuardReason.Inconclusive, "could not judge the change, which stays in force"),
-            "reverted" => (GuardReason.Reverted, "was reverted"),
-            "aborted" => (GuardReason.Aborted, "was aborted on request"),
-            "superseded" => (GuardReason.Superseded, "was ended by a change from outside this cluster"),
+            RolloutStatusName.Running => (GuardReason.Progressing, $"has run for {elapsed} of {rollout.DurationSeconds} s"),
+            RolloutStatusName.Passed => (GuardReason.Passed, "found no regression"),
+            RolloutStatusName.Promoted => (GuardReason.Promoted, "was promoted on request"),
+            RolloutStatusName.Unchanged => (GuardReason.Unchanged, "had nothing to write"),
+            RolloutStatusName.Inconclusive => (GuardReason.Inconclusive, "could not judge the change, which stays in force"),
+            RolloutStatusName.Reverted => (GuardReason.Reverted, "was reverted"),
+            RolloutStatusName.Aborted => (GuardReason.Aborted, "was aborted on request"),
+            RolloutStatusName.Superseded => (GuardReason.Superseded, "was ended by a change from outside this cluster"),
             _ => (GuardReason.RevertFailed, "found a regression, but could not restore the previous revisions"),
         };
-        var condition = new GuardCondition(reason, $"Rollout {rollout["ID"]} {summary}.");
+        var condition = new GuardCondition(reason, $"Rollout {rollout.Id} {summary}.");
         if (reason is GuardReason.Progressing or GuardReason.Unchanged)
             return condition;
 
         // The rollout's Notes and Reason may name any service, except that an inconclusive one names only its own entries.
         List<string> sentences = [condition.Message];
         if (reason == GuardReason.Inconclusive || (reason == GuardReason.RevertFailed && tenant is null))
-            sentences.Add($"{rollout["Reason"]}");
-        sentences.AddRange(
-            Items("Evidence").Where(e => (bool)e["Regressed"]!).Select(e => Describe(e, tenant)).Distinct().Take(MaxEvidence));
-        if (condition.IsRejected && Items("Entries").Any(entry => (bool?)entry["Kept"] == true))
+            sentences.Add(rollout.Reason);
+        var regressions = rollout.Evidence.Where(evidence => evidence.Regressed);
+        sentences.AddRange(regressions.Select(evidence => Describe(evidence, tenant, datacenter)).Distinct().Take(MaxEvidence));
+        if (condition.IsRejected && rollout.Entries.Any(entry => entry.Kept))
             sentences.Add("An entry that denies calls as predicted stays in force.");
         if (condition.IsRejected)
             sentences.Add("This generation will not be applied again.");
         return condition with { Message = string.Join(' ', sentences) };
-
-        IEnumerable<JsonNode> Items(string name) => (rollout[name] as JsonArray ?? []).OfType<JsonNode>();
     }
 
-    private static string Describe(JsonNode evidence, string? tenant)
+    /// <summary>The server's sentence if it names no other namespace's service, or else one that says less.</summary>
+    private static string Describe(RolloutEvidence evidence, string? tenant, string datacenter)
     {
-        var (source, destination, metric) = ($"{evidence["Source"]}", $"{evidence["Destination"]}", $"{evidence["Metric"]}");
-        var (message, caller) = ($"{evidence["Message"]}".TrimEnd('.') + ".", $" from {source} ");
-        if (tenant is null || ((IsOwn(source) || source is "*" or "") && IsOwn(destination)) || (IsOwn(source) && destination == "*"))
-            return message;
+        var ownsSource = IsOwn(evidence.Source);
+        var ownsDestination = IsOwn(evidence.Destination);
+        var namesNoCaller = evidence.Source is "*" or "";
+        var namesOnlyOwn = ownsDestination ? ownsSource || namesNoCaller : ownsSource && evidence.Destination == "*";
+        if (tenant is null || namesOnlyOwn)
+            return evidence.Message.TrimEnd('.') + ".";
 
         // The figures of calls to its services are the tenant's. A NACK quotes the configuration of the caller's proxy.
-        return IsOwn(destination) && metric != "nack" && message.Contains(caller, StringComparison.Ordinal)
-            ? message.Replace(caller, " from another namespace ", StringComparison.Ordinal)
-            : $"A regression ({metric}) may involve other namespaces.";
+        return ownsDestination && evidence.Metric != RolloutEvidence.NackMetric
+            ? WithoutCaller(evidence, datacenter)
+            : $"A regression ({evidence.Metric}) may involve other namespaces.";
 
         bool IsOwn(string service) =>
             service is not ("*" or "") && !PeeredName.IsPeered(service) && QualifiedName.NamespaceOf(service) == tenant;
+    }
+
+    private static string WithoutCaller(RolloutEvidence evidence, string datacenter)
+    {
+        var calls = $"from another namespace to {evidence.Destination}";
+        if (evidence.Subset.Length > 0)
+            calls += $" subset {evidence.Subset}";
+        if (evidence.Datacenter != datacenter)
+            calls += $" reported in {evidence.Datacenter}";
+        if (evidence.Route.Length > 0)
+            calls += $" on {evidence.Route}";
+
+        // A server of 0.2.0 has the figures only in its sentence.
+        return evidence.Figures.Length > 0
+            ? $"Of the calls {calls}, {evidence.Figures}."
+            : $"The calls {calls} regressed ({evidence.Metric}).";
     }
 }

@@ -10,7 +10,7 @@ public sealed class RefusedRolloutTests
     {
         using var cli = new ScriptedCli("\"leader\"", $$"""
             {"ID":"db120000-0000-4000-8000-000000000000","Status":"{{status}}","Reason":"Nothing was written.","Restored":true,
-             "StartedAt":"2026-01-01T00:00:00Z","EndedAt":"2026-01-01T00:00:00Z","Entries":[{"Kind":"service-splitter","Name":"api"}],
+             "Refused":true,"Entries":[{"Kind":"service-splitter","Name":"api"}],
              "Evidence":[{"Regressed":true,"Message":"Of the calls from web@west to api, all would fail."}]}
             """);
 
@@ -19,5 +19,16 @@ public sealed class RefusedRolloutTests
         Assert.Equal(code, run.Code);
         Assert.Matches($"(?s){summary}.*from web@west to api.*without a guard", run.Out + run.Error);
         Assert.DoesNotContain("Restored", run.Out + run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task DryRun_TokenMayNotReadTheFailingCalls_StillFails()
+    {
+        using var cli = new ScriptedCli("\"leader\"", """{"Status":"planned","Refused":true,"Evidence":[]}""");
+
+        var run = await cli.RunAsync("rollout start api --canary v2 --dry-run");
+
+        Assert.Equal(1, run.Code);
+        Assert.Contains("the servers would refuse this change", run.Error, StringComparison.Ordinal);
     }
 }

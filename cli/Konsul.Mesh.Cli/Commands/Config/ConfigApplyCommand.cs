@@ -72,11 +72,12 @@ internal static class ConfigApplyCommand
         // The servers decide even if nothing differs: a repeated command must not pass while its first rollout is still running.
         if (sent.Count == 0)
             sent = [.. steps.Take(MaxGuardedEntries)];
-        request["Entries"] = new JsonArray([.. sent.Select(s => JsonNode.Parse(ConfigEntryWriter.ToBytes(s.After!)))]);
-        var cas = request["Cas"] = new JsonObject();
+        var cas = new Dictionary<string, ulong>();
         foreach (var step in sent)
             cas[step.Key] = await ConfigHistory.PrimaryIndexAsync(run, step);
-        request["RevertInconclusive"] = run.Value(RevertInconclusive);
+        request.Entries = sent.ConvertAll(step => ConfigCommands.ToJson(step.After!));
+        request.Cas = cas;
+        request.RevertInconclusive = run.Value(RevertInconclusive);
         var result = await new RolloutWatcher(run).StartAsync(request, string.Concat(sent.Select(s => s.Text)));
         result.Data!["Diff"] = new JsonArray([.. steps.Select(s => s.ToJson())]);
         return result;

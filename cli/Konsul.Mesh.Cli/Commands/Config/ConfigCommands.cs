@@ -92,4 +92,6 @@ internal static class ConfigCommands
                 $"this version of konsulctl cannot decode a config entry from the server: {TableView.Printable(e.Message)}");
         }
     }
+
+    internal static JsonObject ToJson(ConfigEntry entry) => JsonNode.Parse(ConfigEntryWriter.ToBytes(entry))!.AsObject();
 }

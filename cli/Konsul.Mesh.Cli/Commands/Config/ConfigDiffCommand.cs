@@ -29,14 +29,15 @@ internal static class ConfigDiffCommand
         var from = run.Value(From) is { } older ? history.Find(older) : history.Before(to);
         var change = history.Change(from, to);
         var data = change.ToJson();
-        (data["From"], data["To"]) = (ConfigHistory.NumberOf(from), ConfigHistory.NumberOf(to));
+        data["From"] = from?.Revision ?? 0;
+        data["To"] = to.Revision;
         var verdict = change.Lines.Count == 0 ? "No changes" : "Changes";
         return new CommandResult
         {
             Data = data,
             Raw = Encoding.UTF8.GetBytes(change.Text),
             Names = change.Lines.Count == 0 ? [] : [history.Key],
-            Message = from is null ? $"Created in revision {data["To"]}." : $"{verdict} from revision {data["From"]} to {data["To"]}.",
+            Message = from is null ? $"Created in revision {to.Revision}." : $"{verdict} from revision {from.Revision} to {to.Revision}.",
         };
     }
 }

@@ -2,29 +2,31 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
 
 /// <summary>The kept revisions of one config entry, newest first.</summary>
-internal sealed record ConfigHistory(JsonArray Revisions)
+/// <param name="Json">The same revisions for the JSON and YAML output, with any fields that a newer server adds.</param>
+internal sealed record ConfigHistory(List<EntryRevision> Revisions, JsonArray Json)
 {
     public const string Feature = "config history";
 
-    public JsonNode Newest => Revisions[0]!;
+    public EntryRevision Newest => Revisions[0];
 
     public string Key => KeyOf(Newest);
 
-    public static string KeyOf(JsonNode? revision) => TableView.Printable($"{revision.Text("Kind")}/{revision.Text("Name")}");
-
-    public static long NumberOf(JsonNode? revision) => (long)revision.Number("Revision");
+    public static string KeyOf(RevisionSummary revision) => TableView.Printable($"{revision.Kind}/{revision.Name}");
 
     public static async Task<ConfigHistory> ReadAsync(Invocation run, string kind, string name, string query = "")
     {
         var response = await run.Api.GetAsync($"/v1/mesh/history/{kind}/{ApiPath.Segment(name)}{query}", run.Cancellation);
         run.Progress();
-        return response.Found(Feature).Array() is [not null, ..] revisions
-            ? new(revisions)
+        var json = response.Found(Feature).Array();
+        return json is [not null, ..]
+            ? new([.. response.Read(MeshJson.Default.IReadOnlyListEntryRevision)], json)
             : throw new CliException(CliExit.Failed, $"{kind}/{name} has no history");
     }
 
@@ -53,7 +55,7 @@ internal sealed record ConfigHistory(JsonArray Revisions)
             return;
         try
         {
-            if ((await ReadAsync(run, kind, name, query)).Revisions.All(revision => revision.Text("RevisionName") != wanted))
+            if ((await ReadAsync(run, kind, name, query)).Revisions.TrueForAll(revision => revision.RevisionName != wanted))
                 RevisionName.WarnUnused(run, $"{kind}/{name} has no new revision");
         }
         catch (CliException e) when (e.Status == 404)
@@ -67,21 +69,22 @@ internal sealed record ConfigHistory(JsonArray Revisions)
     }
 
     /// <summary>The revision with this number, or the newest with this name.</summary>
-    public JsonNode Find(string revision) =>
-        Revisions.FirstOrDefault(r => revision.Length > 0 && (r.Text("Revision") == revision || r.Text("RevisionName") == revision))
+    public EntryRevision Find(string revision) =>
+        Revisions.Find(r => revision.Length > 0 && ($"{r.Revision}" == revision || r.RevisionName == revision))
         ?? throw new CliException(
-            CliExit.Failed, $"{Key} has no revision \"{revision}\"; revisions {NumberOf(Revisions[^1])} to {NumberOf(Newest)} are kept");
+            CliExit.Failed, $"{Key} has no revision \"{revision}\"; revisions {Revisions[^1].Revision} to {Newest.Revision} are kept");
 
     /// <summary>Null if the entry's history begins with its creation in <paramref name="revision"/>.</summary>
-    public JsonNode? Before(JsonNode revision)
+    public EntryRevision? Before(EntryRevision revision)
     {
         var before = Revisions.ElementAtOrDefault(Revisions.IndexOf(revision) + 1);
-        return before is not null || (revision.Text("Action") == "create" && revision.Member("Time") is not null)
+        var isRecordedCreation = revision.Action == EntryAction.Create && revision.Time is not null;
+        return before is not null || isRecordedCreation
             ? before
-            : throw new CliException(CliExit.Failed, $"no revision of {Key} before {NumberOf(revision)} is kept");
+            : throw new CliException(CliExit.Failed, $"no revision of {Key} before {revision.Revision} is kept");
     }
 
-    public EntryChange Change(JsonNode? from, JsonNode to) => new(Newest.Text("Kind"), Newest.Text("Name"), EntryOf(from), EntryOf(to));
+    public EntryChange Change(EntryRevision? from, EntryRevision to) => new(Newest.Kind, Newest.Name, EntryOf(from), EntryOf(to));
 
-    private static ConfigEntry? EntryOf(JsonNode? revision) => revision.Member("Entry") is { } entry ? ConfigCommands.Read(entry) : null;
+    private static ConfigEntry? EntryOf(EntryRevision? revision) => revision?.Entry is { } entry ? ConfigCommands.Read(entry) : null;
 }

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
 
@@ -14,28 +14,44 @@ internal static class ConfigHistoryCommand
         new Command("history", "List the revisions of a config entry, or the recent changes to all") { Kind, Name }
             .Runs(environment, RunAsync);
 
-    private static async Task<CommandResult> RunAsync(Invocation run)
+    private static Task<CommandResult> RunAsync(Invocation run) => (run.Value(Kind), run.Value(Name)) switch
     {
-        var revisions = (run.Value(Kind), run.Value(Name)) switch
-        {
-            (null, _) => (await run.Api.GetAsync("/v1/mesh/changes", run.Cancellation)).Found(ConfigHistory.Feature).Array(),
-            (_, null) => throw new CliException(CliExit.Usage, "specify both a kind and a name, or neither"),
-            var (kind, name) => (await ConfigHistory.ReadAsync(run, ConfigCommands.KindOf(kind), name)).Revisions,
-        };
-        var isOfAll = run.Value(Kind) is null;
+        (null, _) => ListChangesAsync(run),
+        (_, null) => throw new CliException(CliExit.Usage, "specify both a kind and a name, or neither"),
+        var (kind, name) => ListRevisionsAsync(run, ConfigCommands.KindOf(kind), name),
+    };
+
+    private static async Task<CommandResult> ListChangesAsync(Invocation run)
+    {
+        var response = (await run.Api.GetAsync("/v1/mesh/changes", run.Cancellation)).Found(ConfigHistory.Feature);
+        var json = response.Array();
+        var changes = response.Read(MeshJson.Default.IReadOnlyListRevisionSummary);
         return new CommandResult
         {
-            Data = revisions,
-            Table = TableView.Of(
-                [isOfAll ? "ENTRY" : "ENTRY+", "REVISION", "NAME", "TIME", "ACTION", "ACTOR", "ROLLOUT+", "INDEX+", "REASON"],
-                revisions.Select(r => Array.ConvertAll(Row(r), cell => cell is "" or "0" ? "-" : cell))),
-            Names = [.. revisions.Select(r => isOfAll ? ConfigHistory.KeyOf(r) : $"{ConfigHistory.NumberOf(r)}").Distinct()],
+            Data = json,
+            Table = TableOf("ENTRY", changes),
+            Names = [.. changes.Select(ConfigHistory.KeyOf).Distinct()],
         };
     }
 
-    private static string[] Row(JsonNode? r) =>
+    private static async Task<CommandResult> ListRevisionsAsync(Invocation run, string kind, string name)
+    {
+        var history = await ConfigHistory.ReadAsync(run, kind, name);
+        return new CommandResult
+        {
+            Data = history.Json,
+            Table = TableOf("ENTRY+", history.Revisions),
+            Names = [.. history.Revisions.Select(revision => $"{revision.Revision}").Distinct()],
+        };
+    }
+
+    private static TableView TableOf(string entryHeader, IEnumerable<RevisionSummary> revisions) => TableView.Of(
+        [entryHeader, "REVISION", "NAME", "TIME", "ACTION", "ACTOR", "ROLLOUT+", "INDEX+", "REASON"],
+        revisions.Select(revision => Array.ConvertAll(Row(revision), cell => cell is "" or "0" ? "-" : cell)));
+
+    private static string[] Row(RevisionSummary revision) =>
     [
-        ConfigHistory.KeyOf(r), r.Text("Revision"), r.Text("RevisionName"), r.Time("Time"), r.Text("Action"),
-        r.Text("ActorName") is { Length: > 0 } actor ? actor : r.Text("Actor"), r.Text("Rollout"), r.Text("Index"), r.Text("Reason"),
+        ConfigHistory.KeyOf(revision), $"{revision.Revision}", revision.RevisionName, TimeCell.Of(revision.Time), revision.Action,
+        revision.ActorName.Length > 0 ? revision.ActorName : revision.Actor, revision.Rollout, $"{revision.Index}", revision.Reason,
     ];
 }

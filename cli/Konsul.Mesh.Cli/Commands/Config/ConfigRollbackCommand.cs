@@ -4,6 +4,7 @@ using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Commands.Rollout;
 using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
@@ -59,19 +60,21 @@ internal static class ConfigRollbackCommand
         var target = (run.Value(To) is { } wanted ? history.Find(wanted) : history.Before(history.Newest))
             ?? throw new CliException(CliExit.Failed, $"{history.Key} has no earlier revision; to undo its creation, delete it");
         var change = history.Change(history.Newest, target);
-        var (to, cas) = (ConfigHistory.NumberOf(target), ConfigHistory.NumberOf(history.Newest));
+        var to = target.Revision;
+        var cas = history.Newest.Revision;
         var path = RevisionName.AddTo(run, $"/v1/mesh/rollback/{kind}/{ApiPath.Segment(name)}?to={to}&cas={cas}");
-        var revision = (await run.Api.PostAsync(path, run.Cancellation)).Found(ConfigHistory.Feature).Object();
-        var number = ConfigHistory.NumberOf(revision);
+        var response = (await run.Api.PostAsync(path, run.Cancellation)).Found(ConfigHistory.Feature);
+        var data = response.Object();
+        var number = response.Read(MeshJson.Default.EntryRevision).Revision;
         if (number == cas)
             RevisionName.WarnUnused(run, "nothing changed");
         else
             WarnIfManaged(run, change);
 
-        revision["Changes"] = change.ToJson()["Changes"]!.DeepClone();
+        data["Changes"] = change.ToJson()["Changes"]!.DeepClone();
         return new CommandResult
         {
-            Data = revision,
+            Data = data,
             Raw = Encoding.UTF8.GetBytes(change.Text),
             Names = [history.Key],
             Message = number == cas

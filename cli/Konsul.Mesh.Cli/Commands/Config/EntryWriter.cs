@@ -1,8 +1,8 @@
-using System.Text;
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
-using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Model.Versioning;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
@@ -74,12 +74,12 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
 
     private async Task<string?> SendSetAsync(List<ulong> indexes)
     {
-        var request = new JsonObject
+        var request = new ApplyRequest
         {
-            ["Entries"] = new JsonArray([.. steps.Select(step => JsonNode.Parse(ConfigEntryWriter.ToBytes(step.After!)))]),
-            ["Cas"] = new JsonObject(steps.Zip(indexes, (step, index) => KeyValuePair.Create<string, JsonNode?>(step.Key, index))),
+            Entries = steps.ConvertAll(step => ConfigCommands.ToJson(step.After!)),
+            Cas = steps.Select(step => step.Key).Zip(indexes).ToDictionary(),
         };
-        var body = Encoding.UTF8.GetBytes(request.ToJsonString());
+        var body = JsonSerializer.SerializeToUtf8Bytes(request, MeshJson.Default.ApplyRequest);
         if (body.Length > MaxRequestBytes)
             return TooLarge;
 

@@ -2,10 +2,10 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.ApiClient;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Commands.Rollout;
 using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Model.ConfigEntries;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
@@ -36,13 +36,13 @@ internal static class ReleaseRollback
     public static async Task<CommandResult> RunAsync(Invocation run, string release)
     {
         var response = await run.Api.PostAsync(PathOf(run, release), run.Cancellation);
-        var entries = response.Found("rollback of releases").Array();
+        var entries = response.Found("rollback of releases").Read(MeshJson.Default.IReadOnlyListRestoredEntry);
         var steps = new List<EntryChange>();
         foreach (var entry in entries)
         {
-            var step = new EntryChange(entry.Text("Kind"), entry.Text("Name"), EntryIn(entry, "Before"), EntryIn(entry, "After"));
+            var step = new EntryChange(entry.Kind, entry.Name, EntryOf(entry.Before), EntryOf(entry.After));
             steps.Add(step);
-            if (entry.IsTrue("ChangedSince"))
+            if (entry.ChangedSince)
             {
                 var key = TableView.Printable(step.Key);
                 Renderer.WriteError(run.Environment.Error, $"konsulctl: warning: this discards a later change to {key}\n");
@@ -78,6 +78,5 @@ internal static class ReleaseRollback
         return RevisionName.AddTo(run, path);
     }
 
-    private static ConfigEntry? EntryIn(JsonNode? step, string member) =>
-        step.Member(member) is { } json ? ConfigCommands.Read(json) : null;
+    private static ConfigEntry? EntryOf(JsonObject? json) => json is null ? null : ConfigCommands.Read(json);
 }

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Cli.Commands.Rollout;
@@ -34,9 +34,9 @@ internal static class RolloutCommands
             OptionalTarget, Watch,
         }.Runs(environment, StatusAsync),
         new Command("abort", "End a rollout and restore the previous revisions") { Target }
-            .Runs(environment, run => EndAsync(run, "abort", "aborted")),
+            .Runs(environment, run => EndAsync(run, "abort", RolloutStatusName.Aborted)),
         new Command("promote", "End a rollout and keep its change; a canary gets all traffic") { Target }
-            .Runs(environment, run => EndAsync(run, "promote", "promoted", "passed")),
+            .Runs(environment, run => EndAsync(run, "promote", RolloutStatusName.Promoted, RolloutStatusName.Passed)),
     };
 
     /// <summary>KIND/NAME of the entries that running rollouts watch; none if the servers are too old for rollouts.</summary>
@@ -45,7 +45,7 @@ internal static class RolloutCommands
         try
         {
             var running = (await FetchAsync(run, "?ns=*")).Where(rollout => rollout.IsRunning);
-            return [.. running.SelectMany(rollout => rollout.Json.Items("Entries")).Select(e => $"{e.Text("Kind")}/{e.Text("Name")}")];
+            return [.. running.SelectMany(rollout => rollout.EntryKeys)];
         }
         catch (CliException e) when (e.Status == 404)
         {
@@ -63,8 +63,8 @@ internal static class RolloutCommands
                 ["ID", "TYPE", "STATUS", "STARTED", "SUBJECT", "STEP", "NAME+", "ACTOR+", "REASON+"],
                 rollouts.Select(string[] (r) =>
                 [
-                    r.ShortId, r.Json.Text("Type"), r.Status, r.Json.Time("StartedAt"), r.Subject, r.Step,
-                    r.Json.Text("RevisionName"), r.Json.Text("Actor"), r.Json.Text("Reason"),
+                    r.ShortId, r.Report.Type, r.Status, TimeCell.Of(r.Report.StartedAt), r.Subject, r.Step,
+                    r.Report.RevisionName, r.Report.Actor, r.Report.Reason,
                 ])),
             Names = [.. rollouts.Select(r => r.Id)],
         };
@@ -78,8 +78,8 @@ internal static class RolloutCommands
             return await new RolloutWatcher(run).WatchAsync(rollout);
         string[] lines =
         [
-            $"ID: {rollout.Id}", $"Started: {rollout.Json.Time("StartedAt")}",
-            .. rollout.Canary is null ? new[] { $"Guard: {rollout.Subject}" } : [], .. rollout.Plan, .. rollout.Outcome,
+            $"ID: {rollout.Id}", $"Started: {TimeCell.Of(rollout.Report.StartedAt)}",
+            .. rollout.Report.Canary is null ? new[] { $"Guard: {rollout.Subject}" } : [], .. rollout.Plan, .. rollout.Outcome,
         ];
         return rollout.Result with { Raw = Encoding.UTF8.GetBytes(TableView.PrintableLines(lines)), Message = null };
     }
@@ -97,7 +97,7 @@ internal static class RolloutCommands
             return id.ToString("D");
         var all = await FetchAsync(run, target is null ? "" : "?ns=*");
         var service = QualifiedName.Resolve(run.Settings.Namespace ?? "", target ?? "");
-        var named = all.FindAll(r => target is null || r.Json.Items("Entries").Any(entry => entry.Text("Name") == service));
+        var named = all.FindAll(r => target is null || r.Report.Entries.Any(entry => entry.Name == service));
         var matches = named.Exists(r => r.IsRunning) ? named.FindAll(r => r.IsRunning) : [.. named.Take(1)];
         if (matches.Count == 0 && target is { Length: >= MinPrefix })
             matches = all.FindAll(r => r.Id.StartsWith(target, StringComparison.OrdinalIgnoreCase));
@@ -110,9 +110,6 @@ internal static class RolloutCommands
         };
     }
 
-    private static async Task<List<RolloutView>> FetchAsync(Invocation run, string query)
-    {
-        var response = await run.Api.GetAsync("/v1/mesh/rollouts" + query, run.Cancellation);
-        return [.. response.Found(RolloutView.Feature).Array().OfType<JsonNode>().Select(json => new RolloutView(json))];
-    }
+    private static async Task<List<RolloutView>> FetchAsync(Invocation run, string query) =>
+        RolloutView.ReadList(await run.Api.GetAsync("/v1/mesh/rollouts" + query, run.Cancellation));
 }

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Rollout;
@@ -16,18 +16,16 @@ internal static class RolloutOptions
     };
 
     /// <summary>The client chooses the ID, so that repeating the request cannot start a second rollout.</summary>
-    public static JsonObject Request(Invocation run)
+    public static StartRolloutRequest Request(Invocation run)
     {
-        var request = new JsonObject { ["ID"] = Guid.NewGuid().ToString("D") };
-        if (run.Value(RevisionName.Option) is { } name)
-            request["RevisionName"] = name;
-        if (run.Value(Duration) is { } text)
+        var request = new StartRolloutRequest
         {
-            request["Duration"] = GoDuration.TryParse(text, out var duration) && duration > TimeSpan.Zero
-                ? text
-                : throw new CliException(CliExit.Usage, $"--duration must be a positive duration such as 90s or 5m, got \"{text}\"");
-        }
-
+            Id = Guid.NewGuid().ToString("D"),
+            RevisionName = run.Value(RevisionName.Option),
+            Duration = run.Value(Duration),
+        };
+        if (request.Duration is { } text && !(GoDuration.TryParse(text, out var duration) && duration > TimeSpan.Zero))
+            throw new CliException(CliExit.Usage, $"--duration must be a positive duration such as 90s or 5m, got \"{text}\"");
         return request;
     }
 }

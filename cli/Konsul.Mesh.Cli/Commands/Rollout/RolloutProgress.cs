@@ -1,4 +1,3 @@
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model.Text;
 
@@ -27,7 +26,7 @@ internal sealed class RolloutProgress(Invocation run)
 
     public void Update(RolloutView rollout)
     {
-        var now = (rollout.Step, (int)rollout.Json.Number("ElapsedSeconds") / 10);
+        var now = (rollout.Step, (int)rollout.Report.ElapsedSeconds / 10);
         if (_redraws)
         {
             if (now.Step != _last.Step)

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model;
 
@@ -37,26 +36,28 @@ internal static class RolloutStartCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var request = RolloutOptions.Request(run);
-        var service = QualifiedName.Resolve(run.Settings.Namespace ?? "", run.Required(Service));
-        var canary = request["Canary"] = new JsonObject { ["Service"] = service, ["Canary"] = run.Value(Canary) };
-        if (run.Value(Stable) is { } stable)
-            canary["Stable"] = stable;
-        if (run.Value(Steps) is { } steps)
-            canary["Steps"] = StepsOf(steps);
+        request.Canary = new()
+        {
+            Service = QualifiedName.Resolve(run.Settings.Namespace ?? "", run.Required(Service)),
+            Canary = run.Value(Canary)!,
+            Stable = run.Value(Stable),
+            Steps = run.Value(Steps) is { } steps ? StepsOf(steps) : null,
+        };
 
         // A wrong address must fail at once, and the start would retry it.
         await run.Api.GetAsync("/v1/status/leader", run.Cancellation);
         return await new RolloutWatcher(run).StartAsync(request);
     }
 
-    private static JsonArray StepsOf(string text)
+    private static List<int> StepsOf(string text)
     {
-        var (steps, previous) = (new JsonArray(), 0);
+        var steps = new List<int>();
+        var previous = 0;
         foreach (var word in text.Split(',', StringSplitOptions.TrimEntries))
         {
             if (!int.TryParse(word.TrimEnd('%'), CultureInfo.InvariantCulture, out var step) || step <= previous || step > 100)
                 throw new CliException(CliExit.Usage, $"--steps must be rising whole percentages such as 10,25,50, got \"{text}\"");
-            steps.Add((JsonNode)step);
+            steps.Add(step);
             previous = step;
         }
 

@@ -1,86 +1,93 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Rollouts;
 
 namespace Konsul.Mesh.Cli.Commands.Rollout;
 
 /// <summary>A rollout as the server returned it, in words.</summary>
-internal sealed record RolloutView(JsonNode Json)
+/// <param name="Json">The same rollout for the JSON and YAML output, with any fields that a newer server adds.</param>
+internal sealed record RolloutView(RolloutReport Report, JsonNode Json)
 {
     public const string Feature = "rollouts";
 
     private const string HowToOverride = "To make the change anyway, write its entries without a guard.";
 
-    public string Id => TableView.Printable(Json.Text("ID"));
+    public string Id => TableView.Printable(Report.Id);
 
     public string ShortId => Id.Split('-')[0];
 
-    public string Status => Json.Text("Status");
+    public string Status => Report.Status;
 
-    public bool IsRunning => Status == "running";
+    public bool IsRunning => Status == RolloutStatusName.Running;
 
-    public JsonNode? Canary => Json.Member("Canary");
+    /// <summary>KIND/NAME of each entry.</summary>
+    public IEnumerable<string> EntryKeys => Report.Entries.Select(KeyOf);
 
-    public string Subject => Canary is null
-        ? string.Join(',', Json.Items("Entries").Select(KeyOf))
-        : $"{Canary.Text("Service")} ({Canary.Text("Stable")} -> {Canary.Text("Canary")})";
+    public string Subject =>
+        Report.Canary is { } canary ? $"{canary.Service} ({canary.Stable} -> {canary.Canary})" : string.Join(',', EntryKeys);
 
-    public string Progress => (Canary is null ? "" : $"{Step}, ")
-        + $"{Json.Number("ElapsedSeconds"):0}s of {Json.Number("DurationSeconds"):0.#}s, {Json.Number("Calls"):0} calls";
+    public string Progress =>
+        (Report.Canary is null ? "" : $"{Step}, ") + $"{Report.ElapsedSeconds:0}s of {Report.DurationSeconds:0.#}s, {Report.Calls} calls";
 
-    public string Step => Canary is null ? "-"
-        : $"step {Canary.Number("Step") + 1}/{Canary.Items("Steps").Count()} at {Canary.Number("Weight")}%";
+    public string Step => Report.Canary is { } canary ? $"step {canary.Step + 1}/{canary.Steps.Count} at {canary.Weight}%" : "-";
 
     /// <summary>What the servers intend, and what their rehearsal found.</summary>
-    public IEnumerable<string> Plan =>
-    [
-        .. Canary is null ? [] : new[] { $"Canary: {Subject} at {string.Join(", ", Canary.Items("Steps").Select(s => $"{s}%"))}" },
-        .. Json.Items("PredictedDenials")
-            .Select(d => $"Predicted denial: {d.Text("Source")} => {d.Text("Destination")} (recent calls: {d.Text("Count")})"),
-        .. Json.Items("Entries").Where(e => e.IsTrue("Kept")).Select(e => $"Never reverted, because it denies calls: {KeyOf(e)}"),
-        .. Json.Items("Notes").Select(note => $"Note: {JsonReading.Text(note)}"),
-    ];
+    public IEnumerable<string> Plan
+    {
+        get
+        {
+            if (Report.Canary is { } canary)
+                yield return $"Canary: {Subject} at {string.Join(", ", canary.Steps.Select(weight => $"{weight}%"))}";
+            foreach (var denial in Report.PredictedDenials)
+                yield return $"Predicted denial: {denial.Source} => {denial.Destination} (recent calls: {denial.Count})";
+            foreach (var entry in Report.Entries.Where(entry => entry.Kept))
+                yield return $"Never reverted, because it denies calls: {KeyOf(entry)}";
+            foreach (var note in Report.Notes)
+                yield return $"Note: {note}";
+        }
+    }
 
     /// <summary>The status with its reason, the evidence, and what became of the change.</summary>
     public IEnumerable<string> Outcome => Status switch
     {
-        "planned" when Evidence.Any() => ["Dry run: the servers would refuse this change.", .. Evidence, HowToOverride],
-        "planned" => ["Dry run: nothing was written."],
-        "unchanged" => ["Nothing to change."],
-        "running" => [$"Rollout {ShortId} is running: {Progress}", .. Evidence],
-        _ => [$"Rollout {ShortId} {Status}: {Json.Text("Reason")}", .. Evidence, .. Aftermath],
+        RolloutStatusName.Planned when Report.Refused => ["Dry run: the servers would refuse this change.", .. Evidence, HowToOverride],
+        RolloutStatusName.Planned => ["Dry run: nothing was written."],
+        RolloutStatusName.Unchanged => ["Nothing to change."],
+        RolloutStatusName.Running => [$"Rollout {ShortId} is running: {Progress}", .. Evidence],
+        _ => [$"Rollout {ShortId} {Status}: {Report.Reason}", .. Evidence, .. Aftermath],
     };
 
-    /// <summary>A running rollout is a result only for a user who chose not to wait. An unknown status is a failure.</summary>
     public CommandResult Result => new()
     {
-        Code = Status switch
-        {
-            "planned" when Evidence.Any() => CliExit.Failed,
-            "passed" or "promoted" or "unchanged" or "planned" or "running" => CliExit.Ok,
-            "inconclusive" => CliExit.Inconclusive,
-            _ => CliExit.Failed,
-        },
+        Code = ExitCode,
         Data = Json,
-        Names = Status is "planned" or "unchanged" ? [] : [Id],
+        Names = Status is RolloutStatusName.Planned or RolloutStatusName.Unchanged ? [] : [Id],
         Message = TableView.PrintableLines(Outcome).TrimEnd(),
     };
 
-    /// <summary>The servers end a rollout as it starts, without a write, if they can tell that it would fail calls.</summary>
-    private bool IsRefused => Status == "reverted" && Json.Text("EndedAt") is { Length: > 0 } ended && ended == Json.Text("StartedAt");
+    /// <summary>A running rollout is a result only for a user who chose not to wait. An unknown status is a failure.</summary>
+    private int ExitCode => Status switch
+    {
+        _ when Report.Refused => CliExit.Failed,
+        RolloutStatusName.Passed or RolloutStatusName.Promoted or RolloutStatusName.Unchanged => CliExit.Ok,
+        RolloutStatusName.Planned or RolloutStatusName.Running => CliExit.Ok,
+        RolloutStatusName.Inconclusive => CliExit.Inconclusive,
+        _ => CliExit.Failed,
+    };
 
-    private IEnumerable<string> Evidence =>
-        Json.Items("Evidence").Select(e => $"  {(e.IsTrue("Regressed") ? "regressed" : "observed"),-9}  {e.Text("Message")}");
+    private IEnumerable<string> Evidence => Report.Evidence.Select(e => $"  {(e.Regressed ? "regressed" : "observed"),-9}  {e.Message}");
 
     private IEnumerable<string> Aftermath
     {
         get
         {
-            if (IsRefused)
+            if (Report.Refused)
                 return [HowToOverride];
-            if (Json.IsTrue("Restored"))
-                return Json.Items("Entries").Select(e => $"{(e.IsTrue("Kept") ? "Kept" : "Restored")} {KeyOf(e)}.");
-            return Status is "passed" or "promoted"
+            if (Report.Restored)
+                return Report.Entries.Select(entry => $"{(entry.Kept ? "Kept" : "Restored")} {KeyOf(entry)}.");
+            return Status is RolloutStatusName.Passed or RolloutStatusName.Promoted
                 ? []
                 : ["Nothing was restored. To undo a change, use config rollback or config delete."];
         }
@@ -88,7 +95,18 @@ internal sealed record RolloutView(JsonNode Json)
 
     public static string PathOf(string id) => $"/v1/mesh/rollout/{ApiPath.Segment(id)}";
 
-    public static RolloutView Read(ApiResponse response) => new(response.Found(Feature).Object());
+    public static RolloutView Read(ApiResponse response)
+    {
+        var json = response.Found(Feature).Object();
+        return new(response.Read(MeshJson.Default.RolloutReport), json);
+    }
 
-    private static string KeyOf(JsonNode entry) => $"{entry.Text("Kind")}/{entry.Text("Name")}";
+    public static List<RolloutView> ReadList(ApiResponse response)
+    {
+        var json = response.Found(Feature).Array();
+        var reports = response.Read(MeshJson.Default.IReadOnlyListRolloutReport);
+        return [.. reports.Zip(json, (report, item) => new RolloutView(report, item!))];
+    }
+
+    private static string KeyOf(WatchedEntry entry) => $"{entry.Kind}/{entry.Name}";
 }

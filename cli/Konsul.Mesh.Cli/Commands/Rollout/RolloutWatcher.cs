@@ -1,8 +1,9 @@
-using System.Text;
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Rollout;
@@ -19,15 +20,15 @@ internal sealed class RolloutWatcher(Invocation run)
     private bool _hasRetried;
 
     /// <param name="request">Its names are qualified, so --namespace must not apply to them.</param>
-    public async Task<CommandResult> StartAsync(JsonObject request, string diff = "")
+    public async Task<CommandResult> StartAsync(StartRolloutRequest request, string diff = "")
     {
         const string path = "/v1/mesh/rollouts?ns=default";
-        var body = Encoding.UTF8.GetBytes(request.ToJsonString());
+        var body = JsonSerializer.SerializeToUtf8Bytes(request, MeshJson.Default.StartRolloutRequest);
         var rollout = run.Value(RolloutOptions.DryRun)
             ? RolloutView.Read(await run.Api.PostAsync(path + "&dry-run", body, run.Cancellation))
-            : await ExplainLossAsync(request.Text("ID"), () => RetryAsync(cancellation => run.Api.PostAsync(path, body, cancellation)));
+            : await ExplainLossAsync(request.Id!, () => RetryAsync(cancellation => run.Api.PostAsync(path, body, cancellation)));
         _progress.ShowPlan(rollout, diff);
-        if (rollout.Status == "unchanged")
+        if (rollout.Status == RolloutStatusName.Unchanged)
             RevisionName.WarnUnused(run, "nothing changed");
         return rollout.IsRunning && run.Value(RolloutOptions.Detach)
             ? rollout.Result with { Message = $"Started rollout {rollout.ShortId}. {HowToFollow(rollout.Id)}" }

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Server.Features.Traffic;
@@ -22,10 +23,10 @@ internal sealed class ConfigSetEndpoints(ReplicatedState state, TimeProvider tim
     /// <summary>Null stands for no entry.</summary>
     public static string ActionOf(ConfigEntry? before, ConfigEntry? after) => (before, after) switch
     {
-        _ when EntryContent.AreSame(before, after) => "unchanged",
-        (null, _) => "create",
-        (_, null) => "delete",
-        _ => "update",
+        _ when EntryContent.AreSame(before, after) => EntryAction.Unchanged,
+        (null, _) => EntryAction.Create,
+        (_, null) => EntryAction.Delete,
+        _ => EntryAction.Update,
     };
 
     private async Task ApplyAsync(ApiContext context)
@@ -34,14 +35,12 @@ internal sealed class ConfigSetEndpoints(ReplicatedState state, TimeProvider tim
         var changes = ConfigSetRequest.Read(await context.BodyAsync(), context, time.GetUtcNow());
         var command = new ApplyConfigSet { Changes = changes, Stamp = RevisionNames.StampOf(context, state) };
         var (before, after) = await _writes.WriteAsync(context, command, isDryRun);
-        await context.JsonAsync(writer => writer.WriteList(changes.Targets(), (w, target) =>
+        var applied = changes.Targets().Select(target => new AppliedEntry
         {
-            var (kind, name, _) = target;
-            w.WriteStartObject();
-            w.WriteString("Kind", kind);
-            w.WriteString("Name", name);
-            w.WriteString("Action", ActionOf(before.Config.Find(kind, name), after.Config.Find(kind, name)));
-            w.WriteEndObject();
-        }));
+            Kind = target.Kind,
+            Name = target.Name,
+            Action = ActionOf(before.Config.Find(target.Kind, target.Name), after.Config.Find(target.Kind, target.Name)),
+        });
+        await context.JsonAsync([.. applied], MeshJson.Default.IReadOnlyListAppliedEntry);
     }
 }

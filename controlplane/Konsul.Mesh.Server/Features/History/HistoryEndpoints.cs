@@ -1,14 +1,14 @@
 using System.Globalization;
-using System.Text.Json;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
@@ -60,6 +60,14 @@ internal sealed class HistoryEndpoints(
                 $"{newest.Kind}/{newest.Name} has no revision \"{JsonValues.Shown(to)}\": {oldest.Number} to {newest.Number} are kept");
     }
 
+    private static string ActionOf(Revision revision, StateView view)
+    {
+        if (revision.Entry is null)
+            return EntryAction.Delete;
+        var isNew = revision.Entry.CreateIndex == revision.Index && view.History.Beside(revision, -1)?.Entry is null;
+        return isNew ? EntryAction.Create : EntryAction.Update;
+    }
+
     private async Task GetAsync(ApiContext context)
     {
         var (kind, name) = KeyOf(context);
@@ -67,7 +75,7 @@ internal sealed class HistoryEndpoints(
         await state.Features.RequireAsync(ServerFeatures.ConfigHistory, context.Aborted);
         var view = await queries.ViewAsync(context);
         var revisions = RevisionsOf(view, kind, name).AsEnumerable().Reverse();
-        await context.JsonAsync(w => w.WriteList(revisions, (_, revision) => Write(w, context, view, revision, hasEntry: true)));
+        await context.JsonAsync([.. revisions.Select(r => WithEntry(context, view, r))], MeshJson.Default.IReadOnlyListEntryRevision);
     }
 
     private async Task RollBackAsync(ApiContext context)
@@ -92,7 +100,7 @@ internal sealed class HistoryEndpoints(
         var view = state.View;
         ConfigEndpoints.Warn(context, view, target.Entry is null ? [] : [target.Entry]);
         emptySubsets.Warn(context, [name], view);
-        await context.JsonAsync(w => Write(w, context, view, RevisionsOf(view, kind, name)[^1], hasEntry: true));
+        await context.JsonAsync(WithEntry(context, view, RevisionsOf(view, kind, name)[^1]), MeshJson.Default.EntryRevision);
     }
 
     private async Task ListAsync(ApiContext context)
@@ -105,7 +113,7 @@ internal sealed class HistoryEndpoints(
         var (aliases, now) = (new ServiceAliases(view), time.GetUtcNow());
         var revisions = view.History.All.Where(r => now - r.Stamp.Time <= window).OrderByDescending(r => r.Index)
             .Where(r => IsRequested(r) && ConfigPermissions.Sees(context.Access, r.Kind, r.Name)).Take(limit).ToList();
-        await context.JsonAsync(w => w.WriteList(revisions, (_, revision) => Write(w, context, view, revision, hasEntry: false)));
+        await context.JsonAsync(revisions.ConvertAll(r => SummaryOf(context, view, r)), MeshJson.Default.IReadOnlyListRevisionSummary);
 
         bool IsRequested(Revision revision) => service is null
             ? ConfigEndpoints.IsInNamespace(context, revision.Kind, revision.Name)
@@ -113,36 +121,24 @@ internal sealed class HistoryEndpoints(
                 || (scope is not { Source: not null, IsWide: true } && scope.Reaches(service, aliases)));
     }
 
-    private void Write(Utf8JsonWriter w, ApiContext context, StateView view, Revision revision, bool hasEntry)
+    private EntryRevision WithEntry(ApiContext context, StateView view, Revision revision) =>
+        new(SummaryOf(context, view, revision)) { Entry = EntryJson.Of(revision.Entry) };
+
+    private RevisionSummary SummaryOf(ApiContext context, StateView view, Revision revision) => new()
     {
-        var (stamp, entry) = (revision.Stamp, revision.Entry);
-        w.WriteStartObject();
-        w.WriteString("Kind", revision.Kind);
-        w.WriteString("Name", revision.Name);
+        Kind = revision.Kind,
+        Name = revision.Name,
 
         // A rollback takes the primary's numbers, which a secondary does not know.
-        w.WriteNumber("Revision", settings.Primary is null ? revision.Number : 0);
-        w.WriteNumber("Index", revision.Index);
-        if (stamp.Time is { } at)
-            w.WriteTime("Time", at);
-        else
-            w.WriteNull("Time");
-        w.WriteString("Actor", stamp.Actor);
-        w.WriteString("ActorName", ActorName(context.Access, view, stamp.Actor));
-        w.WriteString("RevisionName", stamp.Name);
-        var isNew = entry?.CreateIndex == revision.Index && view.History.Beside(revision, -1)?.Entry is null;
-        w.WriteString("Action", (entry, isNew) switch { (null, _) => "delete", (_, true) => "create", _ => "update" });
-        w.WriteString("Reason", stamp.Reason);
-        w.WriteString("Rollout", stamp.Rollout);
-        if (hasEntry)
-        {
-            w.WritePropertyName("Entry");
-            if (entry is null)
-                w.WriteNullValue();
-            else
-                ConfigEntryWriter.Write(w, entry);
-        }
-
-        w.WriteEndObject();
-    }
+        Revision = settings.Primary is null ? revision.Number : 0,
+        Index = revision.Index,
+        Time = revision.Stamp.Time,
+        Actor = revision.Stamp.Actor,
+        ActorName = ActorName(context.Access, view, revision.Stamp.Actor),
+        RevisionName = revision.Stamp.Name,
+        Action = ActionOf(revision, view),
+        Reason = revision.Stamp.Reason,
+        Rollout = revision.Stamp.Rollout,
+        UndoesRollout = UndoReason.IsOn(revision.Stamp),
+    };
 }

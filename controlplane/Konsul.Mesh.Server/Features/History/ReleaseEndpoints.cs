@@ -1,9 +1,9 @@
-using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
@@ -54,26 +54,15 @@ internal sealed class ReleaseEndpoints(ReplicatedState state, EmptySubsets empty
         return new([.. writes], [.. deletes]);
     }
 
-    private static void Write(Utf8JsonWriter w, Restoration restoration)
+    private static RestoredEntry ResponseOf(Restoration restoration) => new()
     {
-        w.WriteStartObject();
-        w.WriteString("Kind", restoration.Kind);
-        w.WriteString("Name", restoration.Name);
-        w.WriteString("Action", ConfigSetEndpoints.ActionOf(restoration.Current, restoration.Previous));
-        w.WriteBoolean("ChangedSince", restoration.IsChangedSince);
-        WriteEntry(w, "Before", restoration.Current);
-        WriteEntry(w, "After", restoration.Previous);
-        w.WriteEndObject();
-    }
-
-    private static void WriteEntry(Utf8JsonWriter w, string member, ConfigEntry? entry)
-    {
-        w.WritePropertyName(member);
-        if (entry is null)
-            w.WriteNullValue();
-        else
-            ConfigEntryWriter.Write(w, entry);
-    }
+        Kind = restoration.Kind,
+        Name = restoration.Name,
+        Action = ConfigSetEndpoints.ActionOf(restoration.Current, restoration.Previous),
+        ChangedSince = restoration.IsChangedSince,
+        Before = EntryJson.Of(restoration.Current),
+        After = EntryJson.Of(restoration.Previous),
+    };
 
     private async Task RollBackAsync(ApiContext context)
     {
@@ -96,6 +85,6 @@ internal sealed class ReleaseEndpoints(ReplicatedState state, EmptySubsets empty
         var changes = ChangesOf(restorations, time.GetUtcNow());
         var (_, after) = await _writes.WriteAsync(context, new() { Changes = changes, Stamp = stamp }, isDryRun);
         emptySubsets.Warn(context, restorations.Select(restoration => restoration.Name), after);
-        await context.JsonAsync(writer => writer.WriteList(restorations, Write));
+        await context.JsonAsync(restorations.ConvertAll(ResponseOf), MeshJson.Default.IReadOnlyListRestoredEntry);
     }
 }

@@ -3,6 +3,8 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Model.Versioning;
@@ -65,14 +67,15 @@ internal sealed class RolloutEndpoints(
             : authors.Find(r => r.Status is RolloutStatus.Inconclusive or RolloutStatus.Failed && now - r.EndedAt < RetryPeriod);
     }
 
-    private static Rollout AsDryRun(Rollout rollout) => rollout with { Status = RolloutStatus.Planned, IsRestored = false, EndedAt = null };
+    private static RolloutReport AsDryRun(RolloutReport report) =>
+        report with { Status = RolloutStatusName.Planned, Restored = false, EndedAt = null };
 
     private async Task ListAsync(ApiContext context)
     {
         var rollouts = (await server.Queries.ViewAsync(context)).Rollouts.All
             .Where(r => r.Entries.Any(e => ConfigEndpoints.IsInNamespace(context, e.Kind, e.Name)) && HiddenEntry(context, r) is null)
             .OrderByDescending(r => r.StartedAt).ToList();
-        await context.JsonAsync(w => w.WriteList(rollouts, (_, rollout) => ResponseOf(context, rollout).Write(w)));
+        await context.JsonAsync(rollouts.ConvertAll(rollout => ReportOf(context, rollout)), MeshJson.Default.IReadOnlyListRolloutReport);
     }
 
     private async Task GetAsync(ApiContext context)
@@ -159,7 +162,8 @@ internal sealed class RolloutEndpoints(
         if (!isDryRun)
             await _state.ProposeAsync(command, context.Aborted);
         ConfigEndpoints.Warn(context, after, changed);
-        await RespondAsync(context, isDryRun ? AsDryRun(command.Rollout) : command.Rollout);
+        var report = ReportOf(context, command.Rollout);
+        await context.JsonAsync(isDryRun ? AsDryRun(report) : report, MeshJson.Default.RolloutReport);
 
         // A refused change has no revisions to compare the request with.
         async Task<bool> IsRefusedAgainAsync(Rollout earlier)
@@ -196,8 +200,9 @@ internal sealed class RolloutEndpoints(
             $"Duration must be between {DurationText.Format(shortest)} (two traffic reports) and {DurationText.Format(MaxDuration)}");
     }
 
-    private RolloutResponse ResponseOf(ApiContext context, Rollout rollout) =>
-        new(rollout, context.Access, server.Datacenter, server.Time.GetUtcNow());
+    private RolloutReport ReportOf(ApiContext context, Rollout rollout) =>
+        new RolloutResponse(rollout, context.Access, server.Datacenter, server.Time.GetUtcNow()).ToReport();
 
-    private Task RespondAsync(ApiContext context, Rollout rollout) => context.JsonAsync(ResponseOf(context, rollout).Write);
+    private Task RespondAsync(ApiContext context, Rollout rollout) =>
+        context.JsonAsync(ReportOf(context, rollout), MeshJson.Default.RolloutReport);
 }

@@ -1,6 +1,5 @@
-using System.Text.Json;
 using Konsul.Mesh.Api.Authorization;
-using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Egress;
@@ -9,110 +8,116 @@ using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
-/// <summary>Writes a rollout without what a token may not read. Calls are visible to a reader of either end, as in traffic.</summary>
+/// <summary>Reports a rollout without what a token may not read. Calls are visible to a reader of either end, as in traffic.</summary>
 internal sealed class RolloutResponse(Rollout rollout, RequestAccess access, string datacenter, DateTimeOffset now)
 {
-    public void Write(Utf8JsonWriter w)
+    private const string FilteredNote = "Calls that this token may not read are judged, but not shown.";
+
+    public RolloutReport ToReport()
     {
-        w.WriteStartObject();
-        w.WriteString("ID", rollout.Id);
-        w.WriteString("Type", rollout.Canary is null ? "guard" : "canary");
-        w.WriteString("Status", rollout.Status.ToString().ToLowerInvariant());
-        w.WriteString("Reason", rollout.Reason);
-        w.WriteBoolean("Restored", rollout.IsRestored);
-        w.WriteString("Actor", rollout.Stamp.Actor);
-        w.WriteString("RevisionName", rollout.Stamp.Name);
-        w.WriteTime("StartedAt", rollout.StartedAt);
-        w.WriteTime("StepStartedAt", rollout.StepStartedAt);
-        if (rollout.EndedAt is { } ended)
-            w.WriteTime("EndedAt", ended);
-        else
-            w.WriteNull("EndedAt");
-        w.WriteNumber("DurationSeconds", rollout.Duration.TotalSeconds);
-        w.WriteNumber("ElapsedSeconds", Math.Max(0, Math.Round(((rollout.EndedAt ?? now) - rollout.StepStartedAt).TotalSeconds, 1)));
-        w.WriteObjects("Entries", rollout.Entries, entry =>
+        var denials = rollout.PredictedDenials.Where(SeesDenial).ToList();
+        var evidence = rollout.Evidence.Where(finding => SeesCalls(finding.Group)).ToList();
+        var seesAllCalls = rollout.Scopes.Index().All(scope => SeesCalls(new(datacenter, scope.Index)));
+        var isComplete = seesAllCalls && denials.Count == rollout.PredictedDenials.Length && evidence.Count == rollout.Evidence.Length;
+        var elapsed = (rollout.EndedAt ?? now) - rollout.StepStartedAt;
+        return new()
         {
-            w.WriteString("Kind", entry.Kind);
-            w.WriteString("Name", entry.Name);
-            w.WriteBoolean("Kept", entry.IsKept);
-        });
-        WriteCanary(w);
-        WriteEvidence(w);
-        w.WriteEndObject();
+            Id = rollout.Id,
+            Type = rollout.Canary is null ? RolloutType.Guard : RolloutType.Canary,
+            Status = rollout.Status.ToString().ToLowerInvariant(),
+            Reason = rollout.Reason,
+            Restored = rollout.IsRestored,
+            Refused = ForecastSteps.IsRefused(rollout),
+            Actor = rollout.Stamp.Actor,
+            RevisionName = rollout.Stamp.Name,
+            StartedAt = rollout.StartedAt,
+            StepStartedAt = rollout.StepStartedAt,
+            EndedAt = rollout.EndedAt,
+            DurationSeconds = rollout.Duration.TotalSeconds,
+            ElapsedSeconds = Math.Max(0, Math.Round(elapsed.TotalSeconds, 1)),
+            Entries = [.. rollout.Entries.Select(entry => new WatchedEntry { Kind = entry.Kind, Name = entry.Name, Kept = entry.IsKept })],
+            Canary = rollout.Canary is null ? null : ProgressOf(rollout.Canary),
+            PredictedDenials = denials.ConvertAll(
+                denial => new ExpectedDenial { Source = denial.Source, Destination = denial.Destination, Count = denial.Count }),
+            Evidence = evidence.ConvertAll(Describe),
+            Calls = seesAllCalls ? rollout.Calls : 0,
+            Notes = isComplete ? rollout.Notes : rollout.Notes.Add(FilteredNote),
+        };
     }
 
-    private void WriteCanary(Utf8JsonWriter w)
+    private static CanaryProgress ProgressOf(CanaryPlan plan) => new()
     {
-        if (rollout.Canary is not { } plan)
-        {
-            w.WriteNull("Canary");
-            return;
-        }
+        Service = plan.Service,
+        Stable = plan.Stable,
+        Canary = plan.Canary,
+        Steps = plan.Steps,
+        Step = plan.Step,
+        Weight = plan.Weight,
+    };
 
-        w.WriteStartObject("Canary");
-        w.WriteString("Service", plan.Service);
-        w.WriteString("Stable", plan.Stable);
-        w.WriteString("Canary", plan.Canary);
-        w.WritePropertyName("Steps");
-        w.WriteList(plan.Steps, (_, weight) => w.WriteNumberValue(weight));
-        w.WriteNumber("Step", plan.Step);
-        w.WriteNumber("Weight", plan.Weight);
-        w.WriteEndObject();
-    }
-
-    private void WriteEvidence(Utf8JsonWriter w)
+    private RolloutEvidence Describe(Evidence evidence)
     {
-        var denials = rollout.PredictedDenials.ToLookup(
-            denial => ExternalHost.IsAuthority(denial.Destination) ? Reads(denial.Source) : access.Sees.IntentionsOf(denial.Destination));
-        w.WriteObjects("PredictedDenials", denials[true], denial =>
-        {
-            w.WriteString("Source", denial.Source);
-            w.WriteString("Destination", denial.Destination);
-            w.WriteNumber("Count", denial.Count);
-        });
-
-        var evidence = rollout.Evidence.ToLookup(e => Sees(e.Group));
-        w.WriteObjects("Evidence", evidence[true], e =>
-        {
-            var scope = rollout.Scopes[e.Group.Scope];
-            var (source, destination) = (e.Group.Source ?? scope.Source, e.Group.Destination ?? (scope.IsWide ? null : scope.Subject));
-            w.WriteString("Source", source ?? "*");
-            w.WriteString("Destination", destination ?? "*");
-            w.WriteString("Datacenter", e.Group.Datacenter);
-            w.WriteString("Metric", e.Metric);
-            w.WriteBoolean("Regressed", e.IsRegression);
-            w.WriteString("Message", Describe(e, source is "" ? "outside the mesh" : source, destination));
-        });
-
-        var seesCalls = rollout.Scopes.Index().All(scope => Sees(new(datacenter, scope.Index)));
-        w.WriteNumber("Calls", seesCalls ? rollout.Calls : 0);
-        var isFiltered = !seesCalls || denials.Contains(false) || evidence.Contains(false);
-        w.WriteStrings(
-            "Notes", isFiltered ? rollout.Notes.Add("Calls that this token may not read are judged, but not shown.") : rollout.Notes);
-    }
-
-    private string Describe(Evidence evidence, string? source, string? destination)
-    {
-        var other = evidence.Group.Datacenter == datacenter ? null : evidence.Group.Datacenter;
-        var place = Phrase("reported in", other);
-
-        var seesPaths = rollout.Scopes[evidence.Group.Scope].Services.All(service =>
-            access.Allows(AclResource.Service, AclAccess.Write, service) || access.Allows(AclResource.Intention, AclAccess.Write, service));
-        if (evidence.Group.Route is { } route)
-            place += seesPaths ? $" on {route}" : " on one route";
+        var group = evidence.Group;
+        var scope = rollout.Scopes[group.Scope];
+        var source = group.Source ?? scope.Source;
+        var destination = group.Destination ?? (scope.IsWide ? null : scope.Subject);
+        var hidesRoute = group.Route is not null && !SeesRoutes(scope);
 
         // A NACK's text can quote any part of its proxy's configuration.
-        return evidence.Metric == Assessment.Nack
-            ? $"A proxy of {source}{Phrase("in", other)} rejected the change{(Reads(source) ? $": {evidence.Figures}" : ".")}"
-            : $"Of the calls{Phrase("from", source)}{Phrase("to", destination)}{Phrase("subset", evidence.Group.Subset)}{place}, "
-                + $"{evidence.Figures}.";
+        var hidesFigures = evidence.Metric == RolloutEvidence.NackMetric && !Reads(source);
+        var visible = new RolloutEvidence
+        {
+            Source = source ?? "*",
+            Destination = destination ?? "*",
+            Datacenter = group.Datacenter,
+            Subset = group.Subset,
+            Route = hidesRoute ? "" : group.Route ?? "",
+            RouteHidden = hidesRoute,
+            Metric = evidence.Metric,
+            Regressed = evidence.IsRegression,
+            Figures = hidesFigures ? "" : evidence.Figures,
+        };
+        var caller = source is "" ? "outside the mesh" : source;
+        return visible with { Message = SentenceOf(visible, caller, destination) };
+    }
+
+    /// <summary>Takes its facts from the filtered fields, so that it cannot say more than they do.</summary>
+    /// <param name="caller">Null for all.</param>
+    /// <param name="destination">Null for all.</param>
+    private string SentenceOf(RolloutEvidence evidence, string? caller, string? destination)
+    {
+        var otherDatacenter = evidence.Datacenter == datacenter ? null : evidence.Datacenter;
+        if (evidence.Metric == RolloutEvidence.NackMetric)
+        {
+            var ending = evidence.Figures.Length > 0 ? $": {evidence.Figures}" : ".";
+            return $"A proxy of {caller}{Phrase("in", otherDatacenter)} rejected the change{ending}";
+        }
+
+        var calls = Phrase("from", caller) + Phrase("to", destination) + Phrase("subset", evidence.Subset);
+        var place = Phrase("reported in", otherDatacenter) + Phrase("on", evidence.RouteHidden ? "one route" : evidence.Route);
+        return $"Of the calls{calls}{place}, {evidence.Figures}.";
 
         static string Phrase(string word, string? name) => string.IsNullOrEmpty(name) ? "" : $" {word} {name}";
     }
 
-    private bool Sees(CallGroup group) => rollout.Scopes[group.Scope] is var scope
-        && (Reads(group.Source ?? scope.Source) || (group.Destination is { } destination ? Reads(destination) : scope.Services.All(Reads)));
+    private bool SeesDenial(PredictedDenial denial) =>
+        ExternalHost.IsAuthority(denial.Destination) ? Reads(denial.Source) : access.Sees.IntentionsOf(denial.Destination);
 
-    private bool Reads(string? service) => service is { Length: > 0 }
-        && (Intention.IsWildcard(service) || PeeredName.IsPeered(service) ? access.Sees.WholeCatalog : access.Sees.Service(service));
+    private bool SeesCalls(CallGroup group)
+    {
+        var scope = rollout.Scopes[group.Scope];
+        if (Reads(group.Source ?? scope.Source))
+            return true;
+        return group.Destination is null ? scope.Services.All(Reads) : Reads(group.Destination);
+    }
+
+    private bool SeesRoutes(CallScope scope) => scope.Services.All(service =>
+        access.Allows(AclResource.Service, AclAccess.Write, service) || access.Allows(AclResource.Intention, AclAccess.Write, service));
+
+    private bool Reads(string? service)
+    {
+        if (string.IsNullOrEmpty(service))
+            return false;
+        return Intention.IsWildcard(service) || PeeredName.IsPeered(service) ? access.Sees.WholeCatalog : access.Sees.Service(service);
+    }
 }

@@ -3,6 +3,7 @@ using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Server.Features.ConfigEntries;
+using Konsul.Mesh.Server.Features.History;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Rollouts;
 
@@ -61,7 +62,7 @@ internal static class RolloutSteps
         return End(rollout with { IsRestored = true }, status, reason, now) with
         {
             Changes = Undo([.. rollout.Entries.Where(entry => !entry.IsKept)], now),
-            Stamp = new(Reason: $"rollout {status.ToString().ToLowerInvariant()}", Rollout: rollout.Id),
+            Stamp = new(Reason: UndoReason.Of(status), Rollout: rollout.Id),
         };
     }
 

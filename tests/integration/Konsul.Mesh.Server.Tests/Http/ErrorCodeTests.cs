@@ -12,6 +12,7 @@ public sealed class ErrorCodeTests : GuardedServer
 {
     private const string TcpDatabase = "{'Kind':'service-defaults','Name':'db','Protocol':'tcp'}";
     private const string RouterToDatabase = "{'Kind':'service-router','Name':'api','Routes':[{'Destination':{'Service':'db'}}]}";
+    private const string SplitToNoSubset = "{'Kind':'service-splitter','Name':'api','Splits':[{'Weight':100,'ServiceSubset':'v9'}]}";
 
     [Fact]
     public async Task Request_Fails_HasTheCodeOfItsCause()
@@ -29,7 +30,7 @@ public sealed class ErrorCodeTests : GuardedServer
             ("POST /v1/mesh/apply", $"{{'Entries':[{Router}],'Cas':{{'service-router/api':7}}}}", "409 conflict"),
             ("POST /v1/mesh/apply", $"{{'Entries':[{RouterToDatabase}]}}", "400 inconsistent-protocols"),
             ("PUT /v1/config", RouterToDatabase, "400 inconsistent-protocols"),
-            ("PUT /v1/config", "{'Kind':'service-splitter','Name':'api','Splits':[{'Weight':100,'ServiceSubset':'v9'}]}", "400 bad-request"),
+            ("PUT /v1/config", SplitToNoSubset, "400 bad-request"),
         ];
 
         foreach (var (request, body, expected) in cases)

@@ -1,10 +1,14 @@
 using System.Net;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using k8s.Models;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Resources;
 using Konsul.Mesh.Kubernetes.Rollouts;
 using Konsul.Mesh.Kubernetes.Tests.Resources;
+
 using static Konsul.Mesh.Kubernetes.Tests.Resources.ResourceHarness;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Rollouts;
@@ -83,16 +87,43 @@ public sealed class GuardTests
     [InlineData(null, "bank/web", "prod/api", "errors", "bank/web")]
     public void Translate_Evidence_NamesOnlyTheTenantsServices(string? tenant, string from, string to, string metric, string? shown)
     {
-        var rollout = JsonNode.Parse($$"""
-            {"ID": "1", "Status": "reverted", "ElapsedSeconds": 4, "Reason": "secret", "Notes": ["secret"], "Evidence": [{
-              "Source": "{{from}}", "Destination": "{{to}}", "Metric": "{{metric}}", "Regressed": true,
-              "Message": "Calls from {{from}} failed."}]}
-            """)!;
+        RolloutEvidence regression = new()
+        {
+            Source = from,
+            Destination = to,
+            Datacenter = "dc1",
+            Metric = metric,
+            Regressed = true,
+            Figures = "all failed",
+            Message = $"Of the calls from {from} to {to}, all failed.",
+        };
+        var rollout = new RolloutReport { Id = "1", Status = "reverted", Reason = "secret", Notes = ["secret"], Evidence = [regression] };
 
-        var evidence = shown is null ? $"A regression ({metric}) may involve other namespaces." : $"Calls from {shown} failed.";
+        var evidence = shown is null
+            ? $"A regression ({metric}) may involve other namespaces."
+            : $"Of the calls from {shown} to {to}, all failed.";
         Assert.Equal(
             $"Rollout 1 was reverted. {evidence} This generation will not be applied again.",
-            RolloutTranslator.Translate(rollout, tenant).Message);
+            RolloutTranslator.Translate(rollout, tenant, "dc1").Message);
+    }
+
+    [Theory]
+    [InlineData(
+        """ "Subset":"v2","Route":"GET /a","Figures":"all failed" """,
+        "Of the calls from another namespace to prod/api subset v2 reported in dc2 on GET /a, all failed.")]
+    [InlineData(
+        """ "Message":"Calls of bank/web failed." """, "The calls from another namespace to prod/api reported in dc2 regressed (errors).")]
+    public void Translate_CallerInAnotherNamespace_IsDescribedFromTheFieldsThatTheServerHas(string members, string sentence)
+    {
+        var json = $$"""
+            {"ID":"1","Status":"reverted","Evidence":[
+              {"Source":"bank/web","Destination":"prod/api","Datacenter":"dc2","Metric":"errors","Regressed":true,{{members}} }]}
+            """;
+        var rollout = JsonSerializer.Deserialize(json, MeshJson.Default.RolloutReport)!;
+
+        Assert.Equal(
+            $"Rollout 1 was reverted. {sentence} This generation will not be applied again.",
+            RolloutTranslator.Translate(rollout, "prod", "dc1").Message);
     }
 
     [Fact]

@@ -1,5 +1,13 @@
 using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
+using Konsul.Mesh.Contracts.Rollouts;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.TestKit;
@@ -64,23 +72,79 @@ public sealed partial class ChangeContractTests : GuardedServer
         AssertGolden("history.txt");
     }
 
+    [Fact]
+    public async Task Requests_WithEveryField_AreAccepted()
+    {
+        const string Id = "0c0ffee0-0000-4000-8000-000000000000";
+        var router = JsonNode.Parse(Router.Replace('\'', '"'))!.AsObject();
+        var absent = new Dictionary<string, ulong> { ["service-router/api"] = 0 };
+        var apply = new ApplyRequest { Entries = [router], Delete = ["service-intentions/api"], Cas = absent };
+        var guard = new StartRolloutRequest
+        {
+            Id = Id,
+            RevisionName = "r1",
+            Duration = "90s",
+            Entries = [router],
+            Cas = absent,
+            RevertInconclusive = true,
+        };
+        var canary = new StartRolloutRequest { Canary = new() { Service = "api", Canary = "v2", Stable = "v1", Steps = [20] } };
+
+        var applied = await PostAsync("/v1/mesh/apply?dry-run", apply, HistoryRoutes.Apply);
+        var planned = await PostAsync("/v1/mesh/rollouts?dry-run", canary, RolloutRoutes.Start);
+        await PostAsync("/v1/mesh/rollouts", guard, RolloutRoutes.Start);
+
+        Assert.Equal(["delete", "create"], ((IReadOnlyList<AppliedEntry>)applied).Select(entry => entry.Action));
+        Assert.Equal([20, 100], ((RolloutReport)planned).Canary!.Steps);
+        var started = View.Rollouts.Find(Id)!;
+        Assert.Equal(("r1", 90, true), (started.Stamp.Name, started.Duration.TotalSeconds, started.RevertsInconclusive));
+        Assert.StartsWith("409", await SendAsync("POST /v1/mesh/apply", JsonSerializer.Serialize(apply, MeshJson.Default.ApplyRequest)));
+
+        async Task<object> PostAsync(string path, object request, MeshRoute route) =>
+            (await MustAsync($"POST {path}", JsonSerializer.Serialize(request, route.Request!))).Deserialize(route.Response)!;
+    }
+
     private static EdgeReport Orders(ulong errors) => new(Calls(count: 20, errors: errors))
     {
         Inbound = true,
-        Breakdown = { new BreakdownRow { Dimension = Dimension.Route, Key = "POST /orders", Counts = new() { Requests = 20, Errors = errors } } },
+        Breakdown =
+        {
+            new BreakdownRow { Dimension = Dimension.Route, Key = "POST /orders", Counts = new() { Requests = 20, Errors = errors } },
+        },
     };
 
     [GeneratedRegex("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")]
     private static partial Regex Uuid();
 
+    [GeneratedRegex(@"\{\w+\}")]
+    private static partial Regex PathParameter();
+
     /// <summary>The server's own writes shift the log's indexes.</summary>
     [GeneratedRegex("(?<=Index\": ?)[0-9]+")]
     private static partial Regex LogIndex();
+
+    private static MeshRoute RouteOf(string request)
+    {
+        var routes = new[] { typeof(RolloutRoutes), typeof(HistoryRoutes) }
+            .SelectMany(area => area.GetFields()).Select(field => (MeshRoute)field.GetValue(null)!);
+        var methodAndPath = request.Split('?')[0];
+        return routes.Single(route => Regex.IsMatch(methodAndPath, $"^{route.Method} {PathParameter().Replace(route.Path, "[^/]+")}$"));
+    }
+
+    private static void AssertRoundTrip(string json, JsonTypeInfo type)
+    {
+        using var output = new MemoryStream();
+        using (var writer = new Utf8JsonWriter(output, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+            JsonSerializer.Serialize(writer, JsonSerializer.Deserialize(json, type), type);
+        Assert.Equal(json, Encoding.UTF8.GetString(output.ToArray()));
+    }
 
     private async Task RecordAsync(string request, string? body = null, string token = AclServer.Root)
     {
         var response = await SendAsync(request, body, token);
         Assert.StartsWith("200 ", response);
+        if (!request.EndsWith("?pretty", StringComparison.Ordinal))
+            AssertRoundTrip(response[4..], RouteOf(request).Response);
         _transcript.Append(request).Append('\n').Append(response[4..]).Append("\n\n");
     }
 

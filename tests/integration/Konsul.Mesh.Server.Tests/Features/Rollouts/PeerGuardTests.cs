@@ -36,6 +36,7 @@ public sealed class PeerGuardTests : GuardedServer
         Assert.Equal(("planned", false), (planned.Text("Status"), planned.GetProperty("Restored").GetBoolean()));
         Assert.Equal([$"Of the calls from web@west to api, all would fail, because {Unexported}."], Harms(planned));
         Assert.Equal(Harms(planned), Harms(await MustAsync($"GET /v1/mesh/rollout/{Current.Id}")));
+        Assert.True(planned.GetProperty("Refused").GetBoolean());
         Assert.Equal((RolloutStatus.Reverted, true), (Current.Status, Current.IsRestored));
         Assert.Same(history, View.History);
     }
@@ -131,7 +132,7 @@ public sealed class PeerGuardTests : GuardedServer
 
         var reply = await SendAsync("POST /v1/mesh/rollouts", $"{{'Entries':[{Exports("*", "north")}]}}", token);
 
-        Assert.Matches("^200 .*reverted.*judged, but not shown", reply);
+        Assert.Matches("^200 .*reverted.*\"Refused\":true.*judged, but not shown", reply);
         Assert.DoesNotMatch("web|api|west", reply);
     }
 
