@@ -24,7 +24,8 @@ internal static class EtcdErrors
 
     /// <summary>Maps a log or state error to its etcd equivalent.</summary>
     public static RpcException Of(ApiException refused) =>
-        refused.Message.StartsWith(ApiException.NoLeaderText, StringComparison.Ordinal) ? Of(StatusCode.Unavailable, "etcdserver: no leader")
+        refused.Message.StartsWith(ApiException.NoLeaderText, StringComparison.Ordinal)
+            ? Of(StatusCode.Unavailable, "etcdserver: no leader")
         : refused is { Status: 403, Message: AclCaller.NotFound } ? Of(StatusCode.Unauthenticated, "etcdserver: invalid auth token")
         : refused.Status == 403 ? Of(StatusCode.PermissionDenied, PermissionDenied)
         : refused.Status == 503 ? Of(StatusCode.ResourceExhausted, "etcdserver: too many requests")
