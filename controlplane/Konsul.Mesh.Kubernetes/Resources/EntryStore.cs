@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model;
@@ -59,6 +61,9 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
     };
 
     public Problem? FailureOf(EntryKey key) => _failures.GetValueOrDefault(key)?.Problem;
+
+    /// <summary>The servers' error code for the entry's last write; null unless they refused it.</summary>
+    public string? ErrorCodeOf(EntryKey key) => _failures.GetValueOrDefault(key)?.ErrorCode;
 
     /// <summary>Whether the entry's last write failed and nothing has changed since that might let it succeed.</summary>
     public bool IsStuck(EntryKey key) => _failures.TryGetValue(key, out var failure) && failure.Changes == ChangesAround(key);
@@ -124,6 +129,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
                 return;
             var changes = ChangesAround(key);
             Problem? problem;
+            string? errorCode = null;
             try
             {
                 problem = unreachable ?? await WriteAsync(key, stored, desired, names, cancellationToken);
@@ -131,6 +137,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
             catch (ServerException e)
             {
                 problem = e.Status < 500 ? new(Refused, $"the server refused {key}: {e.Text}") : new("ServerError", e.Message);
+                errorCode = e.Error.Code;
             }
             catch (HttpRequestException e)
             {
@@ -149,7 +156,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
             if (attempts == 3)
                 log.LogWarning("Cannot {Action} {Entry}, retrying: {Reason}", desired is null ? "delete" : "write", key, problem.Message);
             var delay = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, attempts - 3), problem.Reason == Refused ? 30 : 2));
-            _failures[key] = new Failure(desired?.Digest, problem, attempts, time.GetUtcNow() + delay, changes);
+            _failures[key] = new Failure(desired?.Digest, problem, errorCode, attempts, time.GetUtcNow() + delay, changes);
             if (problem != last?.Problem)
                 changed();
         }
@@ -195,16 +202,17 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
         if (writes.Exists(write => write.Stored is { } stored && stored.Owner != Owner))
             return;
 
-        var (entries, cas) = (new JsonArray(), new JsonObject());
+        var cas = new Dictionary<string, ulong>();
         foreach (var (desired, stored) in writes)
         {
             var expected = await FindInPrimaryAsync(stored, cancellationToken) ?? stored;
-            entries.Add(JsonNode.Parse(EntryContent.Of(desired.WithStandbys(stored?.Standbys ?? []).Entry)));
             cas[$"{desired.Key.Kind}/{desired.Key.Name}"] = expected?.Entry.ModifyIndex ?? 0;
         }
 
         var path = $"/v1/mesh/apply?revision-name={Uri.EscapeDataString(names.For(set.MinBy(entry => EntryOrder.Of(entry.Entry))!))}";
-        if (await server.PostAsync(path, new JsonObject { ["Entries"] = entries, ["Cas"] = cas }, cancellationToken) is null)
+        var request = new ApplyRequest { Entries = writes.ConvertAll(w => RolloutClient.ToJson(w.Desired, w.Stored)), Cas = cas };
+        var body = JsonSerializer.SerializeToNode(request, MeshJson.Default.ApplyRequest)!;
+        if (await server.PostAsync(path, body, cancellationToken) is null)
             return;
         foreach (var (desired, stored) in writes)
         {
@@ -277,7 +285,7 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
     {
         if (replica is null)
             return null;
-        var original = RolloutClient.EntryOf((await _rollouts.HistoryAsync(replica.Key, cancellationToken)).FirstOrDefault());
+        var original = RolloutClient.CurrentEntryOf(await _rollouts.HistoryAsync(replica.Key, cancellationToken));
         return original?.Digest == replica.Digest && original.Standbys.SequenceEqual(replica.Standbys) ? original : null;
     }
 
@@ -303,5 +311,5 @@ internal sealed class EntryStore(ServerClient server, string datacenter, Action 
         ? _changes.GetValueOrDefault(QualifiedName.NamespaceOf(key.Name))
         : _changes.Sum(c => c.Value));
 
-    private sealed record Failure(string? Digest, Problem Problem, int Attempts, DateTimeOffset RetryAt, long Changes);
+    private sealed record Failure(string? Digest, Problem Problem, string? ErrorCode, int Attempts, DateTimeOffset RetryAt, long Changes);
 }

@@ -189,7 +189,11 @@ public sealed class ChainCompiler
         else if (_protocol != protocol)
         {
             throw new ChainException(
-                $"discovery chain \"{_request.Service}\" uses inconsistent protocols; service \"{service}\" has \"{protocol}\" which is not \"{_protocol}\"");
+                $"discovery chain \"{_request.Service}\" uses inconsistent protocols; "
+                + $"service \"{service}\" has \"{protocol}\" which is not \"{_protocol}\"")
+            {
+                IsProtocolMismatch = true,
+            };
         }
     }
 

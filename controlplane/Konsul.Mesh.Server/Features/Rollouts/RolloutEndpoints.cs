@@ -3,6 +3,8 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Model.Versioning;
@@ -65,14 +67,15 @@ internal sealed class RolloutEndpoints(
             : authors.Find(r => r.Status is RolloutStatus.Inconclusive or RolloutStatus.Failed && now - r.EndedAt < RetryPeriod);
     }
 
-    private static Rollout AsDryRun(Rollout rollout) => rollout with { Status = RolloutStatus.Planned, IsRestored = false, EndedAt = null };
+    private static RolloutReport AsDryRun(RolloutReport report) =>
+        report with { Status = RolloutStatusName.Planned, Restored = false, EndedAt = null };
 
     private async Task ListAsync(ApiContext context)
     {
         var rollouts = (await server.Queries.ViewAsync(context)).Rollouts.All
             .Where(r => r.Entries.Any(e => ConfigEndpoints.IsInNamespace(context, e.Kind, e.Name)) && HiddenEntry(context, r) is null)
             .OrderByDescending(r => r.StartedAt).ToList();
-        await context.JsonAsync(w => w.WriteList(rollouts, (_, rollout) => ResponseOf(context, rollout).Write(w)));
+        await context.JsonAsync(rollouts.ConvertAll(rollout => ReportOf(context, rollout)), MeshJson.Default.IReadOnlyListRolloutReport);
     }
 
     private async Task GetAsync(ApiContext context)
@@ -96,9 +99,14 @@ internal sealed class RolloutEndpoints(
             ? RolloutSteps.Restore(rollout, RolloutStatus.Aborted, "Aborted on request.", server.Time.GetUtcNow())
             : RolloutSteps.Promote(rollout, _state.View.Config, server.Time.GetUtcNow());
 
-        // A promotion changes only the resolver's default subset, so what else the resolver refers to needs no permission.
-        foreach (var write in command.Changes?.Writes.Where(w => action == "abort" || w.Entry is not ServiceResolver) ?? [])
-            ConfigPermissions.RequireWrite(context.Access, write.Entry);
+        foreach (var write in command.Changes?.Writes ?? [])
+        {
+            // A canary only moves the resolver's default subset forth or back, so what else the resolver refers to needs no permission.
+            var movesDefaultSubset = rollout.Canary is not null && write.Entry is ServiceResolver;
+            if (!movesDefaultSubset)
+                ConfigPermissions.RequireWrite(context.Access, write.Entry);
+        }
+
         await _state.ProposeAsync(command with { Stamp = (command.Stamp ?? new()) with { Actor = context.Access.Actor } }, context.Aborted);
         emptySubsets.Warn(context, rollout.Entries.Select(entry => entry.Name), _state.View);
         await RespondAsync(context, command.Rollout);
@@ -154,7 +162,8 @@ internal sealed class RolloutEndpoints(
         if (!isDryRun)
             await _state.ProposeAsync(command, context.Aborted);
         ConfigEndpoints.Warn(context, after, changed);
-        await RespondAsync(context, isDryRun ? AsDryRun(command.Rollout) : command.Rollout);
+        var report = ReportOf(context, command.Rollout);
+        await context.JsonAsync(isDryRun ? AsDryRun(report) : report, MeshJson.Default.RolloutReport);
 
         // A refused change has no revisions to compare the request with.
         async Task<bool> IsRefusedAgainAsync(Rollout earlier)
@@ -191,8 +200,9 @@ internal sealed class RolloutEndpoints(
             $"Duration must be between {DurationText.Format(shortest)} (two traffic reports) and {DurationText.Format(MaxDuration)}");
     }
 
-    private RolloutResponse ResponseOf(ApiContext context, Rollout rollout) =>
-        new(rollout, context.Access, server.Datacenter, server.Time.GetUtcNow());
+    private RolloutReport ReportOf(ApiContext context, Rollout rollout) =>
+        new RolloutResponse(rollout, context.Access, server.Datacenter, server.Time.GetUtcNow()).ToReport();
 
-    private Task RespondAsync(ApiContext context, Rollout rollout) => context.JsonAsync(ResponseOf(context, rollout).Write);
+    private Task RespondAsync(ApiContext context, Rollout rollout) =>
+        context.JsonAsync(ReportOf(context, rollout), MeshJson.Default.RolloutReport);
 }
