@@ -34,12 +34,24 @@ internal sealed class ExternalAuthorizer(
         set => _ingressChecks = value is { Count: > 0 } ? value : null;
     }
 
+    /// <summary>A check may read the start of the request body, which only the general path can do without consuming it.</summary>
+    /// <param name="checks">Null for none.</param>
+    public static bool NeedsGeneralPath(IReadOnlyList<ExternalCheck>? checks) => checks is not null;
+
+    /// <summary>The checks of a request at an ingress gateway. One on the fast path has none, because it arrived before they did.</summary>
+    public IReadOnlyList<ExternalCheck>? IngressChecksFor(ProxyRequest request) => GeneralPath.Serves(request) ? IngressChecks : null;
+
     /// <returns>Null if every check allows the request.</returns>
-    public async Task<LocalReply?> AuthorizeAsync(RequestContext request, IReadOnlyList<ExternalCheck> checks)
+    public async Task<LocalReply?> AuthorizeAsync(ProxyRequest request, IReadOnlyList<ExternalCheck> checks)
     {
+        // A peer's request is on the fast path only if it raced with the first check's arrival. The flag lets its sidecar retry.
+        if (!GeneralPath.Serves(request))
+            return LocalReply.Unavailable(ResponseFlag.UO, "the authorization settings have changed");
+
+        var context = GeneralPath.Require(request, "External authorization");
         var loop = EventLoop.Current;
-        var (body, reply) = await ReadBodyAsync(request, checks);
-        reply ??= await RunAsync(request, checks, body);
+        var (body, reply) = await ReadBodyAsync(context, checks);
+        reply ??= await RunAsync(context, checks, body);
         await new LoopSwitch(loop);
         return reply;
     }

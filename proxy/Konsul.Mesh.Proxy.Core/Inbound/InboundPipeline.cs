@@ -1,9 +1,7 @@
 using Konsul.Mesh.Model.Authorization;
-using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Networking;
@@ -28,10 +26,17 @@ internal sealed class InboundPipeline(
 
     public override RequestDestination Resolve(ProxyRequest request) => new(request.Connection.ExternalService);
 
-    public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
-        request.Destination.Cluster is not null || (Services.Options.MaxLocalConnections != int.MaxValue && !request.IsGrpc)
-            ? FallbackReason.Endpoint
-            : request.Connection.Decision?.Checks is null ? null : FallbackReason.Route;
+    public override FallbackReason? NeedsGeneralPath(ProxyRequest request)
+    {
+        var isForExternalService = request.Destination.Cluster is not null;
+        var limitsAppConnections = Services.Options.MaxLocalConnections != int.MaxValue && !request.IsGrpc;
+        if (isForExternalService || limitsAppConnections)
+        {
+            return FallbackReason.Endpoint;
+        }
+
+        return ExternalAuthorizer.NeedsGeneralPath(request.Connection.Decision?.Checks) ? FallbackReason.Route : null;
+    }
 
     public override async PooledTask<LocalReply?> RunAsync(ProxyRequest request)
     {
@@ -46,7 +51,7 @@ internal sealed class InboundPipeline(
             return LocalReply.RateLimited(limited);
         }
 
-        if (decision.Checks is not null && await CheckAsync(request, decision.Checks) is { } refused)
+        if (decision.Checks is not null && await authorizer.AuthorizeAsync(request, decision.Checks) is { } refused)
         {
             return refused;
         }
@@ -95,11 +100,6 @@ internal sealed class InboundPipeline(
             ? null
             : LocalReply.Denied(request, $"access denied: {connection.Peer!.QualifiedService} may not call {connection.Service}{cause}");
     }
-
-    /// <summary>A request is on the fast path only if it raced with the first check's arrival. The flag lets its sidecar retry.</summary>
-    private Task<LocalReply?> CheckAsync(ProxyRequest request, IReadOnlyList<ExternalCheck> checks) => request is RequestContext context
-        ? authorizer.AuthorizeAsync(context, checks)
-        : Task.FromResult<LocalReply?>(LocalReply.Unavailable(ResponseFlag.UO, "the authorization settings have changed"));
 
     private void IdentifyPeer(ProxyRequest request)
     {

@@ -1,7 +1,6 @@
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
@@ -11,13 +10,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>Requests to a service: route, inject faults, edit, then send with retries. Gateways end with these stages too.</summary>
+/// <summary>Requests to a service: route, apply CORS and faults, edit, then send with retries. Gateways end with these stages.</summary>
 /// <param name="byHost">The cluster of a normalized host.</param>
 internal sealed class OutboundPipeline(
     ForwardingServices services, Func<string, RoutedCluster?> byHost, RetryingSender sender, RequestMirror mirrors,
     DestinationHosts hosts)
     : RequestPipeline(services)
 {
+    /// <summary>Its headers come from the CORS step's edit of the response.</summary>
+    private static readonly LocalReply PreflightReply = LocalReply.FromRoute(StatusCodes.Status204NoContent, headers: [], body: null);
+
     private readonly RoutePolicy _defaultPolicy =
         new() { RequestTimeout = services.Options.RequestTimeout, Retry = services.Options.Retry };
 
@@ -48,7 +50,7 @@ internal sealed class OutboundPipeline(
 
     public override PooledTask<LocalReply?> RunAsync(ProxyRequest request) => RunAsync(request, filter: null);
 
-    /// <param name="filter">Only on the general path.</param>
+    /// <param name="filter">Null sends the request as it is.</param>
     public PooledTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter)
     {
         if (request.Destination.Cluster is not { } cluster)
@@ -63,9 +65,9 @@ internal sealed class OutboundPipeline(
         }
 
         var rule = request.Destination.Routes?.Match(request);
-        if (ApplyCors(request, rule))
+        if (ApplyCors(request, rule) is { } preflight)
         {
-            return default;
+            return new(preflight);
         }
 
         var plan = rule is null ? new(cluster, _defaultPolicy) : Split(rule, request.Affinity);
@@ -78,23 +80,23 @@ internal sealed class OutboundPipeline(
         return plan.Steps is null && filter is null ? sender.SendAsync(request, plan.Policy) : RunStepsAsync(request, plan, filter);
     }
 
-    /// <returns>True for a preflight request, which then has its response.</returns>
-    public static bool ApplyCors(ProxyRequest request, RuleModel? rule)
+    /// <summary>Has the response, whoever sends it, get the rule's CORS headers.</summary>
+    /// <returns>The reply to a preflight request; null for any other request.</returns>
+    public static LocalReply? ApplyCors(ProxyRequest request, RuleModel? rule)
     {
         if (rule?.Cors is not { } cors)
         {
-            return false;
+            return null;
         }
 
         request.EditResponse(cors.EditFor(request));
         if (!CorsStep.IsPreflight(request))
         {
-            return false;
+            return null;
         }
 
         request.Cluster = request.Destination.Cluster;
-        ((RequestContext)request).Http.Response.StatusCode = StatusCodes.Status204NoContent;
-        return true;
+        return PreflightReply;
     }
 
     private async PooledTask<LocalReply?> RunStepsAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter)
@@ -123,8 +125,7 @@ internal sealed class OutboundPipeline(
         if (steps.Response is { } response)
         {
             var listenerPort = request.Destination.Ingress?.Listener?.Port ?? 0;
-            await response.WriteAsync(((RequestContext)request).Http, request, request.Scheme, listenerPort);
-            return null;
+            return LocalReply.FromRoute(response.Status, response.HeadersFor(request, listenerPort), response.Body);
         }
 
         if (steps.Rewrite is { } rewrite)
@@ -133,26 +134,26 @@ internal sealed class OutboundPipeline(
         }
 
         steps.RequestHeaders?.Apply(request.EditHeaders(), request);
-        if (steps.Mirror is null && filter is null)
+        if (steps.Mirror is { } mirror)
         {
-            return await sender.SendAsync(request, plan.Policy);
+            await MirrorAsync(request, plan, filter, mirror);
+            return null;
         }
 
-        await FilterAndMirrorAsync((RequestContext)request, plan, filter);
-        return null;
+        return await SendAsync(request, plan, filter);
     }
 
-    private async Task FilterAndMirrorAsync(RequestContext context, RequestPlan plan, SendFilter? filter)
-    {
-        using var copy = plan.Steps?.Mirror is { } mirror ? mirrors.Begin(context, mirror) : null;
-        await (filter is null ? ForwardAsync() : filter(plan, ForwardAsync));
-        if (copy is not null)
-        {
-            context.Trace?.Inject(context.EditHeaders());
-            await copy.SendAsync(context.Http, context.TraceId);
-        }
+    private PooledTask<LocalReply?> SendAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter) =>
+        filter is null ? sender.SendAsync(request, plan.Policy) : FilterAsync(request, plan, filter);
 
-        Task ForwardAsync() => context.RespondAsync(sender.SendAsync(context, plan.Policy));
+    /// <summary>A method of its own, so that only a mirrored request allocates the closure.</summary>
+    private Task MirrorAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter, MirrorStep mirror) =>
+        mirrors.ForwardAndMirrorAsync(request, mirror, () => SendAsync(request, plan, filter));
+
+    private async PooledTask<LocalReply?> FilterAsync(ProxyRequest request, RequestPlan plan, SendFilter filter)
+    {
+        await filter(plan, () => sender.SendAsync(request, plan.Policy));
+        return null;
     }
 
     private static RequestPlan Split(RuleModel rule, ConnectionAffinity? affinity) =>

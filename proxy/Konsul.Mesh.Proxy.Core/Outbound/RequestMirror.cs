@@ -1,8 +1,10 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Logging;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
@@ -13,27 +15,20 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 /// </summary>
 internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metrics, TimeProvider time, ILogger log)
 {
-    /// <summary>Starts buffering the request body. Returns null if the request is not mirrored.</summary>
-    public MirroredRequest? Begin(RequestContext context, MirrorStep mirror)
+    /// <summary>
+    /// Gives the client the response from <paramref name="send"/>, and then sends the copy. <see cref="MirrorStep.NeedsGeneralPath"/> keeps
+    /// the request off the fast path.
+    /// </summary>
+    public async Task ForwardAndMirrorAsync(ProxyRequest request, MirrorStep mirror, Func<PooledTask<LocalReply?>> send)
     {
-        if (!mirror.Takes() || Upgrade.IsRequested(context))
+        var context = GeneralPath.Require(request, "Mirroring");
+        using var copy = Begin(context, mirror);
+        await context.RespondAsync(send());
+        if (copy is not null)
         {
-            return null;
+            context.Trace?.Inject(context.EditHeaders());
+            await copy.SendAsync(context.Http, context.TraceId);
         }
-
-        if (!mirror.TryEnter())
-        {
-            metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
-            return null;
-        }
-
-        MirroredBody? body = null;
-        if (context.Body.Exists)
-        {
-            context.Http.Request.Body = body = new MirroredBody(context.Http.Request.Body, mirror.Rules.MaxBodyBytes);
-        }
-
-        return new MirroredRequest(this, mirror, body);
     }
 
     /// <summary>Counts a copy that was dropped because its body was too large or incomplete.</summary>
@@ -74,5 +69,28 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
             request.Dispose();
             mirror.Leave();
         }
+    }
+
+    /// <summary>Starts buffering the request body. Returns null if the request is not mirrored.</summary>
+    private MirroredRequest? Begin(RequestContext context, MirrorStep mirror)
+    {
+        if (!mirror.Takes() || Upgrade.IsRequested(context))
+        {
+            return null;
+        }
+
+        if (!mirror.TryEnter())
+        {
+            metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
+            return null;
+        }
+
+        MirroredBody? body = null;
+        if (context.Body.Exists)
+        {
+            context.Http.Request.Body = body = new MirroredBody(context.Http.Request.Body, mirror.Rules.MaxBodyBytes);
+        }
+
+        return new MirroredRequest(this, mirror, body);
     }
 }

@@ -1,69 +1,73 @@
 using System.Text;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Net.Http.Headers;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
-/// <summary>The redirect or fixed response of a route rule.</summary>
-internal sealed class DirectResponse(RouteRule rule)
+/// <summary>The status, headers and body of a route rule's redirect or fixed response.</summary>
+internal sealed class DirectResponse
 {
-    private readonly byte[] _body = Encoding.UTF8.GetBytes(rule.Response?.Body ?? "");
-    private readonly HeaderStep? _headers =
-        HeaderStep.Of(rule.Response is { } response ? new HeaderModifiers { Set = response.Headers } : rule.Redirect?.ResponseHeaders);
-    private readonly RewriteStep? _rewrite = rule.Redirect is { PathPrefix.Length: > 0 } redirect ? new RewriteStep(rule.Match, redirect.PathPrefix) : null;
+    /// <summary>The fast path copies a whole reply into one buffer.</summary>
+    private const int MaxVerbatimBodyBytes = 16 * 1024;
 
-    /// <param name="listenerPort">The port of a Gateway's listener, which a redirect defaults to; otherwise 0.</param>
-    public Task WriteAsync(HttpContext http, IEditedRequest edited, string scheme, int listenerPort)
+    /// <summary>Null for a fixed response.</summary>
+    private readonly RedirectLocation? _location;
+
+    private readonly HeaderStep? _edits;
+
+    public DirectResponse(RouteRule rule)
     {
-        var (request, response) = (http.Request, http.Response);
         if (rule.Redirect is { } redirect)
         {
-            response.StatusCode = redirect.StatusCode == 0 ? StatusCodes.Status302Found : redirect.StatusCode;
-            response.Headers.Location = Location(redirect, request, scheme, listenerPort);
-            _headers?.Apply(new HeaderDictionaryEditor(response.Headers), edited);
-            response.ContentLength = 0;
-            return Task.CompletedTask;
+            Status = redirect.StatusCode == 0 ? StatusCodes.Status302Found : redirect.StatusCode;
+            Body = [];
+            _location = new RedirectLocation(redirect, rule.Match);
+            _edits = HeaderStep.Of(redirect.ResponseHeaders);
         }
-
-        response.StatusCode = rule.Response!.StatusCode;
-        response.ContentType = "text/plain; charset=utf-8";
-        _headers?.Apply(new HeaderDictionaryEditor(response.Headers), edited);
-        if (response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status304NotModified)
+        else
         {
-            return Task.CompletedTask;
+            var response = rule.Response!;
+            var hasContent = response.StatusCode is not (StatusCodes.Status204NoContent or StatusCodes.Status304NotModified);
+            Status = response.StatusCode;
+            Body = hasContent ? Encoding.UTF8.GetBytes(response.Body ?? "") : null;
+            _edits = HeaderStep.Of(new HeaderModifiers { Set = response.Headers });
         }
-
-        response.ContentLength = _body.Length;
-        return HttpMethods.IsHead(request.Method) ? Task.CompletedTask : response.Body.WriteAsync(_body, 0, _body.Length);
     }
 
-    /// <summary>Relative as long as the client stays on its host.</summary>
-    private string Location(ServiceRouteRedirect redirect, HttpRequest request, string scheme, int listenerPort)
+    public int Status { get; }
+
+    /// <summary>Null if the status has no content.</summary>
+    public byte[]? Body { get; }
+
+    /// <summary>Whether the fast path, which validates nothing that it writes, can send the response as it is.</summary>
+    public bool IsVerbatim
     {
-        var target = request.HttpContext.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
-        target = redirect.Path.Length > 0 ? redirect.Path + request.QueryString
-            : _rewrite is not null ? _rewrite.Apply(target)
-            : target;
-        if (redirect.Scheme.Length + redirect.Host.Length + redirect.Port == 0)
+        get
         {
-            // Browsers would treat two leading slashes or backslashes as the start of a host.
-            return $"/{target.AsSpan().TrimStart("/\\")}";
+            var maxBodyBytes = Status == StatusCodes.Status205ResetContent ? 0 : MaxVerbatimBodyBytes;
+            var isBodyVerbatim = Body is null || Body.Length <= maxBodyBytes;
+            return isBodyVerbatim && _location is not { IsVerbatim: false } && _edits is not { IsVerbatim: false };
+        }
+    }
+
+    /// <summary>The headers, except Content-Length.</summary>
+    /// <param name="listenerPort">The port of a Gateway's listener, which a redirect defaults to; otherwise 0.</param>
+    public HeaderField[] HeadersFor(IEditedRequest request, int listenerPort)
+    {
+        HeaderField own = _location is null
+            ? new(HeaderNames.ContentType, "text/plain; charset=utf-8")
+            : new(HeaderNames.Location, _location.For(request, listenerPort));
+        if (_edits is null)
+        {
+            return [own];
         }
 
-        // Keep the request's port only if the scheme and host are unchanged.
-        var host = redirect.Host.Length > 0 ? redirect.Host : request.Host.Host;
-        var port = redirect.Port > 0 ? redirect.Port : redirect.Scheme.Length + redirect.Host.Length == 0 ? request.Host.Port : null;
-        scheme = redirect.Scheme.Length > 0 ? redirect.Scheme : scheme;
-        if (listenerPort > 0)
-        {
-            port ??= redirect.Scheme.Length == 0 ? listenerPort : null;
-            port = port == (scheme == "https" ? 443 : 80) ? null : port;
-        }
-
-        var authority = port is { } number ? new HostString(host, number) : new HostString(host);
-        return $"{scheme}://{authority}{target}";
+        var headers = new HeaderDictionary { [own.Name] = own.Value };
+        _edits.Apply(new HeaderDictionaryEditor(headers), request);
+        return [.. headers.SelectMany(header => header.Value, (header, value) => new HeaderField(header.Key, value!))];
     }
 }

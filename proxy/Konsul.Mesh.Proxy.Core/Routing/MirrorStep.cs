@@ -13,6 +13,10 @@ internal sealed class MirrorStep(ClusterState cluster, RouteMirror rules)
 
     public RouteMirror Rules => rules;
 
+    /// <summary>A copy is made from the request's <c>HttpContext</c> and its body stream.</summary>
+    /// <param name="mirror">Null for a rule without one.</param>
+    public static bool NeedsGeneralPath(MirrorStep? mirror) => mirror is not null;
+
     public bool Takes() => _copied.Takes(rules.Percent);
 
     /// <summary>Acquires a slot for one copy; <see cref="Leave"/> releases it.</summary>

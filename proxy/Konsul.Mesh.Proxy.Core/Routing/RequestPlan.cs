@@ -7,5 +7,5 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 internal readonly record struct RequestPlan(ClusterState Cluster, RoutePolicy Policy, RouteSteps? Steps = null)
 {
     /// <summary>Whether the fast path supports its steps and its policy. It has no idle timeout per route.</summary>
-    public bool IsFast => Steps is null or { IsVerbatim: true } && Policy.IdleTimeout <= TimeSpan.Zero;
+    public bool IsFast => Steps is null or { IsFast: true } && Policy.IdleTimeout <= TimeSpan.Zero;
 }

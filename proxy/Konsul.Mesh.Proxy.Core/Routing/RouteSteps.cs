@@ -19,6 +19,9 @@ internal sealed record RouteSteps
     public MirrorStep? Mirror { get; init; }
 
     /// <summary>Whether the fast path can apply them all.</summary>
-    public bool IsVerbatim => (Response, Mirror) is (null, null) && Rewrite is not { IsVerbatim: false }
-        && RequestHeaders is not { IsVerbatim: false } && ResponseHeaders is not { IsVerbatim: false };
+    public bool IsFast => !MirrorStep.NeedsGeneralPath(Mirror)
+        && Response is not { IsVerbatim: false }
+        && Rewrite is not { IsVerbatim: false }
+        && RequestHeaders is not { IsVerbatim: false }
+        && ResponseHeaders is not { IsVerbatim: false };
 }

@@ -17,8 +17,7 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
 
     /// <summary>Whether the fast path supports every rule that may take the request.</summary>
     /// <param name="areHeadersFinal">False when the request's headers may be edited before it is routed.</param>
-    public bool IsFast(IRoutedRequest request, bool areHeadersFinal) =>
-        !(HasCors && request.Method == "OPTIONS") && (_isAlwaysFast || Find(request, areHeadersFinal).IsFast);
+    public bool IsFast(IRoutedRequest request, bool areHeadersFinal) => _isAlwaysFast || Find(request, areHeadersFinal).IsFast;
 
     public RuleModel Match(IRoutedRequest request) => Find(request, areHeadersFinal: true);
 

@@ -64,8 +64,12 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         Message.Clear();
         Message.AppendStatusLine(Status = reply.HttpStatus(request.IsGrpc));
         var body = reply.Render(Message, request.IsGrpc);
-        HeadGrpcStatus = request.IsGrpc ? GrpcStatus.Parse(Message.Header(GrpcStatus.Header).ToString()) : null;
-        Message.Append("Content-Length", body.Length.ToString(CultureInfo.InvariantCulture));
+        var grpcStatus = request.IsGrpc ? Message.Header(GrpcStatus.Header) : default;
+        HeadGrpcStatus = grpcStatus.Count > 0 ? GrpcStatus.Parse(grpcStatus.ToString()) : null;
+        if (body is not null)
+        {
+            Message.Append("Content-Length", body.Length.ToString(CultureInfo.InvariantCulture));
+        }
 
         // Nothing that follows a malformed body on its connection can be trusted.
         EndHead(hasDate: false, reply.ClosesConnection || (Sender.Upload?.ClientFailure is not null && !client.IsHttp2));

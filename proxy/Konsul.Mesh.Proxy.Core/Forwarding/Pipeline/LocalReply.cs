@@ -10,7 +10,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
-/// <summary>A response that the proxy generates: a one-line reason and the response flag. A gRPC call gets only trailers.</summary>
+/// <summary>
+/// A response that the proxy generates. An error has a one-line reason and a response flag, and a gRPC call gets it as trailers only.
+/// A reply <see cref="FromRoute">from a route</see> has neither, and every client gets it as it is.
+/// </summary>
 internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
 {
     /// <summary>Lets a reply leave before its connection is aborted.</summary>
@@ -31,6 +34,14 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
 
     /// <summary>Whether the connection is aborted after the reply, instead of reading the rest of the request body.</summary>
     public bool AbortsConnection { get; init; }
+
+    /// <summary>Whether it reports a rejection or a failure, and not what a route says to respond.</summary>
+    private bool IsError { get; init; } = true;
+
+    /// <summary>A redirect, a fixed response or the response to a CORS preflight request.</summary>
+    /// <param name="body">Null for a response without Content-Length.</param>
+    public static LocalReply FromRoute(int status, IReadOnlyList<HeaderField> headers, byte[]? body) =>
+        new(status, ResponseFlag.None, Reason: "") { IsError = false, Headers = headers, Body = body };
 
     public static LocalReply Unavailable(ResponseFlag flag, string reason) => new(StatusCodes.Status503ServiceUnavailable, flag, reason);
 
@@ -76,13 +87,29 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
         };
     }
 
-    public int HttpStatus(bool isGrpc) => isGrpc ? StatusCodes.Status200OK : Status;
+    public int HttpStatus(bool isGrpc) => isGrpc && IsError ? StatusCodes.Status200OK : Status;
 
     /// <summary>Adds the headers, except Content-Length.</summary>
-    /// <returns>The body.</returns>
-    public byte[] Render(IHeaderEditor response, bool isGrpc)
+    /// <returns>The body; null if the response has no Content-Length.</returns>
+    public byte[]? Render(IHeaderEditor response, bool isGrpc)
     {
-        var (body, hasType) = (isGrpc ? null : Body, false);
+        if (IsError)
+        {
+            return RenderError(response, isGrpc);
+        }
+
+        foreach (var (name, value) in Headers)
+        {
+            response.Append(name, value);
+        }
+
+        return Body;
+    }
+
+    private byte[] RenderError(IHeaderEditor response, bool isGrpc)
+    {
+        var body = isGrpc ? null : Body;
+        var hasType = false;
         foreach (var (name, value) in Headers)
         {
             var isType = HttpSyntax.IsSameName(name, "Content-Type");

@@ -206,8 +206,9 @@ internal sealed class RequestContext : ProxyRequest
         }
 
         var body = reply.Render(new HeaderDictionaryEditor(response.Headers), IsGrpc);
-        (response.StatusCode, response.ContentLength) = (reply.HttpStatus(IsGrpc), body.Length);
-        if (body.Length > 0 && !HttpMethods.IsHead(Method))
+        response.StatusCode = reply.HttpStatus(IsGrpc);
+        response.ContentLength = body?.Length;
+        if (body is { Length: > 0 } && !HttpMethods.IsHead(Method))
         {
             await response.Body.WriteAsync(body);
         }

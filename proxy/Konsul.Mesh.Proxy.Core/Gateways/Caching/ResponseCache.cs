@@ -33,21 +33,15 @@ internal sealed class ResponseCache : IDisposable
         _gauge = metrics.ObserveSize(() => _store.Bytes);
     }
 
-    /// <summary>Call before sessions and header edits.</summary>
-    /// <returns>Null for a request that bypasses the cache.</returns>
-    public SendFilter? FilterFor(RequestContext context, IngressService service)
-    {
-        if (context is not { Affinity: null, OriginalTarget: null, Body.Exists: false }
-            || !CacheRules.IsCacheable(context, service))
-        {
-            return null;
-        }
+    /// <summary>Responses are recorded from YARP's content, and served through the request's <c>HttpContext</c>.</summary>
+    /// <param name="cache">Null for a gateway without one.</param>
+    public static bool NeedsGeneralPath(ResponseCache? cache, ProxyRequest request, IngressService service) =>
+        cache is not null && CacheRules.IsCacheable(request, service);
 
-        var (authority, url) = (context.RequestHeaders.Host.ToString(), UrlOf(context));
-        return (plan, forward) => CacheScope.Of(plan.Cluster) is { } scope
-            ? SendAsync(context, CacheKey.OfResource(context, authority, plan, scope), url, scope, forward)
-            : BypassAsync(context.Http.Response, forward);
-    }
+    /// <summary>Call before sessions and header edits.</summary>
+    /// <returns>Null for a request that bypasses the cache, as every request on the fast path does.</returns>
+    public SendFilter? FilterFor(ProxyRequest request, IngressService service) =>
+        GeneralPath.Serves(request) ? CreateFilter(GeneralPath.Require(request, "The response cache"), service) : null;
 
     /// <summary>
     /// Has an unsafe request, on either path, invalidate its URL before the client learns that it succeeded. Call before header edits.
@@ -98,6 +92,26 @@ internal sealed class ResponseCache : IDisposable
     {
         Report(response, static () => "fwd=bypass; detail=intentions");
         return forward();
+    }
+
+    private SendFilter? CreateFilter(RequestContext context, IngressService service)
+    {
+        if (context is not { Affinity: null, OriginalTarget: null, Body.Exists: false }
+            || !CacheRules.IsCacheable(context, service))
+        {
+            return null;
+        }
+
+        var authority = context.RequestHeaders.Host.ToString();
+        var url = UrlOf(context);
+        return (plan, send) =>
+        {
+            return CacheScope.Of(plan.Cluster) is { } scope
+                ? SendAsync(context, CacheKey.OfResource(context, authority, plan, scope), url, scope, ForwardAsync)
+                : BypassAsync(context.Http.Response, ForwardAsync);
+
+            Task ForwardAsync() => context.RespondAsync(send());
+        };
     }
 
     private async Task SendAsync(RequestContext context, string resource, CacheUrl url, CacheScope scope, Func<Task> forward)

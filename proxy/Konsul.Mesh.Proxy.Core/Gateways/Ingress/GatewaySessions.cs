@@ -1,5 +1,7 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Redis;
 using Konsul.Mesh.Telemetry.Families;
@@ -19,9 +21,14 @@ internal sealed class GatewaySessions(RedisLink redis, TimeSpan life, SessionMet
     public const string Kind = "session";
     private const int IdBytes = 32;
 
+    /// <summary>Any response may have to wait for Redis before it starts, which only the general path can do.</summary>
+    /// <param name="sessions">Null for a gateway without sessions.</param>
+    public static bool NeedsGeneralPath(GatewaySessions? sessions) => sessions is not null;
+
     /// <summary>Loads the session before the request is forwarded.</summary>
-    public async ValueTask EnterAsync(HttpContext http, bool isTls)
+    public async ValueTask EnterAsync(ProxyRequest request, bool isTls)
     {
+        var http = GeneralPath.Require(request, "A session").Http;
         var headers = http.Request.Headers;
         HeaderRules.Set(new HeaderDictionaryEditor(headers), Header, null);
 

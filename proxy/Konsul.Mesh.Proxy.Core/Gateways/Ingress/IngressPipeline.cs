@@ -2,7 +2,6 @@ using System.Net;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Gateways.Caching;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
@@ -28,14 +27,20 @@ internal sealed class IngressPipeline(
         return new(service?.Cluster, service);
     }
 
-    public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
-        request.Destination.Ingress is { } service
-        && (sessions is not null || authorizer.IngressChecks is not null
+    public override FallbackReason? NeedsGeneralPath(ProxyRequest request)
+    {
+        if (request.Destination.Ingress is not { } service)
+        {
+            return null;
+        }
+
+        var isNeeded = GatewaySessions.NeedsGeneralPath(sessions)
+            || ExternalAuthorizer.NeedsGeneralPath(authorizer.IngressChecks)
+            || ResponseCache.NeedsGeneralPath(cache, request, service)
             || service is { RequestHeaders.IsVerbatim: false } or { ResponseHeaders.IsVerbatim: false }
-            || (cache is not null && CacheRules.IsCacheable(request, service))
-            || request.Destination.Routes?.IsFast(request, areHeadersFinal: false) is false)
-            ? FallbackReason.Route
-            : null;
+            || request.Destination.Routes?.IsFast(request, areHeadersFinal: false) is false;
+        return isNeeded ? FallbackReason.Route : null;
+    }
 
     public override PooledTask<LocalReply?> RunAsync(ProxyRequest request)
     {
@@ -52,10 +57,11 @@ internal sealed class IngressPipeline(
         }
 
         // A preflight request has no credentials, and a script can read a rejection only with the CORS headers.
-        if (request.Destination.Routes is { HasCors: true } routes && OutboundPipeline.ApplyCors(request, routes.Match(request)))
+        if (request.Destination.Routes is { HasCors: true } routes
+            && OutboundPipeline.ApplyCors(request, routes.Match(request)) is { } preflight)
         {
             AddResponseHeaders(request);
-            return default;
+            return new(preflight);
         }
 
         if (service.Permissions is { } permissions && !request.Authorize(permissions))
@@ -83,13 +89,13 @@ internal sealed class IngressPipeline(
             return Reject(request, LocalReply.RateLimited(limited));
         }
 
-        // A request on the fast path arrived before the checks did. A checked response may depend on who asked, so it is not cached.
-        var checks = request is RequestContext ? authorizer.IngressChecks : null;
-        var filter = checks is null && request is RequestContext context ? cache?.FilterFor(context, service) : null;
+        // A checked response may depend on who asked, so it is not cached.
+        var checks = authorizer.IngressChecksFor(request);
+        var filter = checks is null ? cache?.FilterFor(request, service) : null;
         cache?.InvalidateAfter(request);
         if (sessions is not null)
         {
-            await sessions.EnterAsync(((RequestContext)request).Http, port.Tls is not null);
+            await sessions.EnterAsync(request, port.Tls is not null);
         }
 
         if (checks is null)
@@ -97,7 +103,7 @@ internal sealed class IngressPipeline(
             return await SendAsync(request, service, filter);
         }
 
-        if (await authorizer.AuthorizeAsync((RequestContext)request, checks) is { } refused)
+        if (await authorizer.AuthorizeAsync(request, checks) is { } refused)
         {
             request.Cluster = ReportedCluster(request, service);
             return Reject(request, refused);
