@@ -19,7 +19,10 @@ internal sealed class AdsSession(WorkloadState state, TargetResolver targets, bo
     private readonly Subscription _endpoints = new(TypeUrls.Endpoints);
     private readonly HostAddresses _hosts = new(time);
     private Node _client = new();
+
+    /// <summary>The access rules that the client is offered. They may lag behind the snapshot; null before the first response.</summary>
     private Rbac? _rules;
+
     private long _adoptedAt;
 
     /// <summary>The error with which the client rejected <see cref="_rules"/>.</summary>
@@ -32,47 +35,107 @@ internal sealed class AdsSession(WorkloadState state, TargetResolver targets, bo
 
     public bool IsServer => _listeners.Names.Any(name => name.StartsWith(Bootstrap.ServerListenerPrefix, StringComparison.Ordinal));
 
+    /// <summary>Records the names that the client subscribes to, and whether it has rejected the last response.</summary>
     public void Take(DiscoveryRequest request)
     {
         _client = request.Node ?? _client;
         var subscription = Array.Find([_listeners, _routes, _clusters, _endpoints], s => s.TypeUrl == request.TypeUrl);
-        if (subscription?.Take(request) != true)
+        if (subscription is null)
             return;
-        if (subscription == _listeners || subscription.Nack!.Contains(ListenerTranslator.InboundRoutes, StringComparison.Ordinal))
+
+        var isRejection = subscription.Take(request);
+        if (!isRejection)
+            return;
+
+        // The access rules travel in the listener or in the server's routes.
+        var namesServerRoutes = subscription.Nack!.Contains(ListenerTranslator.InboundRoutes, StringComparison.Ordinal);
+        if (subscription == _listeners || namesServerRoutes)
             _intentionsNack ??= subscription.Nack;
     }
 
+    /// <summary>The responses that bring the client up to date; none if it is.</summary>
+    /// <remarks>
+    /// The session keeps no list of changes. Each call translates every subscribed name again, and a <see cref="Subscription"/> responds
+    /// only if the result differs from what it sent last. Dialed names are resolved first, because that may load services and so replace
+    /// the snapshot. All four resource types are then translated from one snapshot, so they agree with each other. Two invariants protect
+    /// calls. A server never keeps old access rules by rejecting new ones: it is sent rules that deny everything until the intentions
+    /// change again. And a cluster that has left the snapshot keeps its last value for as long as the client subscribes to it.
+    /// </remarks>
     public async Task<IEnumerable<DiscoveryResponse>> NextAsync()
     {
-        var entries = new Dictionary<string, string?>();
-        foreach (var target in _routes.Names.Where(name => !name.StartsWith(ListenerTranslator.InboundRoutes, StringComparison.Ordinal)))
-            entries[target] = await targets.ResolveAsync(target);
+        var clusterOfTarget = await ResolveTargetsAsync();
         var snapshot = state.Snapshot;
+        var trustDomain = snapshot.TrustBundle.TrustDomain;
         var clusters = new ClusterTranslator(snapshot, _client, reportsLoad);
         await _hosts.UpdateAsync(_endpoints.Names.SelectMany(clusters.HostsOf));
-        var domain = snapshot.TrustBundle.TrustDomain;
-        var denied = snapshot.RateLimits.Values.SelectMany(policy => policy.Limits).Select(ProxylessAccess.DeniedBy);
-        var wanted = RbacTranslator.Translate(snapshot.Intentions, domain, [.. denied.OfType<IntentionHttpMatch>()]);
-        if (_rules is null || (!wanted.Equals(_rules) && (!_client.IsNode() || time.GetElapsedTime(_adoptedAt) >= ListenerSpacing)))
-            (_rules, _intentionsNack, _adoptedAt) = (wanted, null, time.GetTimestamp());
-        NeedsPolling = !_hosts.IsEmpty || entries.ContainsValue(null) || !wanted.Equals(_rules);
 
-        // A server that rejects new intentions would keep the old ones, which may allow more.
-        var rules = _intentionsNack is null ? _rules : RbacTranslator.Translate(IntentionPolicy.DenyAll, domain);
+        var wantedRules = AccessRulesOf(snapshot);
+        var adoptedRules = AdoptWhenDue(wantedRules);
+        var rules = _intentionsNack is null ? adoptedRules : RbacTranslator.Translate(IntentionPolicy.DenyAll, trustDomain);
+
+        var hasHostNames = !_hosts.IsEmpty;
+        var hasUnknownTarget = clusterOfTarget.ContainsValue(null);
+        var hasPostponedRules = !wantedRules.Equals(adoptedRules);
+        NeedsPolling = hasHostNames || hasUnknownTarget || hasPostponedRules;
+
+        // Node rejects RBAC in a route, so its rules go in the listener.
+        var listenerRules = _client.IsNode() ? rules : null;
         DiscoveryResponse?[] responses =
         [
-            // Node rejects RBAC in a route, so its rules go in the listener.
-            _listeners.Next(name => ListenerTranslator.Translate(name, _client.IsNode() ? rules : null, domain)),
-            _routes.Next(name => entries.TryGetValue(name, out var entry)
-                ? RouteTranslator.Translate(name, clusters.Find(entry ?? "")?.Name, snapshot)
-                : ServerRoutes(name, rules)),
+            _listeners.Next(name => ListenerTranslator.Translate(name, listenerRules, trustDomain)),
+            _routes.Next(TranslateRoutes),
             _clusters.Next(clusters.Translate, IsRemoved),
             _endpoints.Next(name => clusters.Endpoints(name, _hosts.Of), IsRemoved),
         ];
         Errors = [.. Nacks(), .. Obstacles(clusters)];
         return responses.OfType<DiscoveryResponse>();
 
+        RouteConfiguration TranslateRoutes(string name)
+        {
+            var isDialedName = clusterOfTarget.TryGetValue(name, out var cluster);
+            return isDialedName ? RouteTranslator.Translate(name, clusters.Find(cluster ?? "")?.Name, snapshot) : ServerRoutes(name, rules);
+        }
+
         bool IsRemoved(string name) => clusters.Find(name) is null;
+    }
+
+    /// <summary>The intentions, and a denial of the calls under a rate limit that fails closed, because gRPC cannot count them.</summary>
+    private static Rbac AccessRulesOf(ProxySnapshot snapshot)
+    {
+        var limits = snapshot.RateLimits.Values.SelectMany(policy => policy.Limits);
+        var deniedCalls = limits.Select(ProxylessAccess.DeniedBy).OfType<IntentionHttpMatch>();
+        return RbacTranslator.Translate(snapshot.Intentions, snapshot.TrustBundle.TrustDomain, [.. deniedCalls]);
+    }
+
+    /// <returns>The cluster of each name that the app has dialed; null for a name that is no known service.</returns>
+    private async Task<Dictionary<string, string?>> ResolveTargetsAsync()
+    {
+        var clusterOfTarget = new Dictionary<string, string?>();
+        foreach (var name in _routes.Names)
+        {
+            var isServerRoutes = name.StartsWith(ListenerTranslator.InboundRoutes, StringComparison.Ordinal);
+            if (!isServerRoutes)
+                clusterOfTarget[name] = await targets.ResolveAsync(name);
+        }
+
+        return clusterOfTarget;
+    }
+
+    /// <summary>Adopts changed rules at once, except that Node gets at most one change per <see cref="ListenerSpacing"/>.</summary>
+    /// <returns>The rules that are now adopted.</returns>
+    private Rbac AdoptWhenDue(Rbac wanted)
+    {
+        if (_rules is not null)
+        {
+            var isTooSoon = _client.IsNode() && time.GetElapsedTime(_adoptedAt) < ListenerSpacing;
+            if (wanted.Equals(_rules) || isTooSoon)
+                return _rules;
+        }
+
+        _rules = wanted;
+        _adoptedAt = time.GetTimestamp();
+        _intentionsNack = null;
+        return wanted;
     }
 
     /// <summary>

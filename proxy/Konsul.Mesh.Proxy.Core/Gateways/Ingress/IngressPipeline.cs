@@ -50,7 +50,7 @@ internal sealed class IngressPipeline(
             return new(LocalReply.NoRoute);
         }
 
-        if (IsMisdirected(request, port))
+        if (IsMisdirected(request, service, port))
         {
             return new(Reject(request, new LocalReply(
                 StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)")));
@@ -129,12 +129,44 @@ internal sealed class IngressPipeline(
     private static ClusterState ReportedCluster(ProxyRequest request, IngressService service) =>
         service.Routes?.Match(request).Targets.FirstOrDefault() ?? service.Cluster;
 
-    /// <summary>A client must not reach a different host from the one that a proxy in front authorized by SNI.</summary>
-    private static bool IsMisdirected(ProxyRequest request, IngressModel port) =>
-        request.Connection.ServerName is { Length: > 0 } sni && (string?)request.Header("Host") is var host && host != sni
-        && port.Find(host, sni) is var named && !ReferenceEquals(named, request.Destination.Ingress)
-        && !(named?.Listener is { } listener && listener.Name == request.Destination.Ingress!.Listener?.Name)
+    /// <summary>Whether the Host header leads somewhere else than the TLS server name (SNI) does.</summary>
+    /// <remarks>
+    /// The server name chose the certificate, and a proxy in front may have authorized the connection by it. The Host header chooses the
+    /// service. A client must not use one host's connection to reach another, but a browser does reuse a connection for the other names
+    /// in its certificate. So the names need not be equal: both are looked up in the port's host table, and must lead to the same service
+    /// or to the same listener of a Gateway. A connection without a server name claims no host, and is never misdirected.
+    /// </remarks>
+    /// <param name="service">What the Host header led to when the request was resolved.</param>
+    /// <param name="port">The current configuration, which may be newer than <paramref name="service"/>.</param>
+    private static bool IsMisdirected(ProxyRequest request, IngressService service, IngressModel port)
+    {
+        var serverName = request.Connection.ServerName;
+        if (string.IsNullOrEmpty(serverName))
+        {
+            return false;
+        }
 
-        // The configuration may have changed since the request was resolved.
-        && !(named is not null && ReferenceEquals(named, port.Find(host)));
+        string? host = request.Header("Host");
+        if (host == serverName)
+        {
+            return false;
+        }
+
+        var serviceOfServerName = port.Find(host, serverName);
+        if (serviceOfServerName is null)
+        {
+            return true;
+        }
+
+        var isSameService = ReferenceEquals(serviceOfServerName, service);
+        var isSameListener = serviceOfServerName.Listener is { } listener && listener.Name == service.Listener?.Name;
+        if (isSameService || isSameListener)
+        {
+            return false;
+        }
+
+        // A new configuration has new objects for the same services, so compare within the current one.
+        var currentServiceOfHost = port.Find(host);
+        return !ReferenceEquals(serviceOfServerName, currentServiceOfHost);
+    }
 }

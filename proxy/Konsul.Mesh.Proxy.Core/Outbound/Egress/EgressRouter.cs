@@ -19,6 +19,7 @@ internal sealed class EgressRouter(
     /// <summary>For a silent client that would be denied otherwise.</summary>
     private static readonly TimeSpan LastWait = TimeSpan.FromSeconds(10);
 
+    /// <summary>For a connection pool that opens a connection before it has a request.</summary>
     private static readonly TimeSpan PoolWait = TimeSpan.FromMinutes(1);
 
     private readonly OpenTcpConnections _passing = new();
@@ -27,36 +28,28 @@ internal sealed class EgressRouter(
     public Task RelayWithinPodAsync(SocketStream client, IPEndPoint destination) =>
         direct.RelayAsync(client, destination, upstream => TcpRelay.BetweenAsync(client, upstream, null, default));
 
+    /// <summary>Finds the Destination of a connection. If there is none, it relays or resets the connection.</summary>
+    /// <remarks>
+    /// The socket gives only an address, but most Destinations list host names. So the router peeks at the client's first bytes, and
+    /// tries in order: the host that they name (SNI or a Host header), the dialed address, and, only if they name no host, the listed names
+    /// that resolve to that address. The first wait is short, because in some protocols the server speaks first. An unmatched connection
+    /// passes through, or is denied if the mesh allows only its own destinations. Either way, a slow client gets one more chance to name
+    /// a Destination. Two invariants hold throughout: no byte is consumed or sent upstream before the decision is final, and a connection
+    /// is never delayed on its way out if no Destination on its port has a name.
+    /// </remarks>
     /// <returns>The match, with the client's bytes unread; null if the connection has ended.</returns>
     public async Task<Match?> RouteAsync(ListenerState listener, CaptureModel capture, SocketStream client, IPEndPoint destination)
     {
-        // No Destination captures a port that a meshed pod excludes.
-        var routes = capture.DestinationsOn(destination.Port);
-        routes = routes.Any() && capture.Find(destination) is null ? routes : [];
-        var hasNames = routes.Any(route => route.Destination.HasNames);
-        var preface = hasNames ? await ClientPreface.PeekAsync(client, WaitOn(destination.Port), time) : default;
-        var match = Find(preface.Host) ?? (routes.Any() ? Find(ExternalHost.Of(destination.Address)) : null)
-            ?? (hasNames && preface.Host is null ? Find(await names.FindAsync(routes, destination.Address)) : null);
-
-        // Sites share addresses, and a pool may connect long before it names one.
-        if (hasNames && !preface.IsComplete && destination.Port is 80 or 443 && (match is not null || capture.MeshOnly)
-            && await ClientPreface.PeekAsync(client, PoolWait, time) is { Host: { } named })
+        var candidates = new DestinationCandidates(capture, destination);
+        var match = candidates.HasNames ? await MatchByNameAsync(candidates, client, capture.MeshOnly) : candidates.MatchAddress();
+        if (match is not null)
         {
-            match = Find(named) ?? Find(ExternalHost.Of(destination.Address));
+            return match;
         }
 
-        if (match is not null) return match;
-        if (!capture.MeshOnly) return await PassThroughAsync(listener, client, destination, hasNames ? Find : null);
-
-        preface = await ClientPreface.PeekAsync(client, hasNames ? LastWait : ShortWait, time);
-        if (Find(preface.Host) is { } late) return late;
-        if (hasNames && preface.Protocol == DetectedProtocol.Http2) return new Match(null, "");
-        log.LogDebug("Rejected a connection to {Destination}: not a mesh destination.", destination);
-        traffic.Begin(listener, client.RemoteEndPoint, destination, preface.Host, ResponseFlag.INT).End();
-        client.Reset();
-        return null;
-
-        Match? Find(string? host) => DestinationRoute.Find(routes, host, destination.Port) is { } route ? new Match(route, host!) : null;
+        return capture.MeshOnly
+            ? await MatchLateOrDenyAsync(listener, client, candidates)
+            : await PassThroughAsync(listener, client, candidates);
     }
 
     /// <param name="deniesPassthrough">Ends the connections that pass through.</param>
@@ -64,7 +57,10 @@ internal sealed class EgressRouter(
     {
         names.Sweep();
         traffic.Sweep();
-        if (deniesPassthrough) _passing.AbortAll();
+        if (deniesPassthrough)
+        {
+            _passing.AbortAll();
+        }
     }
 
     /// <summary>How long a client may take to name its host. FTP, SSH, SMTP, POP3, IMAP, MySQL and NATS servers speak first.</summary>
@@ -75,49 +71,113 @@ internal sealed class EgressRouter(
         _ => ShortWait,
     };
 
+    /// <summary>Waits until the client or the server has something to read, and consumes nothing.</summary>
     /// <returns>Whether the client has sent something or closed.</returns>
     private static async Task<bool> WaitForEitherAsync(SocketStream client, SocketStream upstream)
     {
-        if (client.IsDataAvailable) return true;
+        if (client.IsDataAvailable)
+        {
+            return true;
+        }
+
         using var decided = new CancellationTokenSource();
-        Task[] reads = [.. new[] { client, upstream }.Select(async side => await side.ReadAsync(Memory<byte>.Empty, decided.Token))];
+        var clientRead = WaitForDataAsync(client);
+        Task[] reads = [clientRead, WaitForDataAsync(upstream)];
         await Task.WhenAny(reads);
+
+        // Both reads must have ended before the relay starts its own. A canceled one is no error, but a failed one is.
         await decided.CancelAsync();
         await Task.WhenAll(reads).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.WhenAll(reads.Where(read => read.IsFaulted));
-        return reads[0].IsCompletedSuccessfully;
+        return clientRead.IsCompletedSuccessfully;
+
+        async Task WaitForDataAsync(SocketStream side) => _ = await side.ReadAsync(Memory<byte>.Empty, decided.Token);
+    }
+
+    /// <param name="deniesUnmatched">Whether the connection is denied if it matches nothing.</param>
+    private async Task<Match?> MatchByNameAsync(DestinationCandidates candidates, SocketStream client, bool deniesUnmatched)
+    {
+        var dialed = candidates.Dialed;
+        var preface = await ClientPreface.PeekAsync(client, WaitOn(dialed.Port), time);
+        var match = candidates.MatchHost(preface.Host) ?? candidates.MatchAddress();
+        if (match is null && preface.Host is null)
+        {
+            var resolvedName = await names.FindAsync(candidates.Routes, dialed.Address);
+            match = candidates.MatchHost(resolvedName);
+        }
+
+        // Sites share addresses, and a pool may connect long before it names one. So a web client that has yet to name its host is
+        // neither matched by its address nor denied at once. One that passes through can still be matched there.
+        var mayYetNameASite = !preface.IsComplete && dialed.Port is 80 or 443;
+        var passesThrough = match is null && !deniesUnmatched;
+        if (!mayYetNameASite || passesThrough)
+        {
+            return match;
+        }
+
+        var latePreface = await ClientPreface.PeekAsync(client, PoolWait, time);
+        if (latePreface.Host is null)
+        {
+            return match;
+        }
+
+        return candidates.MatchHost(latePreface.Host) ?? candidates.MatchAddress();
+    }
+
+    /// <summary>Waits for the client's host even if no Destination has a name, so that the denial is reported under it.</summary>
+    private async Task<Match?> MatchLateOrDenyAsync(ListenerState listener, SocketStream client, DestinationCandidates candidates)
+    {
+        var preface = await ClientPreface.PeekAsync(client, candidates.HasNames ? LastWait : ShortWait, time);
+        if (candidates.MatchHost(preface.Host) is { } match)
+        {
+            return match;
+        }
+
+        if (candidates.HasNames && preface.Protocol == DetectedProtocol.Http2)
+        {
+            return new Match(Route: null, Host: "");
+        }
+
+        log.LogDebug("Rejected a connection to {Destination}: not a mesh destination.", candidates.Dialed);
+        traffic.Begin(listener, client.RemoteEndPoint, candidates.Dialed, preface.Host, ResponseFlag.INT).End();
+        client.Reset();
+        return null;
     }
 
     /// <summary>Connects at once, so that a server may speak first. A slow client that then names a Destination still goes there.</summary>
-    private async Task<Match?> PassThroughAsync(
-        ListenerState listener, SocketStream client, IPEndPoint destination, Func<string?, Match?>? find)
+    private async Task<Match?> PassThroughAsync(ListenerState listener, SocketStream client, DestinationCandidates candidates)
     {
         using var entry = _passing.Enter(client);
-        var from = client.RemoteEndPoint;
-        Match? late = null;
-        await direct.RelayAsync(
-            client, destination, RelayAsync,
-            () => traffic.Begin(listener, from, destination, ClientPreface.Peek(client).Host, ResponseFlag.UF).End());
-        return late;
+        var source = client.RemoteEndPoint;
+        var destination = candidates.Dialed;
+        Match? lateMatch = null;
+        await direct.RelayAsync(client, destination, RelayUnlessMatchedAsync, ReportConnectFailure);
+        return lateMatch;
 
-        async Task RelayAsync(SocketStream upstream)
+        void ReportConnectFailure() => traffic.Begin(listener, source, destination, ClientPreface.Peek(client).Host, ResponseFlag.UF).End();
+
+        async Task RelayUnlessMatchedAsync(SocketStream upstream)
         {
             string? host;
             try
             {
-                host = !await WaitForEitherAsync(client, upstream) ? null
-                    : (find is null ? ClientPreface.Peek(client) : await ClientPreface.PeekAsync(client, ShortWait, time)).Host;
+                host = await PeekHostAsync(client, upstream, candidates.HasNames);
             }
             catch (Exception e) when (RelayEnd.IsConnectionError(e))
             {
-                traffic.Begin(listener, from, destination, null, ResponseFlag.None).End();
+                traffic.Begin(listener, source, destination, null, ResponseFlag.None).End();
                 upstream.Reset();
                 client.Reset();
                 return;
             }
 
-            if ((late = find?.Invoke(host)) is not null) return;
-            var session = traffic.Begin(listener, from, destination, host, ResponseFlag.None);
+            lateMatch = candidates.HasNames ? candidates.MatchHost(host) : null;
+            if (lateMatch is not null)
+            {
+                return;
+            }
+
+            var session = traffic.Begin(listener, source, destination, host, ResponseFlag.None);
             try
             {
                 await TcpRelay.BetweenAsync(client, upstream, session, default);
@@ -127,6 +187,20 @@ internal sealed class EgressRouter(
                 session.End();
             }
         }
+    }
+
+    /// <param name="decidesRoute">Whether it is worth a short wait for the whole preface. Otherwise the host is only reported.</param>
+    /// <returns>Null if the server speaks first, or the client names no host.</returns>
+    private async ValueTask<string?> PeekHostAsync(SocketStream client, SocketStream upstream, bool decidesRoute)
+    {
+        var hasClientSpoken = await WaitForEitherAsync(client, upstream);
+        if (!hasClientSpoken)
+        {
+            return null;
+        }
+
+        var preface = decidesRoute ? await ClientPreface.PeekAsync(client, ShortWait, time) : ClientPreface.Peek(client);
+        return preface.Host;
     }
 
     /// <param name="Route">Null for cleartext HTTP/2, of which only the requests name a host.</param>
