@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json;
 using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Network;
@@ -8,59 +10,166 @@ using Konsul.Mesh.TestKit.Network;
 namespace Konsul.Mesh.Server.Tests.Features.Peerings;
 
 /// <summary>Calls from west's web through east's gateway, with real proxies.</summary>
-public sealed class PeeredCallTests
+public sealed class PeeredCallTests(PeeredServices services) : IClassFixture<PeeredServices>
 {
+    private const string ExplainAtWest = "/v1/mesh/explain?source=web&destination=api@east";
+    private const string ExplainAtEast = "/v1/mesh/explain?source=web@west&destination=api";
+
+    private PeeredMesh East => services.East;
+
+    private PeeredMesh West => services.West;
+
     [Fact]
-    public async Task Call_NeedsAnExportAndAPeerIntention_AndEndsWithEither()
+    public async Task Call_WithoutAPeering_FailsWithThatReason()
     {
-        await using var east = await PeeredMesh.StartAsync();
-        await using var west = await PeeredMesh.StartAsync();
-        await using var app = await FakeApp.SayingAsync("east");
-        using var echo = TcpEcho.Start();
-        var (api, db) = (FreePorts.Next(), FreePorts.Next());
-        await east.AddGatewayAsync();
-        var sidecar = await east.AddSidecarAsync("api", app.Port);
-        await east.AddSidecarAsync("db", echo.Port, "--protocol", "tcp");
-        await west.AddSidecarAsync("web", app.Port, "--upstream", $"api@east:{api}", "--upstream", $"db.svc.east.peer:{db}");
-        await FailsAsync(EmptyReason.NoPeering);
-        await west.DialAsync(east, address: null);
-        await FailsAsync(EmptyReason.NotExported);
-        Assert.Contains("api is not exported to west", await east.GetAsync("/v1/mesh/explain?source=web@west&destination=api"));
+        await services.UnpeerAsync();
 
-        await Task.WhenAll(((string[])["web", "*", "*/*", "web@north"]).Select(source => east.SetIntentionAsync(source, "api", "allow")));
-        await east.ExportAsync("west", "api", "db");
-        await PeeredMesh.UntilCallAsync(api, "^403 .*web@west may not call api");
-        await east.UntilAsync("/v1/mesh/explain?source=web@west&destination=api", "\"FailedStep\":\"intention\"");
+        await UntilCallFailsAsync(EmptyReason.NoPeering);
+    }
 
-        await east.SetIntentionAsync("peer:west/web", "*", "allow");
-        await PeeredMesh.UntilCallAsync(api, "^200 east");
-        await west.UntilAsync("/v1/mesh/explain?source=web&destination=api@east", "\"Success\":true");
-        await east.UntilAsync("/v1/mesh/explain?source=web@west&destination=api", "\"Success\":true");
-        Assert.Contains("\"Name\":\"web\",\"Peer\":\"west\"", await east.GetAsync("/v1/config/service-intentions/*"));
-        Assert.DoesNotContain("SourcePeer", await east.GetAsync("/v1/connect/intentions/match?by=destination&name=api"));
-        Assert.Contains("source_service=\"web@west\"", await (await sidecar.AdminAsync("/metrics")).Content.ReadAsStringAsync());
-        await east.UntilAsync("/v1/mesh/traffic/map", "\"Source\":\"web@west\",\"Destination\":\"api\"");
-        await west.UntilAsync("/v1/mesh/traffic/map", "\"Source\":\"web\",\"Destination\":\"api@east\"");
-        Assert.Contains("\"Subsets\":[{", await west.GetAsync("/v1/mesh/traffic/services?service=api@east"));
+    [Fact]
+    public async Task Call_WithoutAnExport_FailsWithThatReason()
+    {
+        await services.PeerAsync();
 
-        await ClosesAsync(db, () => east.ExportAsync("west", "api", "dbb"));
-        Assert.Contains("dbb is not registered", await east.GetAsync("/v1/mesh/check"));
-        Assert.Equal("200 east", await PeeredMesh.CallAsync(api));
-        await east.ExportAsync("west", "api", "db");
-        await ClosesAsync(db, () => east.Acl.MustAsync("DELETE", "/v1/peering/west"));
+        await East.ExportAsync("west");
 
-        // The exporter does not hear of this deletion.
-        using var link = new FaultyRelay(IPEndPoint.Parse(east.WanAddress).Port);
-        await west.DialAsync(east, link.Address);
-        await ClosesAsync(db, () =>
+        await UntilCallFailsAsync(EmptyReason.NotExported);
+        var explanation = await ReadAsync(East, ExplainAtEast);
+        Assert.True(Mentions(explanation, "api is not exported to west"), $"{explanation}");
+    }
+
+    /// <summary>The fixture allows east's own web, all of its services, and the web of another peer.</summary>
+    [Fact]
+    public async Task Call_WithoutAPeerIntention_IsDenied()
+    {
+        await services.PeerAsync();
+        await East.ExportAsync("west", "api", "db");
+
+        await services.RemovePeerIntentionAsync();
+
+        await PeeredMesh.UntilCallAsync(services.ApiPort, "^403 .*web@west may not call api");
+        await UntilAsync(East, ExplainAtEast, explanation => explanation.Text("FailedStep") == "intention");
+    }
+
+    [Fact]
+    public async Task Call_WithAnExportAndAPeerIntention_Succeeds()
+    {
+        await services.PeerAsync();
+
+        await services.ExportAndAllowAsync();
+
+        await PeeredMesh.UntilCallAsync(services.ApiPort, "^200 east");
+    }
+
+    [Fact]
+    public async Task Explain_OfAnAllowedCall_SucceedsInBothMeshes()
+    {
+        await services.MakeCallsSucceedAsync();
+
+        await UntilAsync(West, ExplainAtWest, explanation => explanation.GetProperty("Success").GetBoolean());
+        await UntilAsync(East, ExplainAtEast, explanation => explanation.GetProperty("Success").GetBoolean());
+    }
+
+    [Fact]
+    public async Task PeerIntention_IsStoredWithItsPeer()
+    {
+        await services.ExportAndAllowAsync();
+
+        var entry = await ReadAsync(East, "/v1/config/service-intentions/*");
+
+        var source = Assert.Single(Items(entry, "Sources"));
+        Assert.Equal(("web", "west"), (source.Text("Name"), source.Text("Peer")));
+    }
+
+    [Fact]
+    public async Task IntentionMatch_LeavesOutPeerIntentions()
+    {
+        await services.ExportAndAllowAsync();
+
+        var matches = Items(await ReadAsync(East, "/v1/connect/intentions/match?by=destination&name=api"), "api");
+
+        Assert.NotEmpty(matches);
+        Assert.DoesNotContain(matches, intention => intention.TryGetProperty("SourcePeer", out _));
+    }
+
+    [Fact]
+    public async Task Metrics_OfTheDestination_NameTheCallerWithItsPeer()
+    {
+        await services.MakeCallsSucceedAsync();
+
+        using var metrics = await services.ApiSidecar.AdminAsync("/metrics");
+
+        Assert.Contains("source_service=\"web@west\"", await metrics.Content.ReadAsStringAsync());
+    }
+
+    [Fact]
+    public async Task TrafficMap_OfEachMesh_NamesTheOtherEndWithItsPeer()
+    {
+        await services.MakeCallsSucceedAsync();
+
+        await UntilAsync(East, "/v1/mesh/traffic/map", map => HasEdge(map, "web@west", "api"));
+        await UntilAsync(West, "/v1/mesh/traffic/map", map => HasEdge(map, "web", "api@east"));
+
+        static bool HasEdge(JsonElement map, string source, string destination) =>
+            Items(map, "Edges").Exists(edge => edge.Text("Source") == source && edge.Text("Destination") == destination);
+    }
+
+    [Fact]
+    public async Task TrafficOfAnImportedService_HasSubsets()
+    {
+        await services.MakeCallsSucceedAsync();
+
+        await UntilAsync(West, "/v1/mesh/traffic/services?service=api@east", traffic => Items(traffic, "Services").Exists(HasSubsets));
+
+        static bool HasSubsets(JsonElement service) => service.Text("Name") == "api@east" && Items(service, "Subsets").Count > 0;
+    }
+
+    [Fact]
+    public async Task Check_OfAnExportThatIsNotRegistered_ReportsIt()
+    {
+        await services.PeerAsync();
+        await East.ExportAsync("west", "api", "dbb");
+
+        var report = await ReadAsync(East, "/v1/mesh/check");
+
+        var findings = Items(report, "Checks").SelectMany(check => Items(check, "Findings"));
+        Assert.Contains(findings, finding => Says(finding, "dbb is not registered"));
+    }
+
+    [Fact]
+    public async Task WithdrawnExport_ClosesTheConnectionsOfThatServiceOnly()
+    {
+        await services.MakeCallsSucceedAsync();
+
+        await AssertClosesDbConnectionAsync(() => East.ExportAsync("west", "api", "dbb"));
+
+        Assert.Equal("200 east", await PeeredMesh.CallAsync(services.ApiPort));
+    }
+
+    [Fact]
+    public async Task Peering_DeletedByTheExporter_ClosesOpenConnections()
+    {
+        await services.MakeCallsSucceedAsync();
+
+        await AssertClosesDbConnectionAsync(() => services.DeletePeeringAsync(East, "west"));
+    }
+
+    [Fact]
+    public async Task Peering_DeletedByTheImporter_ClosesOpenConnectionsWithoutTheExporter()
+    {
+        using var link = new FaultyRelay(IPEndPoint.Parse(East.WanAddress).Port);
+        await services.UnpeerAsync();
+        await PeeredMesh.UntilCallAsync(services.ApiPort, $"(?s)^503 .*{EmptyReason.NoPeering}");
+        await West.DialAsync(East, link.Address);
+        await services.ExportAndAllowAsync();
+
+        await AssertClosesDbConnectionAsync(() =>
         {
+            // The exporter does not hear of this deletion.
             link.Freeze();
-            return west.Acl.MustAsync("DELETE", "/v1/peering/east");
+            return services.DeletePeeringAsync(West, "east");
         });
-
-        Task FailsAsync(string reason) => Task.WhenAll(
-            PeeredMesh.UntilCallAsync(api, $"(?s)^503 .*{reason}"),
-            west.UntilAsync("/v1/mesh/explain?source=web&destination=api@east", reason));
     }
 
     [Fact]
@@ -83,17 +192,39 @@ public sealed class PeeredCallTests
 
         await PeeredMesh.UntilCallAsync(port, "^200 east");
         Assert.Equal(["api@east"], west.View.Peerings.ImportedNames);
-        Assert.Contains("Calls fail over: api@east", await west.GetAsync("/v1/mesh/explain?source=web&destination=api"));
+        var explanation = (await west.SendAsync("GET", "/v1/mesh/explain?source=web&destination=api")).Json;
+        Assert.True(Mentions(explanation, "Calls fail over: api@east"), $"{explanation}");
     }
 
-    private static async Task ClosesAsync(int port, Func<Task> withdraw)
+    private static async Task<JsonElement> ReadAsync(PeeredMesh mesh, string path) => (await mesh.Acl.MustAsync("GET", path)).Json;
+
+    private static Task UntilAsync(PeeredMesh mesh, string path, Func<JsonElement, bool> holds) => Eventually.HoldsAsync(path, async () =>
+    {
+        var reply = await mesh.SendAsync("GET", path);
+        return reply.Status == HttpStatusCode.OK && holds(reply.Json) ? null : reply.Text;
+    });
+
+    private static List<JsonElement> Items(JsonElement owner, string member) => [.. owner.GetProperty(member).EnumerateArray()];
+
+    private static bool Mentions(JsonElement explanation, string text) => Items(explanation, "Steps").Exists(step => Says(step, text));
+
+    /// <summary>Whether the message or a detail of a finding or a step contains the text.</summary>
+    private static bool Says(JsonElement finding, string text) => Items(finding, "Details").Select(detail => detail.GetString()!)
+        .Append(finding.Text("Message")).Any(sentence => sentence.Contains(text, StringComparison.Ordinal));
+
+    /// <summary>The proxy's 503 and west's explanation of the call must both give the reason.</summary>
+    private Task UntilCallFailsAsync(string reason) => Task.WhenAll(
+        PeeredMesh.UntilCallAsync(services.ApiPort, $"(?s)^503 .*{reason}"),
+        UntilAsync(West, ExplainAtWest, explanation => Mentions(explanation, reason)));
+
+    private async Task AssertClosesDbConnectionAsync(Func<Task> withdraw)
     {
         TcpClient? client = null;
         await PeeredMesh.UntilAsync(
             () =>
             {
                 client?.Dispose();
-                return TcpEcho.RoundTripAsync(client = new TcpClient("127.0.0.1", port), "ping");
+                return TcpEcho.RoundTripAsync(client = new TcpClient("127.0.0.1", services.DbPort), "ping");
             },
             "ping");
         using var open = client!;
