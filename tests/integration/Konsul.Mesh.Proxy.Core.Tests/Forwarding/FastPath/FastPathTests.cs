@@ -94,7 +94,7 @@ public sealed class FastPathTests
             _ => Ok,
         }));
         await pair.RouteAsync(
-            new RouteRule { Match = new() { PathExact = "/route" }, Response = new() { StatusCode = 418 } },
+            new RouteRule { Match = new() { PathExact = "/route" }, Response = ResponseOnTheGeneralPath(418) },
             new RouteRule { Shares = [All], Retry = new RetryPolicy { NumRetries = 1, OnStatusCodes = [409] } });
         (string Reason, string Start)[] cases =
         [

@@ -106,14 +106,18 @@ public class IngressComparisonTests
         });
     }
 
-    /// <summary>The path is chosen before the edit, and a fixed response needs the general one.</summary>
+    /// <summary>The path is chosen before the edit, and this fixed response needs the general one.</summary>
     [Fact]
     public Task Route_ThatMatchesAHeaderAddedByTheGateway_Applies() => LaneComparison.RunAsync(new(Client), async run =>
     {
         await OpenAsync(run, usesTls: false, [Api with { RequestHeaders = Edits(add: "x-edit") }]);
         await run.Pair.RouteAsync(
             new RouteRule { Match = new() { PathExact = "/fast" }, Shares = [LanePair.All] },
-            new() { Match = new() { Header = [new() { Name = "x-edit", Exact = "added" }] }, Response = new() { StatusCode = 418 } },
+            new RouteRule
+            {
+                Match = new() { Header = [new() { Name = "x-edit", Exact = "added" }] },
+                Response = LanePair.ResponseOnTheGeneralPath(418),
+            },
             new RouteRule { Shares = [LanePair.All] });
 
         Assert.Equal(200, await run.StatusAsync("GET /fast | host: api.example.com"));

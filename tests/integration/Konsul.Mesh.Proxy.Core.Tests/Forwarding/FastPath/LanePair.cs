@@ -20,6 +20,14 @@ internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) 
 
     public static RouteShare All { get; } = new(Cluster, RouteShare.Whole);
 
+    /// <summary>A fixed response that the fast path leaves to the general path, because its Content-Type is an edit.</summary>
+    public static ServiceRouteResponse ResponseOnTheGeneralPath(int status, string body = "") => new()
+    {
+        StatusCode = status,
+        Body = body,
+        Headers = ImmutableSortedDictionary<string, string>.Empty.Add("Content-Type", "text/plain; charset=utf-8"),
+    };
+
     public static ProxyEngineOptions Options(Lane lane) =>
         Sidecar.LongTimeouts with { FastestLane = lane, UseKmux = true, ConnectionsPerPeer = 1 };
 

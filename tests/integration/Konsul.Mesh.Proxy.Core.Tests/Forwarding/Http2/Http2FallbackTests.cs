@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 using Konsul.Mesh.TestKit;
 using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.Http2Wire;
 
@@ -59,6 +60,9 @@ public class Http2FallbackTests
             ("GET", Respond(200, "hi"), $"200 content-length=2 {Text} date | hi | "),
             ("HEAD", Respond(200, "hi"), $"200 content-length=2 {Text} date |  | "),
             ("GET", Respond(204, ""), $"204 {Text} date |  | "),
+            ("GET", new() { Response = LanePair.ResponseOnTheGeneralPath(200, "hi") }, $"200 content-length=2 {Text} date | hi | "),
+            ("HEAD", new() { Response = LanePair.ResponseOnTheGeneralPath(200, "hi") }, $"200 content-length=2 {Text} date |  | "),
+            ("GET", new() { Response = LanePair.ResponseOnTheGeneralPath(204) }, $"204 {Text} date |  | "),
             ("GET", new() { Redirect = new() { Path = "/new" } }, "302 content-length=0 date location=/new?q=1 |  | "),
             ("HEAD", unreachable, $"503 content-length={(IsIngress ? 41 : 45)} {Text} date x-edit=1 x-konsul-response-flags=UH |  | "),
 
@@ -122,7 +126,7 @@ public class Http2FallbackTests
     public async Task LocalReply_BeforeTheUploadHasEnded_IsFollowedByAResetWithoutError(Lane lane)
     {
         await using var pair = await StartAsync(lane);
-        await pair.RouteAsync(new RouteRule { Response = new() { StatusCode = 403, Body = "no" } });
+        await pair.RouteAsync(new RouteRule { Response = LanePair.ResponseOnTheGeneralPath(403, "no") });
         using var client = await pair.ConnectAsync();
 
         await client.SendAsync(Frame(Headers, EndHeaders, 1, Put));

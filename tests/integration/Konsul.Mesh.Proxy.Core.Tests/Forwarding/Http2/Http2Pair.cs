@@ -30,11 +30,11 @@ internal sealed class Http2Pair : IAsyncDisposable
     /// <summary>The proxy's own HTTP/2 server, and Kestrel's as the reference.</summary>
     public static TheoryData<Lane> Servers => [Lane.Fast, Lane.Pipeline];
 
-    /// <summary>A rule that forwards everything. Its fault is never injected, but keeps requests off the fast path.</summary>
+    /// <summary>A rule that forwards everything. Its idle timeout never expires, but keeps requests off the fast path.</summary>
     public static RouteRule Forward { get; } = new()
     {
         Shares = [new RouteShare(Cluster, RouteShare.Whole)],
-        Fault = new() { AbortPercent = 0, AbortStatus = 500 },
+        IdleTimeout = TimeSpan.FromDays(1),
     };
 
     public Sidecar Web { get; private set; } = null!;

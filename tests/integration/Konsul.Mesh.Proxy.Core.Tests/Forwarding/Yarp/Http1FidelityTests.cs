@@ -54,7 +54,7 @@ public sealed class Http1FidelityTests : IDisposable
         await using var pair = await LanePair.StartAsync(_certs, LanePair.Options(Lane.Fast), (request, sidecar) =>
             sidecar.WriteAsync(Ok($"{request["host"]} {request.Body}")));
         await pair.RouteAsync(
-            new RouteRule { Match = new() { PathExact = "/local" }, Response = new() { StatusCode = 418 } },
+            new RouteRule { Match = new() { PathExact = "/local" }, Response = LanePair.ResponseOnTheGeneralPath(418) },
             new RouteRule { Shares = [LanePair.All] });
         using var client = await pair.ConnectAsync();
 
