@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Reflection;
 using System.Text;
 using System.Text.Json.Serialization;
@@ -7,8 +6,8 @@ using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Warnings;
 using Konsul.Mesh.Settings.Tests.Harness;
 using Konsul.Mesh.Settings.Tests.Rows;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using Konsul.Mesh.State;
-using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Settings.Tests;
 
@@ -43,7 +42,12 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
         var missing = fields.Where(f => !marked.Exists(new Regex($"^{f.Replace("[]", @"\[\d+]").Replace("*", "[^.]+")}$").IsMatch));
 
         Assert.True(!missing.Any(), $"No row marks:\n{string.Join('\n', missing)}");
-        var kinds = All.CountBy(r => r.Inert == Cell.Everywhere ? "warning" : r.Configuration is null ? "traffic" : "configuration");
+        var kinds = All.CountBy(row => row switch
+        {
+            { WarningCells: Cell.Everywhere } => "warning",
+            { Configuration: null } => "traffic",
+            _ => "configuration",
+        });
         output.WriteLine($"{fields.Count} fields; rows: {string.Join(' ', kinds)}");
     }
 
@@ -68,17 +72,13 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
     public async Task Row_InItsCells_TakesEffectOrGetsAWarning(int number)
     {
         var row = All[number];
-        var random = Seed == "all" ? null : new Random(row.Entries.Aggregate(int.Parse(Seed), (hash, c) => unchecked((hash * 31) + c)));
-        var cells = row.Cells(random).ToList();
-        var runs = cells.Select(async cell => await ProblemAsync(row, cell) is { } problem ? $"{cell}: {problem}" : null);
-        var controls = cells.Where(c => (c & row.Inert) == 0).OrderBy(c => (c & Cell.AnyRemote) != 0).Take(1).SelectMany(cell =>
-            new EntryText(row.Entries, text => text).Marked.Select(async (field, i) =>
-                await ProblemAsync(row, cell, without: i) is null ? $"{cell}: the same without {EntryText.PathOf(field)}" : null));
+        var cells = CellsOf(row);
 
-        var problems = (await Task.WhenAll(runs.Concat(controls))).OfType<string>().ToList();
+        var problems = await new RowRunner(apps, row).ProblemsAsync(cells);
 
         Assert.NotEmpty(cells);
-        Assert.True(problems.Count == 0, $"{row.Entries}\n{row.Calls} => {row.Expected}\n{string.Join('\n', problems)}");
+        Assert.True(row.WarningCells == Cell.Everywhere || row.Configuration is not null || !row.Steps.IsEmpty, "The row checks nothing.");
+        Assert.True(problems.Count == 0, $"{row.Entries}\n{string.Join('\n', problems)}");
     }
 
     /// <summary>A proxy that rejects a resource loses every other setting in it.</summary>
@@ -87,7 +87,7 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
     [InlineData("9000h", int.MaxValue)]
     public Task ExtremeValue_ThatAServerAccepts_IsAcceptedByProxies(string duration, int number) => Assert.AllAsync(
         from row in All
-        from cell in row.Cells(null).Where(c => (c & row.Inert) == 0).Take(1)
+        from cell in CellSelection.All(row).Where(cell => !CellSelection.MustWarn(row, cell)).Take(1)
         from field in new EntryText(row.Entries, text => text).Marked.Index()
         where Regex.IsMatch($"{field.Item}", @"^\d+(ms|s|m|h)?$")
         select (Path: EntryText.PathOf(field.Item), field.Index, Cell: cell, Row: row),
@@ -100,53 +100,17 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
             if (Record.Exception(() => mesh.Write(text)) is ConfigEntryException)
                 return;
             mesh.RegisterAll();
-            Assert.All([mesh.Snapshot("web"), mesh.Destination], Assert.NotNull);
+            Assert.All([mesh.Caller, mesh.Destination], Assert.NotNull);
         });
 
-    private async Task<string?> ProblemAsync(Row row, Cell cell, int? without = null)
+    /// <summary>The sample depends on the row's text and not on its number, so a new row leaves the others' cells alone.</summary>
+    private static Cell[] CellsOf(Row row)
     {
-        await Task.Yield();
-        await using var mesh = new TestMesh(apps, row, cell);
-        var (text, isInert) = (mesh.Entries(), (cell & row.Inert) != 0);
-        var fields = text.Fields.ToList();
-        if (without is { } i)
-            text.Marked[i].Parent!.AsObject().Remove(text.Marked[i].GetPropertyName());
-        try
-        {
-            var warnings = mesh.Write(text);
-            var wrong = fields.FindAll(f => warnings.Exists(w => w.Kind == f.Kind && Names(w.Warning.Field, f.Path)) != isInert);
-            if (wrong.Count > 0 && without is null)
-                return isInert ? $"no warning about {wrong[0].Path}" : string.Join(' ', warnings);
-        }
-        catch (ConfigEntryException e)
-        {
-            var isExplained = fields.TrueForAll(f => Names(e.Path, f.Path)) || (cell.HasFlag(Cell.Tcp) && e.Message.Contains("tcp"));
-            return isInert && isExplained ? null : e.Message;
-        }
-
-        return isInert ? null : await ObserveAsync(row, mesh, isControl: without is not null);
+        if (Seed == "all")
+            return CellSelection.All(row);
+        var rowSeed = row.Entries.Aggregate(int.Parse(Seed), (hash, c) => unchecked((hash * 31) + c));
+        return [.. CellSelection.Sample(row, new Random(rowSeed))];
     }
-
-    private async Task<string?> ObserveAsync(Row row, TestMesh mesh, bool isControl)
-    {
-        mesh.RegisterAll();
-        if (row.Configuration is { } configuration)
-            return Mismatch($"{configuration.Read(mesh)}");
-        await mesh.PushAsync();
-        using var caller = new Caller(apps, mesh, isControl);
-        var clock = Stopwatch.StartNew();
-        string? problem = null;
-        await Eventually.HoldsAsync(
-            row.Calls,
-            async () => (problem = Mismatch(await caller.RunAsync(row.Calls))) is null || !row.Polls || clock.Elapsed > caller.Patience);
-        return problem;
-
-        string? Mismatch(string seen) => Regex.IsMatch(seen, $"^(?:{row.Expected})$") ? null : seen;
-    }
-
-    /// <summary>Whether a message's field is this one or a block around it.</summary>
-    private static bool Names(string named, string path) =>
-        Regex.IsMatch(path, $@"^{Regex.Escape(named.Replace("[\"", ".").Replace("\"]", ""))}($|[.\[])");
 
     private static IEnumerable<(string Path, Type Type)> Fields() =>
         typeof(ConfigEntry).Assembly.GetTypes().Where(t => t.IsSubclassOf(typeof(ConfigEntry)))

@@ -1,4 +1,8 @@
 using Konsul.Mesh.Settings.Tests.Harness;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
 
 namespace Konsul.Mesh.Settings.Tests;
 
@@ -41,14 +45,14 @@ public sealed class ProtocolPairTests(Apps apps) : IClassFixture<Apps>
     [InlineData("tcp", "http")]
     public async Task InstanceWithoutItsApp_CostsNoCall(string caller, string destination)
     {
-        await using var mesh = new TestMesh(apps, new Row("", "", ""), Cell.Http1 | Cell.Sidecar | Cell.Local);
+        await using var mesh = new TestMesh(apps, new Row(""), Cell.Http1 | Cell.Sidecar | Cell.Local);
         mesh.Write(new EntryText($"{Upstream(caller)} service-defaults api Protocol: {destination}", mesh.Expand));
         mesh.RegisterAll();
         mesh.Add("down", "api", mesh.Port("closed"));
         await mesh.PushAsync();
         using var client = new Caller(apps, mesh, isControl: false);
 
-        Assert.Equal("aaaaaaaa", await client.RunAsync("POST / *8"));
+        await client.AssertAsync(Calls(8).WithMethod("POST").AllReach(FirstApi));
     }
 
     private static bool IsHttp2(string protocol) => protocol is "http2" or "grpc";
@@ -71,7 +75,7 @@ public sealed class ProtocolPairTests(Apps apps) : IClassFixture<Apps>
             + (hasRequests ? DenyOnePath : "")
             + ((cell & Cell.AnyExternal) != 0 ? "terminating-gateway egress Services: [{Name: api}];" : "")
             + "proxy-defaults global MeshGateway.Mode: local";
-        await using var mesh = new TestMesh(apps, new Row("", "", ""), cell);
+        await using var mesh = new TestMesh(apps, new Row(""), cell);
         mesh.Write(new EntryText(entries, mesh.Expand));
         mesh.RegisterAll();
         if (!usesKmux)
@@ -79,6 +83,9 @@ public sealed class ProtocolPairTests(Apps apps) : IClassFixture<Apps>
         await mesh.PushAsync();
         using var client = new Caller(apps, mesh, isControl: false);
 
-        Assert.Equal(hasRequests ? "a 403 a" : "a a a", await client.RunAsync("/; /no; POST /"));
+        await client.AssertAsync(
+            Call().Reaches(FirstApi),
+            Call("/no").Gets(hasRequests ? Status(403) : ServedBy(FirstApi)),
+            Call().WithMethod("POST").Reaches(FirstApi));
     }
 }

@@ -2,7 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Konsul.Mesh.Settings.Tests.Harness;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using Konsul.Mesh.TestKit;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
 
 namespace Konsul.Mesh.Settings.Tests.ExternalAuthorization;
 
@@ -15,11 +19,11 @@ public sealed class BypassTests(Apps apps) : CheckedMesh(apps)
     public async Task Tcp_IsRefused(string owner)
     {
         await StartAsync(CellOf(owner) ^ Cell.Http1 ^ Cell.Tcp, "mesh mesh");
-        Assert.Equal("a", await CallAsync("/"));
+        await AssertAsync(Call().Reaches(FirstApi));
 
         await WriteAsync(On(owner, $"{Config(isGrpc: true)}, FailureModeAllow: true"));
 
-        Assert.Equal("closed", await CallAsync("/"));
+        await AssertAsync(Call().Gets(ConnectionClosed));
     }
 
     [Theory]
@@ -33,7 +37,7 @@ public sealed class BypassTests(Apps apps) : CheckedMesh(apps)
         await client.ConnectAsync(IPAddress.Loopback, Mesh.Port("port"));
         await client.GetStream().WriteAsync("hello\n"u8.ToArray());
         using var reader = new StreamReader(client.GetStream());
-        Assert.Equal("a", await reader.ReadLineAsync());
+        Assert.Equal(FirstApi.Id, await reader.ReadLineAsync());
 
         await WriteAsync(On(owner, Config(isGrpc: true)));
 
@@ -47,7 +51,7 @@ public sealed class BypassTests(Apps apps) : CheckedMesh(apps)
         const string TcpUpstream = "service-defaults web UpstreamConfig.Defaults.Protocol: tcp;";
         await StartAsync(CellOf("api"), TcpUpstream + On("api", Config(isGrpc: false)));
 
-        Assert.Equal("401 a", await CallAsync("/; as=alice"));
+        await AssertAsync(Call().Gets(Status(401)), CallAs("alice").Reaches(FirstApi));
     }
 
     [Fact]
@@ -60,7 +64,7 @@ public sealed class BypassTests(Apps apps) : CheckedMesh(apps)
         await WriteAsync(On("api", Config(isGrpc: false)));
 
         Assert.Equal("", await HeadAsync("\0\0 binary\r\n\r\n"));
-        Assert.Equal("401 a", await CallAsync("/; as=alice"));
+        await AssertAsync(Call().Gets(Status(401)), CallAs("alice").Reaches(FirstApi));
     }
 
     [Fact]
@@ -76,14 +80,24 @@ public sealed class BypassTests(Apps apps) : CheckedMesh(apps)
     }
 
     [Theory]
-    [InlineData("global", false, "401 none a alice")]
-    [InlineData("global", true, "401 none a alice")]
-    [InlineData("api", false, "403 none 403 none")]
-    public async Task TerminatingGateway_RunsMeshWideChecksAndDeniesWithOthers(string owner, bool isService, string expected)
+    [InlineData("global", false)]
+    [InlineData("global", true)]
+    [InlineData("api", false)]
+    public async Task TerminatingGateway_RunsMeshWideChecksAndDeniesWithOthers(string owner, bool isService)
     {
         await StartAsync(CellOf("api") | Cell.External, On(owner, $"{Config(isGrpc: false, isService)}, FailureModeAllow: true"));
 
-        Assert.Equal(expected, await CallAsync("/ <x-user; as=alice x-user=root <x-user"));
+        var forging = CallAs("alice").WithHeader("x-user", "root");
+        if (owner == "global")
+        {
+            await AssertAsync(
+                Call().Gets(Status(401), AppSeesNoHeader("x-user")),
+                forging.Reaches(FirstApi, AppSeesHeader("x-user", "alice")));
+        }
+        else
+        {
+            await AssertAsync(Call().Gets(Status(403), AppSeesNoHeader("x-user")), forging.Gets(Status(403), AppSeesNoHeader("x-user")));
+        }
     }
 
     [Theory]
@@ -92,13 +106,15 @@ public sealed class BypassTests(Apps apps) : CheckedMesh(apps)
     public async Task ResponseCache_ServesNothingWhileThereIsACheck(string owner)
     {
         await StartAsync(CellOf("web"), "mesh mesh", echoes: true);
-        Assert.Equal(("200200", 1), (await CallAsync("/ *2"), Authorizer.AppRequests));
+        await AssertAsync(Calls(2).AllGet(Status(200)));
+        Assert.Equal(1, Authorizer.AppRequests);
 
         await WriteAsync(On(owner, Config(isGrpc: false)));
-        Assert.Equal(("401 200200", 3), (await CallAsync("/; /?public *2"), Authorizer.AppRequests));
+        await AssertAsync(Call().Gets(Status(401)), Calls(2, "/?public").AllGet(Status(200)));
+        Assert.Equal(3, Authorizer.AppRequests);
 
         await WriteAsync($"service-defaults {owner}");
-        Assert.Equal("200", await CallAsync("/"));
+        await AssertAsync(Call().Gets(Status(200)));
     }
 
     [Theory]

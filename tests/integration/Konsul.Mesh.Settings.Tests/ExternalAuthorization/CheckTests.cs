@@ -1,12 +1,19 @@
 using Konsul.Mesh.Settings.Tests.Harness;
-using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Step;
 
 namespace Konsul.Mesh.Settings.Tests.ExternalAuthorization;
 
 /// <summary>What an authorizer receives, and what its replies and failures do.</summary>
 public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
 {
-    private const string Forged = "x-user=root x_user=root <x-user <x_user";
+    private const string Flags = "x-konsul-response-flags";
+
+    private static readonly Outcome AppSeesOnlyAlice = AllOf(AppSeesHeader("x-user", "alice"), AppSeesNoHeader("x_user"));
+    private static readonly Outcome AppSeesNoUser = AllOf(AppSeesNoHeader("x-user"), AppSeesNoHeader("x_user"));
 
     public static MatrixTheoryData<string, bool, bool, bool> Everywhere => new(["api", "web"], [false, true], [false, true], [false, true]);
 
@@ -18,14 +25,17 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
     {
         await StartAsync(callsGrpc ? CellOf(owner) ^ Cell.Http1 ^ Cell.Grpc : CellOf(owner), On(owner, Config(isGrpc, isService)));
 
-        Assert.Equal("401 UAEX Basic who", await CallAsync("/ >x-konsul-response-flags >www-authenticate >x-why"));
-        Assert.Equal(callsGrpc ? "401 " : "401 log in", await CallAsync("/ >body"));
-        Assert.Equal("403 403 ", await CallAsync("as=bare; as=error; visits"));
-        Assert.Equal("a alice none none none yes", await CallAsync($"as=alice {Forged} <x-other <authorization >x-checked"));
-        Assert.Equal("a alice api.ingress.test", await CallAsync("as=alice connection=x-user <x-user <host"));
-        Assert.Equal("a none none anonymous", await CallAsync($"as=anonymous {Forged} <authorization"));
+        await AssertAsync(Call().Gets(
+            Status(401), ResponseHeader(Flags, "UAEX"), ResponseHeader("www-authenticate", "Basic"), ResponseHeader("x-why", "who")));
+        await AssertAsync(Call().Gets(Status(401), Body(callsGrpc ? "" : "log in")));
+        await AssertAsync(CallAs("bare").Gets(Status(403)), CallAs("error").Gets(Status(403)), NoAppWasVisited);
+        await AssertAsync(Forging(CallAs("alice")).Reaches(
+            FirstApi, AppSeesOnlyAlice, AppSeesNoHeader("x-other"), AppSeesNoHeader("authorization"), ResponseHeader("x-checked", "yes")));
+        await AssertAsync(CallAs("alice").WithHeader("connection", "x-user").Reaches(
+            FirstApi, AppSeesHeader("x-user", "alice"), AppSeesHeader("host", "api.ingress.test")));
+        await AssertAsync(Forging(CallAs("anonymous")).Reaches(FirstApi, AppSeesNoUser, AppSeesHeader("authorization", "anonymous")));
 
-        var metrics = await Mesh.MetricsAsync(owner == "web" ? "web" : "a");
+        var metrics = await Mesh.MetricsAsync(owner == "web" ? "web" : FirstApi.Id);
         Assert.All(["ok\"} 3", "denied\"} 3", "error\"} 1"], end => Assert.Matches($"external_checks_total.*\"{owner}\".*{end}", metrics));
     }
 
@@ -33,11 +43,11 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
     [MemberData(nameof(Targets))]
     public async Task Timeout_GivesStatusOnErrorAndIsLogged(bool isGrpc, bool isService)
     {
-        const string Log = "proxy-defaults global AccessLogs: {Enabled: true, Type: file, Path: $log, TextFormat: '%RESPONSE_FLAGS%'};";
+        const string Log = "proxy-defaults global AccessLogs: {Enabled: true, Type: file, Path: $logFile, TextFormat: '%RESPONSE_FLAGS%'};";
         await StartAsync(CellOf("api"), Log + On("api", $"{Config(isGrpc, isService, "50ms")}, StatusOnError: 503"));
 
-        Assert.Equal("503 ", await CallAsync("as=hang; visits"));
-        await Eventually.HoldsAsync("UAEX is logged", async () => (await CallAsync("log")).Contains("UAEX", StringComparison.Ordinal));
+        await AssertAsync(CallAs("hang").Gets(Status(503)), NoAppWasVisited);
+        await EventuallyAsync(AccessLogContains("UAEX"));
     }
 
     [Theory]
@@ -46,11 +56,16 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
     {
         await StartAsync(CellOf("api"), On("api", $"{Config(isGrpc, isService)}, FailureModeAllow: true, StatPrefix: opa"));
 
-        Assert.Equal("401 403 403 403 ", await CallAsync("/; as=huge; as=malformed; as=newline; visits"));
-        Assert.Equal("a none none", await CallAsync($"as=error {Forged}"));
+        await AssertAsync(
+            Call().Gets(Status(401)),
+            CallAs("huge").Gets(Status(403)),
+            CallAs("malformed").Gets(Status(403)),
+            CallAs("newline").Gets(Status(403)),
+            NoAppWasVisited);
+        await AssertAsync(Forging(CallAs("error")).Reaches(FirstApi, AppSeesNoUser));
         await Authorizer.DisposeAsync();
-        Assert.Equal("a none none", await CallAsync(Forged));
-        Assert.Contains("authorizer=\"opa\",result=\"failure_mode_allowed\"} 2", await Mesh.MetricsAsync("a"));
+        await AssertAsync(Forging(Call()).Reaches(FirstApi, AppSeesNoUser));
+        Assert.Contains("authorizer=\"opa\",result=\"failure_mode_allowed\"} 2", await Mesh.MetricsAsync(FirstApi.Id));
     }
 
     [Fact]
@@ -58,11 +73,11 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
     {
         const string Public = "service-intentions api Sources: [{Name: web, Permissions: [{Action: deny, HTTP.PathExact: /admin}]}];";
         await StartAsync(CellOf("api"), Public + On("api", $"{Config(isGrpc: false, isService: true)}, FailureModeAllow: true"));
-        Assert.Equal("403 INT 401", await CallAsync("/admin as=alice >x-konsul-response-flags; /"));
+        await AssertAsync(CallAs("alice", "/admin").Gets(Status(403), ResponseHeader(Flags, "INT")), Call().Gets(Status(401)));
 
         await WriteAsync("service-intentions by-http Sources: [{Name: api, Action: deny}]");
 
-        Assert.Equal("403 UAEX", await CallAsync("as=alice >x-konsul-response-flags"));
+        await AssertAsync(CallAs("alice").Gets(Status(403), ResponseHeader(Flags, "UAEX")));
         Assert.Single(Authorizer.Checks);
     }
 
@@ -76,7 +91,7 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
         Mesh.Add("dead", name, Mesh.Port("closed"));
         await Mesh.PushAsync();
 
-        Assert.Equal("aaaaaaaa", await CallAsync("POST as=alice *8"));
+        await AssertAsync(CallAs("alice").WithMethod("POST").Times(8).AllReach(FirstApi));
     }
 
     [Fact]
@@ -88,13 +103,19 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
               AuthorizationResponse: {AllowedClientHeaders: [{Prefix: y}], AllowedUpstreamHeadersToAppend: [{Exact: x-other}]}}
             """));
 
-        const string Sent = "x-other=0 cookie=c unlisted=root x-key=root x_key=root x-konsul-source-principal=root";
-        Assert.Equal("a 0, 1", await CallAsync($"PUT /a/../b?q as=alice {Sent} <x-other"));
+        var call = CallAs("alice", "/a/../b?q").WithMethod("PUT").WithHeader("x-other", "0").WithHeader("cookie", "c")
+            .WithHeader("unlisted", "root").WithHeader("x-key", "root").WithHeader("x_key", "root")
+            .WithHeader("x-konsul-source-principal", "root");
+        await AssertAsync(call.Reaches(FirstApi, AppSeesHeader("x-other", "0, 1")));
         var (head, body) = Assert.Single(Authorizer.Checks);
         Assert.All(["^PUT /check/b.q\n", "host=api.ingress", "cookie=c", "x-key=own", "principal=.*/web"], p => Assert.Matches(p, head));
         Assert.DoesNotContain("root", head);
         Assert.Empty(body);
-        Assert.Equal("401 Basic none 204 401 a", await CallAsync("/ >www-authenticate >x-why; as=empty; HEAD; visits"));
+        await AssertAsync(
+            Call().Gets(Status(401), ResponseHeader("www-authenticate", "Basic"), NoResponseHeader("x-why")),
+            CallAs("empty").Gets(Status(204)),
+            Call().WithMethod("HEAD").Gets(Status(401)),
+            VisitsWere(FirstApi));
     }
 
     [Theory]
@@ -108,13 +129,14 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
               Authority: opa, InitialMetadata: [{Key: k, Value: v}]}
             """));
 
-        Assert.Equal("a alice none 1", await CallAsync($"PUT /p?q as=alice {Forged} <x-other"));
+        await AssertAsync(
+            Forging(CallAs("alice", "/p?q")).WithMethod("PUT").Reaches(FirstApi, AppSeesOnlyAlice, AppSeesHeader("x-other", "1")));
         var (head, check) = Assert.Single(Authorizer.Checks);
         Assert.All(["POST /envoy.service.auth.v3.Authorization/Check", "host=opa", "k=v"], line => Assert.Contains(line, head));
         Assert.Equal(["PUT", "/p?q", "api.ingress.test", "http"], ((int[])[2, 4, 5, 6]).Select(field => Text(1, 4, 2, field)));
         Assert.Equal(("127.0.0.1", "/p?q"), (Text(1, 1, 1, 1, 2), FakeAuthorizer.HeadersOf(check)[":path"]));
         Assert.Matches(owner == "api" ? "^spiffe.*/web spiffe.*/api$" : "^ spiffe.*/web$", $"{Text(1, 1, 4)} {Text(1, 2, 4)}");
-        Assert.Equal("a /new?k=1&u=a%20b", await CallAsync("/old?t=1&%75=root&k=1 as=query <path"));
+        await AssertAsync(CallAs("query", "/old?t=1&%75=root&k=1").Reaches(FirstApi, AppSeesTarget("/new?k=1&u=a%20b")));
 
         string? Text(params int[] path) => FakeAuthorizer.Fields(check, path).SingleOrDefault()?.ToStringUtf8();
     }
@@ -125,7 +147,10 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
         await StartAsync(CellOf("api"), $"{On("global", Config(isGrpc: true, isService: true))}; {On("api", Config(isGrpc: false))}");
 
         // The first check removes the credentials, so the second allows only what is public.
-        Assert.Equal("401 401 a alice none", await CallAsync($"/?public; as=alice; /?public as=alice {Forged}"));
+        await AssertAsync(
+            Call("/?public").Gets(Status(401)),
+            CallAs("alice").Gets(Status(401)),
+            Forging(CallAs("alice", "/?public")).Reaches(FirstApi, AppSeesOnlyAlice));
     }
 
     [Fact]
@@ -136,7 +161,12 @@ public sealed class CheckTests(Apps apps) : CheckedMesh(apps)
             service-router api Routes: [{Match.HTTP.Header: [{Name: x-user, Present: true}], Destination.RequestHeaders.Set.k: routed}]
             """);
 
-        Assert.Equal("a routed a none", await CallAsync("as=alice <k; as=anonymous x-user=root <k"));
+        await AssertAsync(
+            CallAs("alice").Reaches(FirstApi, AppSeesHeader("k", "routed")),
+            CallAs("anonymous").WithHeader("x-user", "root").Reaches(FirstApi, AppSeesNoHeader("k")));
         Assert.Equal(2, Authorizer.Checks.Count);
     }
+
+    /// <summary>Adds the header that only the authorizer may set, in both spellings.</summary>
+    private static Request Forging(Request call) => call.WithHeader("x-user", "root").WithHeader("x_user", "root");
 }

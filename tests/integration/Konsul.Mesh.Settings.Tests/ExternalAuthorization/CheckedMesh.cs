@@ -1,4 +1,6 @@
 using Konsul.Mesh.Settings.Tests.Harness;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Settings.Tests.ExternalAuthorization;
 
@@ -34,20 +36,23 @@ public abstract class CheckedMesh(Apps apps) : IClassFixture<Apps>, IAsyncLifeti
         $"{(owner == "global" ? "proxy" : "service")}-defaults {owner} "
         + $"EnvoyExtensions: [{{Name: builtin/ext-authz, Arguments.Config: {{{config}}}}}]";
 
+    /// <summary>A call whose Authorization header has the name, by which the authorizer decides what to do.</summary>
+    private protected static Request CallAs(string user, string target = "/") => Request.Call(target).WithHeader("authorization", user);
+
     private protected static Cell CellOf(string owner) => Cell.Http1 | (owner == "web" ? Cell.Ingress : Cell.Sidecar);
 
     /// <param name="echoes">Whether api is the authorizer's echoing app, and not one of <see cref="Apps"/>.</param>
     private protected async Task StartAsync(Cell cell, string entries, bool echoes = false)
     {
         const string Protocols = "service-defaults by-http Protocol: http; service-defaults by-grpc Protocol: grpc;";
-        Mesh = new TestMesh(apps, new Row(Protocols + entries, "", "") { Instances = echoes ? "" : "a" }, cell);
+        Mesh = new TestMesh(apps, new Row(Protocols + entries).WithInstances(echoes ? [] : [Instance.FirstApi]), cell);
         Mesh.Write(Mesh.Entries());
         Mesh.RegisterAll();
         foreach (var name in ((string[])["by-http", "by-grpc"]).Where(entries.Contains))
             Mesh.Add(name, name, Authorizer.Port(name == "by-grpc"));
         if (echoes)
         {
-            Mesh.Add("a", "api", Authorizer.AppPort);
+            Mesh.Add(Instance.FirstApi.Id, "api", Authorizer.AppPort);
             await Mesh.StartCallerAsync(new() { InstanceId = "web", EventLoops = 1, ResponseCacheBytes = 1 << 20 });
         }
 
@@ -60,11 +65,16 @@ public abstract class CheckedMesh(Apps apps) : IClassFixture<Apps>, IAsyncLifeti
         return Mesh.PushAsync();
     }
 
-    /// <summary>See <see cref="Caller"/>. A word <c>as=NAME</c> is the Authorization header.</summary>
-    private protected async Task<string> CallAsync(string calls)
+    private protected async Task AssertAsync(params Step[] steps)
     {
         using var caller = new Caller(apps, Mesh, isControl: false);
-        return await caller.RunAsync(calls.Replace("as=", "authorization=", StringComparison.Ordinal));
+        await caller.AssertAsync(steps);
+    }
+
+    private protected async Task EventuallyAsync(Step step)
+    {
+        using var caller = new Caller(apps, Mesh, isControl: false);
+        await Eventually.HoldsAsync(step.Description, () => step.RunAsync(caller));
     }
 
     private protected HttpClient Client(bool isHttp2) => new(

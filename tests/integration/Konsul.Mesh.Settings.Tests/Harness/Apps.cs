@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Net;
 using System.Text;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -12,13 +14,19 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace Konsul.Mesh.Settings.Tests.Harness;
 
 /// <summary>
-/// The apps, which reply with their letter and what they received. The request headers <c>fail</c> and <c>hang</c> name the instances that
-/// do so, or how many of a mesh's first requests. Instance a fails health checks for <c>sick</c>.
+/// The apps of every <see cref="Instance"/>, shared by all meshes. They reply with their ID and what they received, unless the
+/// <see cref="Request"/> tells them to fail or hang. <see cref="Instance.FirstApi"/> fails a health check that mentions <c>sick</c>.
 /// </summary>
 public sealed class Apps : IAsyncLifetime
 {
-    private readonly Dictionary<(char, string), ListenOptions> _listeners = [];
-    private readonly ConcurrentDictionary<string, string> _visits = new();
+    /// <summary>The response header with the ID of the instance that served a request.</summary>
+    internal const string InstanceHeader = "app";
+
+    /// <summary>The request header with the ID of the mesh that a request belongs to.</summary>
+    internal const string MeshHeader = "mesh";
+
+    private readonly Dictionary<(Instance Instance, string Kind), ListenOptions> _listeners = [];
+    private readonly ConcurrentDictionary<string, ImmutableList<Instance>> _visits = new();
     private WebApplication _host = null!;
 
     internal Credentials Credentials { get; } = new();
@@ -31,10 +39,10 @@ public sealed class Apps : IAsyncLifetime
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrel(kestrel =>
         {
-            foreach (var name in "abcwxyz")
+            foreach (var instance in Instance.All)
             {
                 foreach (var kind in (string[])["http", "grpc", "tcp", "http+tls", "grpc+tls", "tcp+tls"])
-                    kestrel.Listen(IPAddress.Loopback, 0, listener => Configure(_listeners[(name, kind)] = listener, name, kind));
+                    kestrel.Listen(IPAddress.Loopback, 0, listener => Configure(_listeners[(instance, kind)] = listener, instance, kind));
             }
         });
         _host = builder.Build();
@@ -49,70 +57,78 @@ public sealed class Apps : IAsyncLifetime
     }
 
     /// <param name="kind">http, grpc or tcp, optionally with +tls.</param>
-    internal int Port(char name, string kind) => _listeners[(name, kind)].IPEndPoint!.Port;
+    internal int Port(Instance instance, string kind) => _listeners[(instance, kind)].IPEndPoint!.Port;
 
     /// <summary>The instances that a mesh's requests reached, in order.</summary>
-    internal string Visits(string mesh) => _visits.GetValueOrDefault(mesh, "");
+    internal ImmutableList<Instance> Visits(string mesh) => _visits.GetValueOrDefault(mesh, []);
 
-    private void Configure(ListenOptions listener, char name, string kind)
+    private void Configure(ListenOptions listener, Instance instance, string kind)
     {
         listener.Protocols = kind.StartsWith("grpc", StringComparison.Ordinal) ? HttpProtocols.Http2 : HttpProtocols.Http1;
         if (kind.EndsWith("+tls", StringComparison.Ordinal))
         {
             listener.UseHttps(Credentials.Site, tls =>
             {
-                tls.ClientCertificateMode = name == 'c' ? ClientCertificateMode.RequireCertificate : ClientCertificateMode.NoCertificate;
+                tls.ClientCertificateMode =
+                    instance == Instance.ThirdApi ? ClientCertificateMode.RequireCertificate : ClientCertificateMode.NoCertificate;
                 tls.ClientCertificateValidation = (certificate, _, _) => certificate.Equals(Credentials.Site);
             });
         }
 
         if (kind.StartsWith("tcp", StringComparison.Ordinal))
-            listener.Run(connection => RespondAsync(connection, name));
+            listener.Run(connection => RespondAsync(connection, instance));
     }
 
-    private static async Task RespondAsync(ConnectionContext connection, char name)
+    private static async Task RespondAsync(ConnectionContext connection, Instance instance)
     {
         using var reader = new StreamReader(connection.Transport.Input.AsStream());
-        if (await reader.ReadLineAsync() is not { } line || line.Contains($"fail={name}", StringComparison.Ordinal))
+        if (await reader.ReadLineAsync() is not { } line || line.Contains($"{Request.FailHeader}={instance.Id}", StringComparison.Ordinal))
         {
             connection.Abort();
             return;
         }
 
-        await connection.Transport.Output.WriteAsync(Encoding.ASCII.GetBytes($"{name}\n"));
+        await connection.Transport.Output.WriteAsync(Encoding.ASCII.GetBytes($"{instance.Id}\n"));
         await reader.ReadToEndAsync();
     }
 
     private async Task RespondAsync(HttpContext context)
     {
         var (request, response) = (context.Request, context.Response);
-        var name = _listeners.First(l => l.Value.IPEndPoint!.Port == context.Connection.LocalPort).Key.Item1;
-        var count = _visits.AddOrUpdate(request.Headers["mesh"].ToString(), $"{name}", (_, before) => before + name).Length;
+        var instance = _listeners.First(l => l.Value.IPEndPoint!.Port == context.Connection.LocalPort).Key.Instance;
+        var visits = _visits.AddOrUpdate(request.Headers[MeshHeader].ToString(), [instance], (_, before) => before.Add(instance));
         using var reader = new StreamReader(request.Body);
-        var isSick = $"{request.Path}{await reader.ReadToEndAsync()}".Contains("sick", StringComparison.Ordinal) && name == 'a';
+        var mentionsSick = $"{request.Path}{await reader.ReadToEndAsync()}".Contains("sick", StringComparison.Ordinal);
+        var isSick = mentionsSick && instance == Instance.FirstApi;
         var isGrpc = (response.ContentType = request.ContentType) == "application/grpc";
-        if (Selects("hang"))
+        if (Selects(Request.HangHeader))
             await Task.Delay(Timeout.Infinite, context.RequestAborted);
-        if (Selects("fail") || isSick)
+        if (Selects(Request.FailHeader) || isSick)
         {
             (response.StatusCode, response.Headers.GrpcStatus) = isGrpc ? (200, "14") : (503, null);
             return;
         }
 
         foreach (var (key, value) in request.Headers)
-            response.Headers[$"seen-{key}"] = value;
-        response.Headers["seen-path"] = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
-        (response.Headers["app"], response.Headers["k"]) = ($"{name}", "old");
+            response.Headers[Reply.EchoPrefix + key] = value;
+        response.Headers[Reply.EchoPrefix + "path"] = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        response.Headers[InstanceHeader] = instance.Id;
+
+        // A header for rows to edit.
+        response.Headers["k"] = "old";
 
         // The gRPC message is a HealthCheckResponse with the status SERVING.
         await response.WriteAsync(isGrpc ? "\0\0\0\0\u0002\u0008\u0001" : Credentials.Variables["jwks"]);
-        if (request.Headers.ContainsKey("hold"))
+        if (request.Headers.ContainsKey(Request.HoldHeader))
             await Task.Delay(Timeout.Infinite, context.RequestAborted);
         if (isGrpc)
             response.AppendTrailer("grpc-status", "0");
 
-        bool Selects(string header) => request.Headers[header].ToString() is var which && int.TryParse(which, out var first)
-            ? count <= first
-            : which.Contains(name, StringComparison.Ordinal);
+        // The header has an instance's ID, or a number that selects so many of the mesh's first requests.
+        bool Selects(string header)
+        {
+            var selector = request.Headers[header].ToString();
+            return int.TryParse(selector, out var firstRequests) ? visits.Count <= firstRequests : selector == instance.Id;
+        }
     }
 }

@@ -1,94 +1,97 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 
 namespace Konsul.Mesh.Settings.Tests.Harness;
 
-/// <summary>
-/// Makes calls in the cell's protocol. Each yields the letter of the app that replied, else an HTTP status, <c>closed</c> or
-/// <c>pending</c>. Calls are separated by semicolons and consist of these words:
-/// <code>
-/// PUT /path name=value   method, path and headers; hold=1 keeps the call open
-/// &lt;name &gt;name &gt;body     also yields a header that the app received, a response header or the body
-/// *N                     makes N calls, with # replaced by their number
-/// @name                  goes to another TestMesh.Port
-/// connect                only opens a connection
-/// impatient              expects to stay pending
-/// tls, tls12             also yields the certificate, version and cipher suite
-/// visits, log, -c        no call: yields Apps.Visits or the sorted access log, or removes an instance or a proxy
-/// </code>
-/// </summary>
+/// <summary>Plays web's app, or an ingress gateway's client: makes a row's calls over sockets, in the cell's protocol.</summary>
 /// <param name="isControl">A field was removed, so its timeout never fires and its background effect never comes.</param>
-internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IDisposable
+internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunningMesh, IDisposable
 {
+    private const string Host = "api.ingress.test";
+
     private static readonly TimeSpan Briefly = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan Patiently = TimeSpan.FromSeconds(30);
 
     private readonly List<IDisposable> _held = [];
-    private string _handshake = "";
 
+    /// <summary>How long to wait for an effect that the row expects.</summary>
     public TimeSpan Patience => isControl ? Briefly : Patiently;
 
-    public async Task<string> RunAsync(string calls)
-    {
-        var outcomes = new List<string>();
-        foreach (var call in mesh.Expand(calls).Split("; "))
-        {
-            var outcome = "";
-            for (var i = 0; i < int.Parse(After('*', call.Split(' ')) ?? "1"); i++)
-                outcome += await StepAsync(call.Replace("#", $"{i}", StringComparison.Ordinal).Split(' '));
-            outcomes.Add(outcome);
-        }
+    public IReadOnlyList<Instance> Visits => apps.Visits(mesh.Id);
 
-        return string.Join(' ', outcomes);
+    public IReadOnlyList<string> AccessLog => File.Exists(mesh.LogFile) ? [.. File.ReadLines(mesh.LogFile)] : [];
+
+    public async Task<Reply> CallAsync(Request call)
+    {
+        using var timeout = new CancellationTokenSource(TimeoutOf(call));
+        var heldBefore = _held.Count;
+        try
+        {
+            var stream = await ConnectAsync(call.UsesSparePort ? "sparePort" : "port", timeout.Token);
+            Reply.Handshake? handshake = null;
+            if (call.Tls is { } version)
+            {
+                var tls = await SecureAsync(stream, version, timeout.Token);
+                handshake = new(tls.RemoteCertificate!.Subject, tls.SslProtocol, tls.NegotiatedCipherSuite);
+                stream = tls;
+            }
+
+            var sending = mesh.Protocol == "tcp" ? SendBytesAsync(stream, call, timeout.Token) : RequestAsync(stream, call, timeout.Token);
+            return await sending with { Tls = handshake };
+        }
+        catch (Exception e) when (e is IOException or SocketException or HttpRequestException or AuthenticationException)
+        {
+            return new(Reply.Closed);
+        }
+        catch (OperationCanceledException)
+        {
+            return new(Reply.Pending);
+        }
+        finally
+        {
+            if (!call.StaysOpen)
+                _held[heldBefore..].ForEach(held => held.Dispose());
+        }
+    }
+
+    public Task ConnectToSidecarAsync(Instance instance) => ConnectAsync(instance.Id, CancellationToken.None);
+
+    public Task RemoveNodeAsync(string node) => mesh.RemoveAsync(node);
+
+    /// <summary>For a test that is not a row.</summary>
+    public async Task AssertAsync(params Step[] steps)
+    {
+        var problem = await Step.FirstProblemAsync(steps, this);
+        Assert.True(problem is null, problem);
     }
 
     public void Dispose() => _held.ForEach(held => held.Dispose());
 
-    private static string? After(char prefix, string[] words) => words.FirstOrDefault(w => w[0] == prefix)?[1..];
-
-    private async Task<string> StepAsync(string[] words)
+    /// <summary>The HTTP status that a proxy's gRPC status stands for.</summary>
+    private static string HttpStatusOf(string grpcStatus) => grpcStatus switch
     {
-        switch (words[0])
-        {
-            case "connect":
-                await ConnectAsync(words, CancellationToken.None);
-                return "open";
-            case "visits":
-                return apps.Visits(mesh.Id);
-            case "log":
-                return mesh.Expand("$log") is var log && File.Exists(log) ? string.Join(',', File.ReadLines(log).Distinct().Order()) : "";
-            case ['-', .. var node]:
-                await mesh.RemoveAsync(node);
-                return "-";
-        }
+        "4" => "504",
+        "7" => "403",
+        "8" => "429",
+        "12" => "404",
+        "13" => "400",
+        "14" => "503",
+        "16" => "401",
+        _ => $"grpc-{grpcStatus}",
+    };
 
-        var hangs = words.Any(w => w.StartsWith("hang=", StringComparison.Ordinal));
-        using var timeout = new CancellationTokenSource(
-            words[0] == "impatient" && !isControl ? Briefly : hangs ? Patience : Patiently);
-        var before = _held.Count;
-        try
-        {
-            var stream = await ConnectAsync(words, timeout.Token);
-            return await (mesh.Protocol == "tcp" ? SendAsync(stream, words, timeout.Token) : RequestAsync(stream, words, timeout.Token))
-                + _handshake;
-        }
-        catch (Exception e) when (e is IOException or SocketException or HttpRequestException or AuthenticationException)
-        {
-            return "closed";
-        }
-        catch (OperationCanceledException)
-        {
-            return "pending";
-        }
-        finally
-        {
-            if (!words.Contains("hold=1"))
-                _held[before..].ForEach(held => held.Dispose());
-        }
+    /// <summary>A control run waits for the reply that an impatient call expects not to get.</summary>
+    private TimeSpan TimeoutOf(Request call)
+    {
+        if (call.IsImpatient && !isControl)
+            return Briefly;
+        return call.MayHang ? Patience : Patiently;
     }
 
     private T Hold<T>(T resource)
@@ -98,20 +101,23 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IDispos
         return resource;
     }
 
-    private async Task<Stream> ConnectAsync(string[] words, CancellationToken cancellation)
+    /// <param name="portName">See <see cref="TestMesh.Port"/>.</param>
+    private async Task<Stream> ConnectAsync(string portName, CancellationToken cancellation)
     {
-        _handshake = "";
         var client = Hold(new TcpClient(AddressFamily.InterNetwork) { NoDelay = true });
-        await client.ConnectAsync(IPAddress.Loopback, mesh.Port(After('@', words) ?? "port"), cancellation);
-        if (words[0] is not ("tls" or "tls12"))
-            return client.GetStream();
-        var tls = Hold(new SslStream(client.GetStream()));
+        await client.ConnectAsync(IPAddress.Loopback, mesh.Port(portName), cancellation);
+        return client.GetStream();
+    }
+
+    private async Task<SslStream> SecureAsync(Stream stream, SslProtocols version, CancellationToken cancellation)
+    {
+        var tls = Hold(new SslStream(stream));
         await tls.AuthenticateAsClientAsync(
             new()
             {
-                TargetHost = "api.ingress.test",
+                TargetHost = Host,
                 AllowTlsResume = false,
-                EnabledSslProtocols = words[0] == "tls" ? SslProtocols.None : Enum.Parse<SslProtocols>(words[0], ignoreCase: true),
+                EnabledSslProtocols = version,
                 ApplicationProtocols = mesh.Protocol == "grpc" ? [SslApplicationProtocol.Http2] : null,
                 CertificateChainPolicy = new()
                 {
@@ -122,21 +128,20 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IDispos
                 RemoteCertificateValidationCallback = (_, _, _, errors) => (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == 0,
             },
             cancellation);
-        _handshake = $" {(tls.RemoteCertificate!.Subject == "CN=site" ? "site" : "mesh")} {tls.SslProtocol} {tls.NegotiatedCipherSuite}";
         return tls;
     }
 
     /// <summary>The bytes look like HTTP, and the reply does not, so that a proxy that parses them fails.</summary>
-    private async Task<string> SendAsync(Stream stream, string[] words, CancellationToken cancellation)
+    private async Task<Reply> SendBytesAsync(Stream stream, Request call, CancellationToken cancellation)
     {
-        var query = string.Join('&', words.Where(w => w.Contains('=', StringComparison.Ordinal)));
+        var query = string.Join('&', call.Headers.Select(header => $"{header.Name}={header.Value}"));
         await stream.WriteAsync(Encoding.ASCII.GetBytes($"GET /?{query} HTTP/1.1\r\nHost: api\r\n\r\n"), cancellation);
-        return await Hold(new StreamReader(stream)).ReadLineAsync(cancellation) ?? "closed";
+        return new(await Hold(new StreamReader(stream)).ReadLineAsync(cancellation) ?? Reply.Closed);
     }
 
-    private async Task<string> RequestAsync(Stream stream, string[] words, CancellationToken cancellation)
+    private async Task<Reply> RequestAsync(Stream stream, Request call, CancellationToken cancellation)
     {
-        var (isGrpc, connects) = (mesh.Protocol == "grpc", 0);
+        var connects = 0;
         var client = Hold(new HttpMessageInvoker(new SocketsHttpHandler
         {
             UseProxy = false,
@@ -144,37 +149,30 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IDispos
             AllowAutoRedirect = false,
             ConnectCallback = (_, _) => connects++ == 0 ? new(stream) : throw new IOException("The connection is closed."),
         }));
-        var method = words[0].All(char.IsUpper) ? words[0] : isGrpc ? "POST" : "GET";
-        var uri = new Uri(
-            $"http://api.ingress.test/{After('/', words)}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
-        var request = Hold(new HttpRequestMessage(new(method), uri)
+        var response = Hold(await client.SendAsync(Hold(MessageOf(call)), cancellation));
+        var body = call.StaysOpen ? "" : await response.Content.ReadAsStringAsync(cancellation);
+
+        var headers = response.Headers.NonValidated.ToImmutableSortedDictionary(
+            header => header.Key.ToLowerInvariant(), header => header.Value.ToString(), StringComparer.Ordinal);
+        var status = headers.TryGetValue("grpc-status", out var grpcStatus) ? HttpStatusOf(grpcStatus) : $"{(int)response.StatusCode}";
+        return new(headers.GetValueOrDefault(Apps.InstanceHeader) ?? status) { Headers = headers, Body = body };
+    }
+
+    private HttpRequestMessage MessageOf(Request call)
+    {
+        var isGrpc = mesh.Protocol == "grpc";
+        var method = call.Method ?? (isGrpc ? "POST" : "GET");
+        var asWritten = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
+        var request = new HttpRequestMessage(new(method), new Uri($"http://{Host}{mesh.Expand(call.Target)}", asWritten))
         {
             Version = isGrpc ? HttpVersion.Version20 : HttpVersion.Version11,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Content = method == "GET" ? null : new ByteArrayContent(new byte[5]),
-        });
-        request.Content?.Headers.ContentType = new(isGrpc ? "application/grpc" : "text/plain");
-        request.Headers.Add("mesh", mesh.Id);
-        foreach (var header in words.Where(w => w[0] != '/').Select(w => w.Split('=', 2)).Where(h => h.Length > 1))
-            request.Headers.TryAddWithoutValidation(header[0], header[1]);
-
-        var response = Hold(await client.SendAsync(request, cancellation));
-        var body = words.Contains("hold=1") ? "" : await response.Content.ReadAsStringAsync(cancellation);
-        var status = Header("grpc-status") switch
-        {
-            null => $"{(int)response.StatusCode}",
-            "4" => "504",
-            "7" => "403",
-            "8" => "429",
-            "12" => "404",
-            "13" => "400",
-            "14" => "503",
-            "16" => "401",
-            var other => $"grpc-{other}",
         };
-        var shown = words.Where(w => w[0] is '<' or '>').Select(w => w == ">body" ? body : Header(w[0] == '<' ? $"seen-{w[1..]}" : w[1..]));
-        return string.Join(' ', shown.Select(value => value ?? "none").Prepend(Header("app") ?? status));
-
-        string? Header(string name) => response.Headers.NonValidated.TryGetValues(name, out var values) ? values.ToString() : null;
+        request.Content?.Headers.ContentType = new(isGrpc ? "application/grpc" : "text/plain");
+        request.Headers.Add(Apps.MeshHeader, mesh.Id);
+        foreach (var (name, value) in call.Headers)
+            request.Headers.TryAddWithoutValidation(name, mesh.Expand(value));
+        return request;
     }
 }

@@ -23,7 +23,7 @@ internal sealed class Credentials : IDisposable
         foreach (var (name, who, hours) in new[] { ("admin", "admin", 1), ("guest", "guest", 1), ("expired", "admin", -1) })
         {
             var expiry = DateTimeOffset.UtcNow.AddHours(hours).ToUnixTimeSeconds();
-            Variables[name] = jwt.Sign("ES256", $$"""{"iss":"{{who}}","aud":"{{who}}","role":"{{who}}","exp":{{expiry}}}""");
+            Variables[name + "Token"] = jwt.Sign("ES256", $$"""{"iss":"{{who}}","aud":"{{who}}","role":"{{who}}","exp":{{expiry}}}""");
         }
     }
 

@@ -6,10 +6,12 @@ namespace Konsul.Mesh.Settings.Tests.Harness;
 
 /// <summary>
 /// Config entries as <c>KIND NAME Field: value, ...</c> in YAML's flow style, separated by semicolons. Parts of the same entry are merged.
-/// A plus marks a field under test, <c>A.B: 1</c> is <c>A: {B: 1}</c>, and <c>$name</c> is a <see cref="TestMesh"/> variable.
+/// <c>!tested</c> marks the next field, <c>A.B: 1</c> is <c>A: {B: 1}</c>, and <c>$name</c> is a <see cref="TestMesh"/> variable.
 /// </summary>
 internal sealed partial class EntryText
 {
+    private const string TestedTag = "!tested";
+
     private readonly Queue<string> _tokens;
     private readonly Func<string, string> _expand;
 
@@ -47,12 +49,14 @@ internal sealed partial class EntryText
     {
         while (_tokens.Dequeue() is var key && key != end)
         {
-            var names = key.Replace("+", "", StringComparison.Ordinal).Split('.');
+            var isTested = key == TestedTag;
+            var path = isTested ? _tokens.Dequeue() : key;
+            var names = path.Split('.');
             var owner = names[..^1].Aggregate(into, (outer, name) => (outer[name] ??= new JsonObject()).AsObject());
             var value = Value(owner[names[^1]]);
             if (value.Parent is null)
                 owner[names[^1]] = value;
-            if (key.Contains('+', StringComparison.Ordinal))
+            if (isTested)
                 Marked.Add(value);
         }
 

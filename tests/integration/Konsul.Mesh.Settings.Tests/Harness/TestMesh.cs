@@ -14,6 +14,7 @@ using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Tests;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Catalog;
@@ -29,7 +30,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Konsul.Mesh.Settings.Tests.Harness;
 
 /// <summary>One row in one cell: the state of two datacenters, and a proxy for each registration.</summary>
-internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IAsyncDisposable
+internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyConfigurations, IAsyncDisposable
 {
     private const string Loopback = "127.0.0.1";
 
@@ -44,14 +45,15 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IAsyncDi
 
     public string Protocol => Is(Cell.Http1) ? "http" : Is(Cell.Grpc) ? "grpc" : "tcp";
 
-    /// <summary>The cluster of api at the caller.</summary>
-    public Cluster Upstream => Snapshot("web").Clusters[$"api.default.{Home}"];
+    public string LogFile => apps.Credentials.Folder.File(Id);
 
-    /// <summary>The cluster of api at the proxy that picks its instance.</summary>
-    public Cluster Picked => Is(Cell.AnyExternal) ? Snapshot("egress").Clusters[$"api.default.{Home}"] : Upstream;
+    public ProxySnapshot Caller => Snapshot("web");
 
-    /// <summary>The proxy that enforces the intentions of api.</summary>
-    public ProxySnapshot Destination => Snapshot(Is(Cell.AnyExternal) ? "egress" : "a");
+    public ProxySnapshot Destination => Snapshot(Is(Cell.AnyExternal) ? "egress" : Instance.FirstApi.Id);
+
+    public Cluster Upstream => Caller.Clusters[$"api.default.{Home}"];
+
+    public Cluster Balanced => Is(Cell.AnyExternal) ? Snapshot("egress").Clusters[$"api.default.{Home}"] : Upstream;
 
     private string Home => Is(Cell.AnyRemote) ? "dc2" : "dc1";
 
@@ -61,12 +63,12 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IAsyncDi
     public string Expand(string text) => Variable().Replace(text, match => match.Groups[1].Value switch
     {
         "protocol" => Protocol,
-        "picker" => Is(Cell.AnyExternal) ? "egress" : "web",
-        "port" or "spare" => $"{Port(match.Groups[1].Value)}",
-        "log" => apps.Credentials.Folder.File(Id),
-        "zHttp" => $"{apps.Port('z', "http")}",
-        "zHttps" => $"{apps.Port('z', "http+tls")}",
-        "zGrpc" => $"{apps.Port('z', "grpc")}",
+        "balancingProxy" => Is(Cell.AnyExternal) ? "egress" : "web",
+        "port" or "sparePort" => $"{Port(match.Groups[1].Value)}",
+        "logFile" => LogFile,
+        "lightAltHttpPort" => $"{apps.Port(Instance.LightAlt, "http")}",
+        "lightAltHttpsPort" => $"{apps.Port(Instance.LightAlt, "http+tls")}",
+        "lightAltGrpcPort" => $"{apps.Port(Instance.LightAlt, "grpc")}",
         var name => apps.Credentials.Variables[name],
     });
 
@@ -106,27 +108,14 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IAsyncDi
             var certs = CertsOf(datacenter);
             var root = new CaRoot { Id = "r", Name = "r", Certificate = certs.Bundle.Roots[0], Active = true, CreatedAt = default };
             Apply(datacenter, new InitializeCa { ClusterId = certs.ClusterId, Roots = [root] });
-            if (Is(Cell.AnyRemote) || row.Instances.Contains('y', StringComparison.Ordinal))
+            if (Is(Cell.AnyRemote) || row.Instances.Contains(Instance.ApiInDc2))
                 Register(datacenter, ProxyOf(datacenter, ServiceKind.MeshGateway));
         }
 
         if (Is(Cell.AnyExternal))
             Register(Home, ProxyOf("egress", ServiceKind.TerminatingGateway));
-        foreach (var name in row.Instances)
-        {
-            var app = new ServiceInstance
-            {
-                Node = $"{name}",
-                Id = "app",
-                Name = name is 'w' or 'z' ? "alt" : "api",
-                Address = Is(Cell.AnyExternal) && name == 'c' ? "localhost" : Loopback,
-                Port = apps.Port(name, Expand(row.App ?? Protocol)),
-                Meta = ImmutableSortedDictionary<string, string>.Empty.Add("id", $"{name}"),
-                PassingWeight = name == 'w' ? 3 : 1,
-            };
-            var sidecar = SidecarOf(app.Node, app.Name, app.Port) with { Meta = app.Meta };
-            Register(name == 'y' ? "dc2" : Home, Is(Cell.AnyExternal) && name != 'y' ? [app] : [app, sidecar]);
-        }
+        foreach (var instance in row.Instances)
+            RegisterInstance(instance);
 
         var upstream = new Upstream { DestinationName = "api", Datacenter = Home, LocalBindPort = Port("port") };
         if (IsPeered)
@@ -223,11 +212,31 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IAsyncDi
             },
         };
 
+    private void RegisterInstance(Instance instance)
+    {
+        var app = new ServiceInstance
+        {
+            Node = instance.Id,
+            Id = "app",
+            Name = instance.Service,
+            Address = Is(Cell.AnyExternal) && instance == Instance.ThirdApi ? "localhost" : Loopback,
+            Port = apps.Port(instance, (row.AppProtocol ?? Protocol) + (row.AppsUseTls ? "+tls" : "")),
+            Meta = ImmutableSortedDictionary<string, string>.Empty.Add("id", instance.Id),
+            PassingWeight = instance.Weight,
+        };
+        var sidecar = SidecarOf(app.Node, app.Name, app.Port) with { Meta = app.Meta };
+        if (instance == Instance.ApiInDc2)
+            Register("dc2", app, sidecar);
+        else
+            Register(Home, Is(Cell.AnyExternal) ? [app] : [app, sidecar]);
+    }
+
     private void Register(string datacenter, params ImmutableArray<ServiceInstance> services)
     {
         var node = services[0].Node;
-        var status = node switch { "b" => CheckStatus.Warning, "x" => CheckStatus.Critical, _ => CheckStatus.Passing };
-        var zone = node is "a" or "web" or "egress" ? "near" : "far";
+        var instance = Instance.All.FirstOrDefault(known => known.Id == node);
+        var status = instance?.Health ?? CheckStatus.Passing;
+        var zone = node is "web" or "egress" || instance is { IsInCallersZone: true } ? "near" : "far";
         var locality = ImmutableSortedDictionary<string, string>.Empty.Add("region", "r").Add("zone", zone);
         Apply(datacenter, new Register
         {

@@ -1,7 +1,11 @@
-using Konsul.Mesh.Settings.Tests.Harness;
-using static Konsul.Mesh.Settings.Tests.Harness.Cell;
-using static Konsul.Mesh.Settings.Tests.Harness.Row;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using static Konsul.Mesh.Settings.Tests.Rows.SharedRows;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Cell;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Row;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Step;
 
 namespace Konsul.Mesh.Settings.Tests.Rows;
 
@@ -10,80 +14,104 @@ internal static class AttachedRows
 {
     private const string Parent = "Parent: {Service: web, Datacenter: dc1}";
     private const string Gateway = $"attached-listeners g {Parent}, Listeners: [{{Name: l, Port: $port}}];";
-    private const string First = $"attached-route r {Parent}, Listeners: [l], ";
-    private const string Second = $"attached-route s {Parent}, Listeners: [l], ";
+    private const string FirstRoute = $"attached-route r {Parent}, Listeners: [l], ";
+    private const string SecondRoute = $"attached-route s {Parent}, Listeners: [l], ";
     private const string ToApi = "Splits: [{Service: api, Weight: 100}]";
     private const string ToAlt = "Splits: [{Service: alt, Weight: 100}]";
-    private const string Consumer = "attached-route r Parent: {Service: api, Datacenter: dc1}, ";
+    private const string ConsumerRoute = "attached-route r Parent: {Service: api, Datacenter: dc1}, ";
 
-    /// <summary>The rules say that their requests are HTTP, so no protocol makes them inert.</summary>
     public static IEnumerable<Row> All() =>
-        In(Gateway + "...", OfGateway(), except: Sidecar).Concat(In(Consumer + "...", OfConsumer(), except: Ingress | AnyRemote))
-            .Select(row => row with { Except = row.Except | Tcp | (row.Inert == Everywhere ? None : row.Inert) });
+    [
+        .. Within(Gateway + "...", OfGateway(), notIn: Sidecar).Select(OnlyWithRequests),
+        .. Within(ConsumerRoute + "...", OfConsumer(), notIn: Ingress | AnyRemote).Select(OnlyWithRequests),
+    ];
+
+    /// <summary>The rules say that their requests are HTTP, so no protocol gets them a warning.</summary>
+    private static Row OnlyWithRequests(Row row) => row.NotIn(row.WarningCells == Everywhere ? Tcp : Tcp | row.WarningCells);
 
     private static IEnumerable<Row> OfGateway() =>
     [
-        .. In(First + "...", Rules()),
-        .. In(First + $"Rules: [{{{ToApi}}}]; ...", Attachment().Select(row => row with { Instances = "az" })),
-        .. In(First + $"Rules: [{{{ToAlt}}}], Backends: [{{...}}]", Backends(), except: AnyRemote | External),
+        .. Within(FirstRoute + "...", Rules()),
+        .. Within(FirstRoute + $"Rules: [{{{ToApi}}}]; ...", Attachment().Select(row => row.WithInstances(FirstApi, LightAlt))),
+        .. Within(FirstRoute + $"Rules: [{{{ToAlt}}}], Backends: [{{...}}]", Backends(), notIn: AnyRemote | External),
     ];
 
     private static IEnumerable<Row> OfConsumer() =>
     [
-        new($"+Parent.Service: api, Rules: [{{+Route.Match.HTTP.PathPrefix: /p, {ToAlt}}}]", "/p; /q", "z 404") { Instances = "az" },
-        new($"+Rules: [{{{ToApi}}}]; service-router api Routes: [{{Response.StatusCode: 403}}]", "/", "a"),
-        new($"+Rules: [{{{ToApi}}}]; attached-route s Namespace: other, Parent: {{Service: api, Namespace: default, Datacenter: dc1}}, "
-            + "Rules: [{Precedence: 9, Route.Response.StatusCode: 403}]", "/", "a"),
+        Given($"!tested Parent.Service: api, Rules: [{{!tested Route.Match.HTTP.PathPrefix: /p, {ToAlt}}}]")
+            .WithInstances(FirstApi, LightAlt)
+            .Then(Call("/p").Reaches(LightAlt), Call("/q").Gets(Status(404))),
+        Given($"!tested Rules: [{{{ToApi}}}]; service-router api Routes: [{{Response.StatusCode: 403}}]").Then(Call().Reaches(FirstApi)),
+        Given($"!tested Rules: [{{{ToApi}}}]; "
+                + "attached-route s Namespace: other, Parent: {Service: api, Namespace: default, Datacenter: dc1}, "
+                + "Rules: [{Precedence: 9, Route.Response.StatusCode: 403}]")
+            .Then(Call().Reaches(FirstApi)),
     ];
 
     private static IEnumerable<Row> Rules() =>
     [
-        .. In($"Rules: [{{Route.Match.HTTP: {{...}}, {ToAlt}}}, {{{ToApi}}}]", RouterRows.Match().Select(r => r with { Instances = "az" }),
-            except: AnyRemote | External),
-        .. In($"Rules: [{{{ToApi}, Route: {{Match.HTTP.PathPrefix: /, Destination: {{...}}}}}}];" + RoundRobin[..^1],
+        .. Within($"Rules: [{{Route.Match.HTTP: {{...}}, {ToAlt}}}, {{{ToApi}}}]", RouterRows.MatchesThatLeadToAlt(), AnyRemote | External),
+        .. Within($"Rules: [{{{ToApi}, Route: {{Match.HTTP.PathPrefix: /, Destination: {{...}}}}}}];" + RoundRobin.TrimEnd(';'),
             RouterRows.Destination()),
-        .. RouterRows.Actions().Where(row => !row.Entries.Contains("Subset", StringComparison.Ordinal)).SelectMany(row => In(
-            $"Rules: [{{{(row.Entries is ['R', ..] ? "" : ToApi)}, Route: {{Match.HTTP.PathPrefix: /, ...}}}}]",
-            [row], AnyRemote | External)),
-        .. In("Rules: [{Splits: [{Service: api, Weight: 100, ...}]}]", [.. HeaderEdits(), Warns("+ServiceSubset: z")]),
-        .. In($"Rules: [{{{ToApi}, Route: {{...}}}}]",
+        .. Within("Rules: [{Route: {Match.HTTP.PathPrefix: /, ...}}]", RouterRows.Responses(), notIn: AnyRemote | External),
+        .. Within($"Rules: [{{{ToApi}, Route: {{Match.HTTP.PathPrefix: /, ...}}}}]", RouterRows.Actions(), notIn: AnyRemote | External),
+        .. Within("Rules: [{Splits: [{Service: api, Weight: 100, ...}]}]", [.. HeaderEdits(), Warns("!tested ServiceSubset: light")]),
+        .. Within($"Rules: [{{{ToApi}, Route: {{...}}}}]",
         [
-            new("Mirror: {+Service: alt}", "/; visits", "a .*z.*") { Instances = "az", Polls = true },
-            Warns("Mirror: {Service: alt, +ServiceSubset: z}"),
-            Warns("+Destination.Service: alt"),
-            Warns("+Destination.ServiceSubset: z"),
+            Given("Mirror: {!tested Service: alt}").WithInstances(FirstApi, LightAlt)
+                .ThenEventually(Call().Reaches(FirstApi), WasVisited(LightAlt)),
+            Warns("Mirror: {Service: alt, !tested ServiceSubset: light}"),
+            Warns("!tested Destination.Service: alt"),
+            Warns("!tested Destination.ServiceSubset: light"),
         ]),
-        new("Rules: [{Splits: [{+Service: api, +Weight: 75}, {Service: alt, Weight: 25}]}]", "*12", "a*(za*){2,4}") { Instances = "az" },
+        Given("Rules: [{Splits: [{!tested Service: api, !tested Weight: 75}, {Service: alt, Weight: 25}]}]")
+            .WithInstances(FirstApi, LightAlt)
+            .Then(Calls(12).GetBetween(2, 4, ServedBy(LightAlt), otherwise: ServedBy(FirstApi))),
     ];
 
     private static IEnumerable<Row> Attachment() =>
     [
-        new("attached-route r Rules: [{+Route.CORS.AllowOrigins: [*]}]; service-defaults web EnvoyExtensions: [{Name: builtin/ext-authz, "
-            + "Arguments.Config.HttpService: {Target: {Service.Name: alt, Timeout: 30s}, "
-            + "AuthorizationRequest.AllowedHeaders: [{Exact: fail}]}}]",
-            "/; fail=z origin=o >access-control-allow-origin; OPTIONS fail=z origin=o access-control-request-method=PUT", "a 403 o 204")
-            { Except = Cell.Grpc },
-        new(Second + $"Rules: [{{+Precedence: 1, {ToAlt}}}]", "/", "z"),
-        new(Second + $"Rules: [{{{ToAlt}}}]; attached-route r +Order: later", "/", "z"),
-        new(Second + $"+Parent.Datacenter: dc2, Rules: [{{Precedence: 1, {ToAlt}}}]", "/", "a"),
-        new(Second + $"+Parent.Cluster: west, Rules: [{{Precedence: 1, {ToAlt}}}]", "/", "a"),
-        new(Second + $"+Hostnames: [*.a.test], Rules: [{{Route.Match.HTTP.PathExact: /, {ToAlt}}}]",
-            "host=B.c.a.test:80; host=a.test; /p host=b.a.test", "z a a"),
-        new($"attached-route s {Parent}, +Listeners: [m], Rules: [{{Route.Match.HTTP.PathExact: /, {ToAlt}}}];"
-            + "attached-listeners g Listeners: [{}, {+Name: m, +Port: $port, +Hostname: a.test}]",
-            "host=a.test; /p host=a.test; /", "z 404 a"),
-        new($"attached-listeners w {Parent}, +Parent.Cluster: west, Listeners: [{{Name: m, Port: $port, Hostname: a.test}}]",
-            "host=a.test", "a"),
-        new("attached-listeners g +Parent.Service: web, +Parent.Datacenter: dc1, Listeners: [{+CertFiles: [$bundleFile]}]",
-            "tls", "a site .*"),
-        new("attached-listeners g Listeners: [{CertFiles: [$bundleFile]}, {Name: m, Port: $port, +Hostname: a.test, CertFiles: [/no]}]",
-            "tls; tls host=a.test", "a site .* 421 site .*") { Except = Cell.Grpc },
+        // The authorizer is alt, so a call that fails there is denied.
+        Given("attached-route r Rules: [{!tested Route.CORS.AllowOrigins: [*]}]; "
+                + "service-defaults web EnvoyExtensions: [{Name: builtin/ext-authz, "
+                + "Arguments.Config.HttpService: {Target: {Service.Name: alt, Timeout: 30s}, "
+                + "AuthorizationRequest.AllowedHeaders: [{Exact: fail}]}}]")
+            .NotIn(Cell.Grpc)
+            .Then(
+                Call().Reaches(FirstApi),
+                Call().FailingAt(LightAlt).WithHeader("origin", "o").Gets(Status(403), ResponseHeader("access-control-allow-origin", "o")),
+                Call().WithMethod("OPTIONS").FailingAt(LightAlt).WithHeader("origin", "o")
+                    .WithHeader("access-control-request-method", "PUT").Gets(Status(204))),
+        Given(SecondRoute + $"Rules: [{{!tested Precedence: 1, {ToAlt}}}]").Then(Call().Reaches(LightAlt)),
+        Given(SecondRoute + $"Rules: [{{{ToAlt}}}]; attached-route r !tested Order: later").Then(Call().Reaches(LightAlt)),
+        Given(SecondRoute + $"!tested Parent.Datacenter: dc2, Rules: [{{Precedence: 1, {ToAlt}}}]").Then(Call().Reaches(FirstApi)),
+        Given(SecondRoute + $"!tested Parent.Cluster: west, Rules: [{{Precedence: 1, {ToAlt}}}]").Then(Call().Reaches(FirstApi)),
+        Given(SecondRoute + $"!tested Hostnames: [*.a.test], Rules: [{{Route.Match.HTTP.PathExact: /, {ToAlt}}}]").Then(
+            Call().WithHost("B.c.a.test:80").Reaches(LightAlt),
+            Call().WithHost("a.test").Reaches(FirstApi),
+            Call("/p").WithHost("b.a.test").Reaches(FirstApi)),
+        Given($"attached-route s {Parent}, !tested Listeners: [m], Rules: [{{Route.Match.HTTP.PathExact: /, {ToAlt}}}];"
+                + "attached-listeners g Listeners: [{}, {!tested Name: m, !tested Port: $port, !tested Hostname: a.test}]")
+            .Then(Call().WithHost("a.test").Reaches(LightAlt), Call("/p").WithHost("a.test").Gets(Status(404)), Call().Reaches(FirstApi)),
+        Given($"attached-listeners w {Parent}, !tested Parent.Cluster: west, Listeners: [{{Name: m, Port: $port, Hostname: a.test}}]")
+            .Then(Call().WithHost("a.test").Reaches(FirstApi)),
+        Given("attached-listeners g !tested Parent.Service: web, !tested Parent.Datacenter: dc1, "
+                + "Listeners: [{!tested CertFiles: [$bundleFile]}]")
+            .Then(Call().OverTls().Reaches(FirstApi, SiteCertificate)),
+        Given("attached-listeners g Listeners: [{CertFiles: [$bundleFile]}, "
+                + "{Name: m, Port: $port, !tested Hostname: a.test, CertFiles: [/no]}]")
+            .NotIn(Cell.Grpc)
+            .Then(
+                Call().OverTls().Reaches(FirstApi, SiteCertificate),
+                Call().OverTls().WithHost("a.test").Gets(Status(421), SiteCertificate)),
     ];
 
     private static IEnumerable<Row> Backends() =>
     [
-        new("+Service: alt, +Addresses: ['127.0.0.1:$zHttp']", "<host", "z api.ingress.test") { Except = Cell.Grpc },
-        new("Service: alt, +Addresses: ['127.0.0.1:$zGrpc']", "/", "z") { Except = Http1 },
-        new("Service: alt, +Http2: true, Addresses: ['127.0.0.1:$zGrpc']", "/", "z") { Except = Cell.Grpc },
+        Given("!tested Service: alt, !tested Addresses: ['127.0.0.1:$lightAltHttpPort']").NotIn(Cell.Grpc)
+            .Then(Call().Reaches(LightAlt, AppSeesHeader("host", "api.ingress.test"))),
+        Given("Service: alt, !tested Addresses: ['127.0.0.1:$lightAltGrpcPort']").NotIn(Http1).Then(Call().Reaches(LightAlt)),
+        Given("Service: alt, !tested Http2: true, Addresses: ['127.0.0.1:$lightAltGrpcPort']").NotIn(Cell.Grpc)
+            .Then(Call().Reaches(LightAlt)),
     ];
 }

@@ -1,7 +1,11 @@
-using Konsul.Mesh.Settings.Tests.Harness;
-using static Konsul.Mesh.Settings.Tests.Harness.Cell;
-using static Konsul.Mesh.Settings.Tests.Harness.Row;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using static Konsul.Mesh.Settings.Tests.Rows.SharedRows;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Cell;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Row;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Step;
 
 namespace Konsul.Mesh.Settings.Tests.Rows;
 
@@ -12,120 +16,119 @@ internal static class DefaultsRows
 
     public static IEnumerable<Row> All() =>
     [
-        .. In(Permissive + "proxy-defaults global ...", Inbound(), except: AnyExternal),
-        .. In(Permissive + "service-defaults api ...", Inbound().Select(r => r with { Inert = AnyExternal })),
-        .. In("proxy-defaults global ...", [.. Common(), .. Capture(), .. ProxyDefaults()]),
-        .. In("service-defaults web ...", Capture()),
-        .. In("service-defaults api ...", [.. Common(), .. ServiceDefaults()]),
-        .. In("mesh mesh ...", MeshWide()),
-        Warns("service-defaults web +MaxInboundConnections: 1, +Mode: transparent") with { Except = Sidecar },
-        Warns(Permissive + "service-defaults api Mode: direct, +MutualTLSMode: permissive"),
+        .. Within(Permissive + "proxy-defaults global ...", Inbound(), notIn: AnyExternal),
+        .. Within(Permissive + "service-defaults api ...", Inbound().Select(row => row.WarnsIn(AnyExternal))),
+        .. Within("proxy-defaults global ...", [.. Common(), Capture(), .. ProxyDefaults()]),
+        .. Within("service-defaults web ...", [Capture()]),
+        .. Within("service-defaults api ...", [.. Common(), .. ServiceDefaults()]),
+        .. Within("mesh mesh ...", MeshWide()),
+        Warns("service-defaults web !tested MaxInboundConnections: 1, !tested Mode: transparent").NotIn(Sidecar),
+        Warns(Permissive + "service-defaults api Mode: direct, !tested MutualTLSMode: permissive"),
     ];
-
-    private static Row IsPermissive(string entries) => Configures(entries, m => m.Destination.Inbound!.IsPermissive, "True", NeedsCapture);
 
     private static IEnumerable<Row> Inbound() =>
     [
-        IsPermissive("+MutualTLSMode: permissive"),
-        new("Expose.Paths: [{+ListenerPort: $spare, +Path: /p, +LocalPathPort: $zHttp}]", "@spare /p; @spare /q", "z 404")
-        {
-            Except = Cell.Grpc | Tcp,
-        },
-        new("Expose.Paths: [{ListenerPort: $spare, Path: /p, LocalPathPort: $zGrpc, +Protocol: http2}]", "@spare /p", "z")
-        {
-            Except = Cell.Grpc | Tcp,
-        },
+        Given("!tested MutualTLSMode: permissive").ThenConfigures(mesh => mesh.Destination.Inbound!.IsPermissive, NeedsCapture),
+        Given("Expose.Paths: [{!tested ListenerPort: $sparePort, !tested Path: /p, !tested LocalPathPort: $lightAltHttpPort}]")
+            .NotIn(Cell.Grpc | Tcp)
+            .Then(Call("/p").ToSparePort().Reaches(LightAlt), Call("/q").ToSparePort().Gets(Status(404))),
+        Given("Expose.Paths: [{ListenerPort: $sparePort, Path: /p, LocalPathPort: $lightAltGrpcPort, !tested Protocol: http2}]")
+            .NotIn(Cell.Grpc | Tcp)
+            .Then(Call("/p").ToSparePort().Reaches(LightAlt)),
     ];
 
-    private static IEnumerable<Row> Capture() => In("...",
-    [
-        Configures(
-            "+Mode: transparent, +TransparentProxy.OutboundListenerPort: 7",
-            m => m.Snapshot("web").Inbound!.Capture?.Port, "7", NeedsCapture),
-    ], except: Ingress);
+    private static Row Capture() =>
+        Given("!tested Mode: transparent, !tested TransparentProxy.OutboundListenerPort: 7").NotIn(Ingress)
+            .ThenConfigures(mesh => mesh.Caller.Inbound!.Capture?.Port == 7, NeedsCapture);
 
     private static IEnumerable<Row> Common() =>
     [
-        Configures("+TransparentProxy.DialedDirectly: true",
-            m => m.Snapshot("web").Endpoints[m.Upstream.Name][0].DirectPort, "..+", NeedsCapture)
-            with { Except = Ingress | AnyRemote | External },
-        Warns("+Expose: {Checks: true, Paths: [{Path: /p}]}"),
-        Warns("+EnvoyExtensions: [{Name: builtin/otel-access-logging, Arguments.k: v, ConsulVersion: v, EnvoyVersion: v}]"),
-        Warns("+EnvoyExtensions: [{Name: builtin/lua, Required: true}]"),
+        Given("!tested TransparentProxy.DialedDirectly: true").NotIn(Ingress | AnyRemote | External)
+            .ThenConfigures(mesh => mesh.Caller.Endpoints[mesh.Upstream.Name][0].DirectPort >= 1024, NeedsCapture),
+        Warns("!tested Expose: {Checks: true, Paths: [{Path: /p}]}"),
+        Warns("!tested EnvoyExtensions: [{Name: builtin/otel-access-logging, Arguments.k: v, ConsulVersion: v, EnvoyVersion: v}]"),
+        Warns("!tested EnvoyExtensions: [{Name: builtin/lua, Required: true}]"),
     ];
 
     private static IEnumerable<Row> ProxyDefaults() =>
     [
-        new("+Config.protocol: tcp", "/", "a") { Except = Http1 | Cell.Grpc | Ingress },
-        new("+Config.local_request_timeout_ms: 20", "hang=a", "504") { Except = Tcp | AnyExternal },
-        new("+MeshGateway.Mode: local", "/; -dc1; /", $"a - {Refused}") { Except = Local | External },
-        new($"+PrioritizeByLocality.Mode: failover; {RoundRobin} mesh mesh", "*12", "a*(ba*){0,5}") { Instances = "ab" },
-        Warns("+Config.envoy_stats_tags: t, +FailoverPolicy: {Mode: order-by-locality, Regions: [r]}"),
-        Warns("+AccessLogs: {Type: stderr, TextFormat: t}"),
-        .. In("AccessLogs: {..., Type: file, Path: $log}",
+        Given("!tested Config.protocol: tcp").NotIn(Http1 | Cell.Grpc | Ingress).Then(Call().Reaches(FirstApi)),
+        Given("!tested Config.local_request_timeout_ms: 20").NotIn(Tcp | AnyExternal).Then(Call().HangingAt(FirstApi).Gets(Status(504))),
+        Given("!tested MeshGateway.Mode: local").NotIn(Local | External)
+            .Then(Call().Reaches(FirstApi), RemoveLocalMeshGateway, Call().Gets(Refused)),
+        Given($"!tested PrioritizeByLocality.Mode: failover; {RoundRobin} mesh mesh").WithInstances(FirstApi, SecondApi)
+            .Then(Calls(12).GetBetween(0, 5, ServedBy(SecondApi), otherwise: ServedBy(FirstApi))),
+        Warns("!tested Config.envoy_stats_tags: t, !tested FailoverPolicy: {Mode: order-by-locality, Regions: [r]}"),
+        Warns("!tested AccessLogs: {Type: stderr, TextFormat: t}"),
+        .. Within("AccessLogs: {..., Type: file, Path: $logFile}",
         [
-            new("Enabled: true, +JSONFormat: '{\"k\":\"%INSTANCE_ID%\"}'", "/; log", """a .*"k":"web".*""") { Polls = true },
-            Warns("Enabled: true, +DisableListenerLogs: true"),
+            Given("""Enabled: true, !tested JSONFormat: '{"k":"%INSTANCE_ID%"}'""")
+                .ThenEventually(Call().Reaches(FirstApi), AccessLogContains("\"k\":\"web\"")),
+            Warns("Enabled: true, !tested DisableListenerLogs: true"),
         ]),
-        new("AccessLogs: {+Enabled: true, +Type: file, +Path: $log, +TextFormat: %INSTANCE_ID%}", "/; log", "a .*(a|egress),.*web")
-        {
-            Polls = true,
-        },
-        new("+AccessLogs: {Enabled: true, Type: file, Path: $log, TextFormat: %INSTANCE_ID%}", "/; -web; log", ".*dc1,dc2.*")
-        {
-            Polls = true, Except = Local | External,
-        },
+        Given("AccessLogs: {!tested Enabled: true, !tested Type: file, !tested Path: $logFile, !tested TextFormat: %INSTANCE_ID%}")
+            .ThenEventually(Call().Reaches(FirstApi), AccessLogHasLine("web"), AccessLogHasLine(FirstApi.Id, "egress")),
+
+        // Each mesh gateway is named after its datacenter.
+        Given("!tested AccessLogs: {Enabled: true, Type: file, Path: $logFile, TextFormat: %INSTANCE_ID%}").NotIn(Local | External)
+            .ThenEventually(Call().WithAnyResult(), RemoveCallersProxy, AccessLogHasLine("dc1"), AccessLogHasLine("dc2")),
     ];
 
     private static IEnumerable<Row> ServiceDefaults() =>
     [
         BypassesGateways(),
-        new("+Protocol: tcp; proxy-defaults global Config.protocol: http", "/", "a") { Except = Http1 | Cell.Grpc },
-        new("+Protocol: http2", "/", "a") { App = "grpc", Except = Cell.Grpc | Tcp | Ingress },
-        new("+Protocol: http2; ingress-gateway web Listeners: [{Protocol: http2}]", "/", "a")
-            { App = "grpc", Except = Cell.Grpc | Tcp | Sidecar },
-        new("+LocalRequestTimeoutMs: 20", "hang=a", "504") { Inert = Tcp | AnyExternal },
-        new("+MaxInboundConnections: 1", "connect @a; /", $"open {Refused}") { Inert = AnyExternal },
-        Configures("+LocalConnectTimeoutMs: 7", m => m.Destination.Inbound!.ConnectTimeout.Milliseconds, "7", NeedsBlackHole)
-            with { Inert = AnyExternal },
-        Configures("+ExternalSNI: site.test", m => m.Upstream.Sni, "site.test", "the peer that reads it is not a Konsul proxy")
-            with { Except = AnyRemote | External },
-        Warns("ExternalSNI: site.test, +MeshGateway.Mode: local") with { Except = AnyRemote },
-        Warns("+BalanceInboundConnections: exact_balance, Mode: direct, +TransparentProxy.OutboundListenerPort: 7"),
-        Configures(
-            "Protocol: $protocol; service-defaults pay +Destination: {Addresses: [site.test], Port: 443};"
-            + "terminating-gateway out Services: [{Name: pay}]; service-defaults web Mode: transparent",
-            m => m.Snapshot("web").Inbound!.Capture!.Destinations.FirstOrDefault(), ".*443.*site.test.*", NeedsCapture)
-            with { Except = Ingress },
+        Given("!tested Protocol: tcp; proxy-defaults global Config.protocol: http").NotIn(Http1 | Cell.Grpc).Then(Call().Reaches(FirstApi)),
+        Given("!tested Protocol: http2").WithAppsSpeaking("grpc").NotIn(Cell.Grpc | Tcp | Ingress).Then(Call().Reaches(FirstApi)),
+        Given("!tested Protocol: http2; ingress-gateway web Listeners: [{Protocol: http2}]").WithAppsSpeaking("grpc")
+            .NotIn(Cell.Grpc | Tcp | Sidecar)
+            .Then(Call().Reaches(FirstApi)),
+        GivenHttp("!tested LocalRequestTimeoutMs: 20").WarnsIn(AnyExternal).Then(Call().HangingAt(FirstApi).Gets(Status(504))),
+        Given("!tested MaxInboundConnections: 1").WarnsIn(AnyExternal).Then(OccupyAConnectionOf(FirstApi), Call().Gets(Refused)),
+        Given("!tested LocalConnectTimeoutMs: 7").WarnsIn(AnyExternal)
+            .ThenConfigures(mesh => mesh.Destination.Inbound!.ConnectTimeout.Milliseconds == 7, NeedsBlackHole),
+        Given("!tested ExternalSNI: site.test").NotIn(AnyRemote | External)
+            .ThenConfigures(mesh => mesh.Upstream.Sni == "site.test", because: "the peer that reads it is not a Konsul proxy"),
+        Warns("ExternalSNI: site.test, !tested MeshGateway.Mode: local").NotIn(AnyRemote),
+        Warns("!tested BalanceInboundConnections: exact_balance, Mode: direct, !tested TransparentProxy.OutboundListenerPort: 7"),
+        Given("Protocol: $protocol; service-defaults pay !tested Destination: {Addresses: [site.test], Port: 443};"
+                + "terminating-gateway out Services: [{Name: pay}]; service-defaults web Mode: transparent")
+            .NotIn(Ingress)
+            .ThenConfigures(
+                mesh => mesh.Caller.Inbound!.Capture!.Destinations is [{ Destination: { Port: 443, Addresses: ["site.test"] } }],
+                NeedsCapture),
     ];
 
     private static IEnumerable<Row> MeshWide() =>
     [
-        IsPermissive("+AllowEnablingPermissiveMutualTLS: true; service-defaults api MutualTLSMode: permissive")
-            with { Except = AnyExternal },
-        Configures(
-            "+TransparentProxy.MeshDestinationsOnly: true; service-defaults web Mode: transparent",
-            m => m.Snapshot("web").Inbound!.Capture, ".*True.*", NeedsCapture) with { Except = Ingress },
-        Configures(
-            "+TransparentProxy.MeshDestinationsOnlyNamespaces: [default]; service-defaults web Mode: transparent",
-            m => m.Snapshot("web").Inbound!.Capture!.MeshOnly, "True", NeedsCapture) with { Except = Ingress },
-        Warns("TransparentProxy: {MeshDestinationsOnly: true, +MeshDestinationsOnlyNamespaces: [default]}"),
-        Configures(
-            "+TransparentProxy.SharedDestinationNamespaces: [shop]; service-defaults web Mode: transparent;"
-            + "service-defaults pay Namespace: shop, Destination: {Addresses: [site.test], Port: 443};"
-            + "terminating-gateway out Services: [{Name: pay, Namespace: shop}]",
-            m => m.Snapshot("web").Inbound!.Capture!.Destinations.Length, "1", NeedsCapture) with { Except = Ingress },
-        .. In("HTTP.Incoming.RequestNormalization: {...}",
+        Given("!tested AllowEnablingPermissiveMutualTLS: true; service-defaults api MutualTLSMode: permissive").NotIn(AnyExternal)
+            .ThenConfigures(mesh => mesh.Destination.Inbound!.IsPermissive, NeedsCapture),
+        Given("!tested TransparentProxy.MeshDestinationsOnly: true; service-defaults web Mode: transparent").NotIn(Ingress)
+            .ThenConfigures(mesh => mesh.Caller.Inbound!.Capture!.MeshOnly, NeedsCapture),
+        Given("!tested TransparentProxy.MeshDestinationsOnlyNamespaces: [default]; service-defaults web Mode: transparent").NotIn(Ingress)
+            .ThenConfigures(mesh => mesh.Caller.Inbound!.Capture!.MeshOnly, NeedsCapture),
+        Warns("TransparentProxy: {MeshDestinationsOnly: true, !tested MeshDestinationsOnlyNamespaces: [default]}"),
+        Given("!tested TransparentProxy.SharedDestinationNamespaces: [shop]; service-defaults web Mode: transparent;"
+                + "service-defaults pay Namespace: shop, Destination: {Addresses: [site.test], Port: 443};"
+                + "terminating-gateway out Services: [{Name: pay, Namespace: shop}]")
+            .NotIn(Ingress)
+            .ThenConfigures(mesh => mesh.Caller.Inbound!.Capture!.Destinations.Length == 1, NeedsCapture),
+        .. Within("HTTP.Incoming.RequestNormalization: {...}",
         [
-            new("+InsecureDisablePathNormalization: true", "/p/../q <path", @"a /p/\.\./q"),
-            new("+MergeSlashes: true, +PathWithEscapedSlashesAction: UNESCAPE_AND_FORWARD", "/p//q%2Fr <path", "a /p/q/r"),
-            new("+HeadersWithUnderscoresAction: DROP_HEADER", "k_k=v <k_k", "a none"),
-        ], except: Tcp),
-        .. In("TLS.Incoming: {...}", Tls()),
-        .. In("TLS.Outgoing: {...}", Tls()),
-        Warns("+ValidateClusters: true"),
-        Warns("+HTTP.SanitizeXForwardedClientCert: true"),
+            Given("!tested InsecureDisablePathNormalization: true").Then(Call("/p/../q").Reaches(FirstApi, AppSeesTarget("/p/../q"))),
+            Given("!tested MergeSlashes: true, !tested PathWithEscapedSlashesAction: UNESCAPE_AND_FORWARD")
+                .Then(Call("/p//q%2Fr").Reaches(FirstApi, AppSeesTarget("/p/q/r"))),
+            Given("!tested HeadersWithUnderscoresAction: DROP_HEADER")
+                .Then(Call().WithHeader("k_k", "v").Reaches(FirstApi, AppSeesNoHeader("k_k"))),
+        ], notIn: Tcp),
+        .. Within("TLS.Incoming: {...}", Tls()),
+        .. Within("TLS.Outgoing: {...}", Tls()),
+        Warns("!tested ValidateClusters: true"),
+        Warns("!tested HTTP.SanitizeXForwardedClientCert: true"),
     ];
 
-    private static Row[] Tls() => [Warns("+TLSMinVersion: TLSv1_2, +CipherSuites: [TLS_X]"), Warns("+TLSMaxVersion: TLSv1_2")];
+    private static IEnumerable<Row> Tls() =>
+    [
+        Warns("!tested TLSMinVersion: TLSv1_2, !tested CipherSuites: [TLS_X]"),
+        Warns("!tested TLSMaxVersion: TLSv1_2"),
+    ];
 }

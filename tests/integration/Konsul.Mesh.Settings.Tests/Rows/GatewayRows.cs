@@ -1,59 +1,76 @@
-using Konsul.Mesh.Settings.Tests.Harness;
-using static Konsul.Mesh.Settings.Tests.Harness.Cell;
-using static Konsul.Mesh.Settings.Tests.Harness.Row;
+using System.Net.Security;
+using System.Security.Authentication;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using static Konsul.Mesh.Settings.Tests.Rows.SharedRows;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Cell;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Row;
 
 namespace Konsul.Mesh.Settings.Tests.Rows;
 
 /// <summary>ingress-gateway and terminating-gateway.</summary>
 internal static class GatewayRows
 {
-    private const string Files = "+CertFile: $certFile, +KeyFile: $keyFile";
-    private const string Suite = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256";
+    private const string Files = "!tested CertFile: $certFile, !tested KeyFile: $keyFile";
+    private const TlsCipherSuite Suite = TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256;
 
     public static IEnumerable<Row> All() =>
     [
-        .. In(Idp + RoundRobin + "ingress-gateway web ...",
+        .. Within(Idp + RoundRobin + "ingress-gateway web ...",
         [
             .. Tls(),
-            .. In("Defaults: {...}", Upstream()),
-            .. In("Listeners: [{...}]", [.. Tls(), RequiresJwt(), .. Listener()]),
-            .. In("Listeners: [{Services: [{...}]}]", [.. Upstream(), .. HeaderEdits(), RequiresJwt(), .. In("TLS: {...}", NoTls())]),
-            L7("Listeners: [{Services: [{+ResponseHeaders.Set.k: v}]}]; rate-limit web Limits: [{Name: n, Limit: 1, Window: 1h}]",
-                "/; >k", "a 429 v"),
-            L7("TLS.Enabled: true; service-router api Routes: [{+Redirect.Host: h.test}]", "tls >location", "302 https://h.test/ .*"),
-            Warns("Listeners: [{}, {Port: $spare, Services: [{Name: api, +MaxConnections: 1}]}]"),
-        ], except: Sidecar),
-        .. In("terminating-gateway egress Services: [{...}]",
+            .. Within("Defaults: {...}", Upstream()),
+            .. Within("Listeners: [{...}]", [.. Tls(), RequiresJwt(), .. Listener()]),
+            .. Within("Listeners: [{Services: [{...}]}]",
+                [.. Upstream(), .. HeaderEdits(), RequiresJwt(), .. Within("TLS: {...}", NoTls())]),
+            GivenHttp("Listeners: [{Services: [{!tested ResponseHeaders.Set.k: v}]}]; "
+                    + "rate-limit web Limits: [{Name: n, Limit: 1, Window: 1h}]")
+                .Then(Call().Reaches(FirstApi), Call().Gets(Status(429), ResponseHeader("k", "v"))),
+            GivenHttp("TLS.Enabled: true; service-router api Routes: [{!tested Redirect.Host: h.test}]")
+                .Then(Call().OverTls().Gets(Status(302), ResponseHeader("location", "https://h.test/"))),
+            Warns("Listeners: [{}, {Port: $sparePort, Services: [{Name: api, !tested MaxConnections: 1}]}]"),
+        ], notIn: Sidecar),
+        .. Within("terminating-gateway egress Services: [{...}]",
         [
-            new("+Name: api, +CAFile: $caFile, +SNI: site.test", "/", "a") { App = "$protocol+tls" },
-            new($"CAFile: $caFile, {Files}", "/", "c") { App = "$protocol+tls", Instances = "c" },
-            L7("+DisableAutoHostRewrite: true", "<host", "c api.ingress.test") with { Instances = "c" },
-        ], except: Local | Remote),
+            Given("!tested Name: api, !tested CAFile: $caFile, !tested SNI: site.test").WithAppsBehindTls().Then(Call().Reaches(FirstApi)),
+
+            // The third instance requires a client certificate, and is registered by a host name.
+            Given($"CAFile: $caFile, {Files}").WithAppsBehindTls().WithInstances(ThirdApi).Then(Call().Reaches(ThirdApi)),
+            GivenHttp("!tested DisableAutoHostRewrite: true").WithInstances(ThirdApi)
+                .Then(Call().Reaches(ThirdApi, AppSeesHeader("host", "api.ingress.test"))),
+        ], notIn: Local | Remote),
     ];
 
-    private static IEnumerable<Row> Upstream() => [.. Limits(), .. In("...", Outliers(), except: AnyExternal)];
+    private static IEnumerable<Row> Upstream() => [.. Limits(), .. Outliers().Select(row => row.NotIn(AnyExternal))];
 
     private static IEnumerable<Row> Listener() =>
     [
-        new("+Port: $spare, Services: [{+Name: alt}]", "@spare host=alt.ingress.test", "z") { Instances = "z" },
-        new("+Protocol: $protocol", "/; host=other.test", "a 404") { Except = Tcp },
-        L7("Services: [{+Name: *}]", "/", "a") with { Except = AnyRemote | External },
-        L7("Services: [{+Hosts: [Site.Test., bücher.test]}]", "host=site.test; host=xn--bcher-kva.test.", "a a"),
-        L7("Services: [{+Hosts: [site.test]}, {Name: alt, +Hosts: ['site.test:9443']}]", "host=site.test; host=site.test:9443", "a z")
-            with { Instances = "az" },
-        new($"TLS.Enabled: true, Services: [{{TLS: {{{Files}}}}}]", "tls", "a site .*"),
+        Given("!tested Port: $sparePort, Services: [{!tested Name: alt}]").WithInstances(LightAlt)
+            .Then(Call().ToSparePort().WithHost("alt.ingress.test").Reaches(LightAlt)),
+        Given("!tested Protocol: $protocol").NotIn(Tcp).Then(Call().Reaches(FirstApi), Call().WithHost("other.test").Gets(Status(404))),
+        GivenHttp("Services: [{!tested Name: *}]").NotIn(AnyRemote | External).Then(Call().Reaches(FirstApi)),
+        GivenHttp("Services: [{!tested Hosts: [Site.Test., bücher.test]}]")
+            .Then(Call().WithHost("site.test").Reaches(FirstApi), Call().WithHost("xn--bcher-kva.test.").Reaches(FirstApi)),
+        GivenHttp("Services: [{!tested Hosts: [site.test]}, {Name: alt, !tested Hosts: ['site.test:9443']}]")
+            .WithInstances(FirstApi, LightAlt)
+            .Then(Call().WithHost("site.test").Reaches(FirstApi), Call().WithHost("site.test:9443").Reaches(LightAlt)),
+        Given($"TLS.Enabled: true, Services: [{{TLS: {{{Files}}}}}]").Then(Call().OverTls().Reaches(FirstApi, SiteCertificate)),
     ];
 
-    private static IEnumerable<Row> Tls() => In("TLS: {...}",
+    private static IEnumerable<Row> Tls() => Within("TLS: {...}",
     [
-        new($"+Enabled: true, {Files}", "tls", "a site .*"),
-        new("Enabled: true, +TLSMinVersion: TLSv1_3", "tls12; tls", "closed a mesh Tls13 .*"),
-        new($"Enabled: true, +TLSMaxVersion: TLSv1_2, +CipherSuites: [{Suite}]", "tls", $"a mesh Tls12 {Suite}"),
-        Warns("Enabled: true, +TLSMinVersion: TLSv1_0"),
-        Warns($"+TLSMinVersion: TLSv1_2, +CipherSuites: [{Suite}]"),
+        Given($"!tested Enabled: true, {Files}").Then(Call().OverTls().Reaches(FirstApi, SiteCertificate)),
+        Given("Enabled: true, !tested TLSMinVersion: TLSv1_3").Then(
+            Call().OverTls(SslProtocols.Tls12).Gets(ConnectionClosed),
+            Call().OverTls().Reaches(FirstApi, MeshCertificate, TlsVersion(SslProtocols.Tls13))),
+        Given($"Enabled: true, !tested TLSMaxVersion: TLSv1_2, !tested CipherSuites: [{Suite}]")
+            .Then(Call().OverTls().Reaches(FirstApi, MeshCertificate, TlsVersion(SslProtocols.Tls12), CipherSuite(Suite))),
+        Warns("Enabled: true, !tested TLSMinVersion: TLSv1_0"),
+        Warns($"!tested TLSMinVersion: TLSv1_2, !tested CipherSuites: [{Suite}]"),
         .. NoTls(),
     ]);
 
-    private static Row[] NoTls() => [Warns(Files), Warns("+SDS: {ClusterName: c, CertResource: r}")];
+    private static IEnumerable<Row> NoTls() => [Warns(Files), Warns("!tested SDS: {ClusterName: c, CertResource: r}")];
 }

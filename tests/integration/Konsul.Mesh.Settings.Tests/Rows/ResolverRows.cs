@@ -1,71 +1,96 @@
-using Konsul.Mesh.Settings.Tests.Harness;
-using static Konsul.Mesh.Settings.Tests.Harness.Cell;
-using static Konsul.Mesh.Settings.Tests.Harness.Row;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using static Konsul.Mesh.Settings.Tests.Rows.SharedRows;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Cell;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Row;
 
 namespace Konsul.Mesh.Settings.Tests.Rows;
 
 /// <summary>service-resolver.</summary>
 internal static class ResolverRows
 {
-    /// <summary>Eight calls reach one instance.</summary>
-    private const string Sticky = "(?:a{8}|b{8})";
-
-    public static IEnumerable<Row> All() => In(AltSubset + "service-resolver api ...",
+    public static IEnumerable<Row> All() => Within(AltSubset + "service-resolver api ...",
     [
-        .. In("LoadBalancer.Policy: round_robin, ...",
+        .. Within("LoadBalancer.Policy: round_robin, ...",
         [
-            new("+DefaultSubset: s, +Subsets.s.Filter: 'Service.Meta.id == b'", "*4", "bbbb") { Instances = "ab" },
-            new("DefaultSubset: s, +Subsets.s.OnlyPassing: true", "*4", "aaaa") { Instances = "ab" },
-            new("+PrioritizeByLocality.Mode: failover", "*12", "a*(ba*){0,5}") { Instances = "ab" },
-        ]),
-        new("Redirect: {+Service: alt, +ServiceSubset: z}", "*4", "zzzz") { Instances = "awz" },
-        new("Redirect: {+Datacenter: dc2}", "/", "y") { Instances = "ay", Except = AnyRemote },
+            Given("!tested DefaultSubset: s, !tested Subsets.s.Filter: 'Service.Meta.id == second'").WithInstances(FirstApi, SecondApi)
+                .Then(Calls(4).AllReach(SecondApi)),
 
-        // The weights of the catalog.
-        new("Redirect: {+Service: alt}", "*8", "w*zw*zw*") { Instances = "wz" },
-        Warns("Redirect.Service: alt, +ConnectTimeout: 1s, +RequestTimeout: 1s, +LoadBalancer.Policy: random"),
-        .. In("Failover.*: {...}",
-        [
-            new("+Service: alt, +ServiceSubset: z", "*4", "zzzz") { Instances = "xwz" },
-            new("+Datacenters: [dc2]", "/", "y") { Instances = "xy", Except = AnyRemote },
-            new("Targets: [{+Service: alt, +ServiceSubset: z}]", "*4", "zzzz") { Instances = "xwz", Except = AnyRemote },
-            new("Targets: [{+Datacenter: dc2}, {Service: alt}]", "/", "y") { Instances = "xyz", Except = AnyRemote },
-            Warns("Service: alt, +Policy: {Mode: order-by-locality, Regions: [r]}"),
+            // The second instance's health check has a warning.
+            Given("DefaultSubset: s, !tested Subsets.s.OnlyPassing: true").WithInstances(FirstApi, SecondApi)
+                .Then(Calls(4).AllReach(FirstApi)),
+
+            // Only the first instance is in the caller's zone.
+            Given("!tested PrioritizeByLocality.Mode: failover").WithInstances(FirstApi, SecondApi)
+                .Then(Calls(12).GetBetween(0, 5, ServedBy(SecondApi), otherwise: ServedBy(FirstApi))),
         ]),
-        L7("+RequestTimeout: 20ms", "hang=a", "504"),
-        Configures("+ConnectTimeout: 7s",
-            m => (m.Upstream.ConnectTimeout.Seconds, m.Picked.ConnectTimeout.Seconds), ".7, 7.", NeedsBlackHole),
-        .. In("LoadBalancer: {...}", Balancing().Select(r => r with { Instances = "ab" })),
-        L7("LoadBalancer: {Policy: ring_hash, +HashPolicies: [{Field: header, FieldValue: k}]}", "k=# *16; -c; k=# *16",
-            @"(?:c|([ab])(?=.{18}\1)){16} - [ab]{16}") with { Instances = "abc" },
-        new("LoadBalancer: {Policy: round_robin, +PanicPercent: 100};"
-            + "service-defaults $picker UpstreamConfig.Defaults.PassiveHealthCheck.MaxFailures: 1",
-            "fail=a *4; *4", ".* .*a.*") { Instances = "ab", Except = AnyRemote },
-        Warns("+LoadBalancer.PanicPercent: 50, Failover.*.Service: alt") with { Except = AnyExternal },
+        Given("Redirect: {!tested Service: alt, !tested ServiceSubset: light}").WithInstances(FirstApi, HeavyAlt, LightAlt)
+            .Then(Calls(4).AllReach(LightAlt)),
+        Given("Redirect: {!tested Datacenter: dc2}").WithInstances(FirstApi, ApiInDc2).NotIn(AnyRemote).Then(Call().Reaches(ApiInDc2)),
+
+        // Their weights in the catalog are 3 and 1.
+        Given("Redirect: {!tested Service: alt}").WithInstances(HeavyAlt, LightAlt)
+            .Then(Calls(8).GetExactly(2, ServedBy(LightAlt), otherwise: ServedBy(HeavyAlt))),
+        Warns("Redirect.Service: alt, !tested ConnectTimeout: 1s, !tested RequestTimeout: 1s, !tested LoadBalancer.Policy: random"),
+        .. Within("Failover.*: {...}", Failover()),
+        GivenHttp("!tested RequestTimeout: 20ms").Then(Call().HangingAt(FirstApi).Gets(Status(504))),
+        Given("!tested ConnectTimeout: 7s")
+            .ThenConfigures(mesh => mesh is { Upstream.ConnectTimeout.Seconds: 7, Balanced.ConnectTimeout.Seconds: 7 }, NeedsBlackHole),
+        .. Within("LoadBalancer: {...}", Balancing().Select(row => row.WithInstances(FirstApi, SecondApi))),
+        GivenHttp("LoadBalancer: {Policy: ring_hash, !tested HashPolicies: [{Field: header, FieldValue: k}]}")
+            .WithInstances(FirstApi, SecondApi, ThirdApi)
+            .Then(Calls(16).WithHeader("k", CallNumber).KeepTheirInstancesAfterRemoving(ThirdApi)),
+        Given("LoadBalancer: {Policy: round_robin, !tested PanicPercent: 100};"
+                + "service-defaults $balancingProxy UpstreamConfig.Defaults.PassiveHealthCheck.MaxFailures: 1")
+            .WithInstances(FirstApi, SecondApi).NotIn(AnyRemote)
+            .Then(Calls(4).FailingAt(FirstApi).WithAnyResult(), Calls(4).AtLeastOneGets(ServedBy(FirstApi))),
+        Warns("!tested LoadBalancer.PanicPercent: 50, Failover.*.Service: alt").NotIn(AnyExternal),
     ]);
 
+    private static IEnumerable<Row> Failover() =>
+    [
+        Given("!tested Service: alt, !tested ServiceSubset: light").WithInstances(CriticalApi, HeavyAlt, LightAlt)
+            .Then(Calls(4).AllReach(LightAlt)),
+        Given("!tested Datacenters: [dc2]").WithInstances(CriticalApi, ApiInDc2).NotIn(AnyRemote).Then(Call().Reaches(ApiInDc2)),
+        Given("Targets: [{!tested Service: alt, !tested ServiceSubset: light}]").WithInstances(CriticalApi, HeavyAlt, LightAlt)
+            .NotIn(AnyRemote)
+            .Then(Calls(4).AllReach(LightAlt)),
+        Given("Targets: [{!tested Datacenter: dc2}, {Service: alt}]").WithInstances(CriticalApi, ApiInDc2, LightAlt).NotIn(AnyRemote)
+            .Then(Call().Reaches(ApiInDc2)),
+        Warns("Service: alt, !tested Policy: {Mode: order-by-locality, Regions: [r]}"),
+    ];
+
+    /// <summary>They have two instances of api.</summary>
     private static IEnumerable<Row> Balancing() =>
     [
-        new("+Policy: round_robin", "*12", "(ab){6}|(ba){6}"),
-        new("Policy: round_robin, +SubsetSize: 1", "*8", Sticky),
-        .. In("Policy: ring_hash, HashPolicies: [...]",
+        Given("!tested Policy: round_robin").Then(Calls(12).AlternateBetween(FirstApi, SecondApi)),
+        Given("Policy: round_robin, !tested SubsetSize: 1").Then(Calls(8).StickToOneInstance()),
+        .. Within("Policy: ring_hash, HashPolicies: [...]",
         [
-            L7("{+Field: query_parameter, +FieldValue: k}", "/?k=1 *8; /?k=# *16", $"{Sticky} .*(ab|ba).*"),
-            L7("{Field: header, FieldValue: k, +Terminal: true}, {Field: header, FieldValue: q}", "k=1 q=# *16", "a+|b+"),
-            L7("{Field: cookie, FieldValue: k, CookieConfig: {+TTL: 7s, +Path: /p}}", ">set-cookie", ". k=[^,]*Max-Age=7; Path=/p[^,]*"),
-            L7("{Field: cookie, FieldValue: k, +CookieConfig.Session: true}", ">set-cookie; cookie=k=1 *8", $". k=[^,]* {Sticky}"),
-            new("{+SourceIP: true}", "*8", Sticky),
-            Warns("{Field: cookie, FieldValue: k, +CookieConfig.Path: /p}"),
+            GivenHttp("{!tested Field: query_parameter, !tested FieldValue: k}")
+                .Then(Calls(8, "/?k=1").StickToOneInstance(), Calls(16, $"/?k={CallNumber}").ReachBoth(FirstApi, SecondApi)),
+            GivenHttp("{Field: header, FieldValue: k, !tested Terminal: true}, {Field: header, FieldValue: q}")
+                .Then(Calls(16).WithHeader("k", "1").WithHeader("q", CallNumber).StickToOneInstance()),
+            GivenHttp("{Field: cookie, FieldValue: k, CookieConfig: {!tested TTL: 7s, !tested Path: /p}}")
+                .Then(Call().Gets(ServedByAnyInstance, ResponseHeaderMatching("set-cookie", "k=[^,]*Max-Age=7; Path=/p[^,]*"))),
+            GivenHttp("{Field: cookie, FieldValue: k, !tested CookieConfig.Session: true}").Then(
+                Call().Gets(ServedByAnyInstance, ResponseHeaderMatching("set-cookie", "k=[^,]*")),
+                Calls(8).WithHeader("cookie", "k=1").StickToOneInstance()),
+            Given("{!tested SourceIP: true}").Then(Calls(8).StickToOneInstance()),
+            Warns("{Field: cookie, FieldValue: k, !tested CookieConfig.Path: /p}"),
         ]),
-        new("Policy: maglev, HashPolicies: [{SourceIP: true}], +HashBalancePercent: 100", "hold=1 *6", ".*(ab|ba).*"),
-        .. In("Policy: ring_hash, HashPolicies: [{SourceIP: true}], RingHashConfig: {...}",
+        Given("Policy: maglev, HashPolicies: [{SourceIP: true}], !tested HashBalancePercent: 100")
+            .Then(Calls(6).HeldOpen().ReachBoth(FirstApi, SecondApi)),
+        .. Within("Policy: ring_hash, HashPolicies: [{SourceIP: true}], RingHashConfig: {...}",
         [
-            Configures("+MinimumRingSize: 700", m => m.Picked.Balancing.MinimumRingSize, "700", NeedsLoad),
-            Configures("+MaximumRingSize: 700", m => m.Picked.Balancing.MaximumRingSize, "700", NeedsLoad),
+            Given("!tested MinimumRingSize: 700").ThenConfigures(mesh => mesh.Balanced.Balancing.MinimumRingSize == 700, NeedsLoad),
+            Given("!tested MaximumRingSize: 700").ThenConfigures(mesh => mesh.Balanced.Balancing.MaximumRingSize == 700, NeedsLoad),
         ]),
-        Configures("Policy: least_request, +LeastRequestConfig.ChoiceCount: 7", m => m.Picked.Balancing.ChoiceCount, "7", NeedsLoad),
-        Configures("+SlowStart: 7s", m => m.Picked.Balancing.SlowStart.Seconds, "7", NeedsLoad),
-        Warns("+Policy: maglev, +SlowStart: 7s"),
+        Given("Policy: least_request, !tested LeastRequestConfig.ChoiceCount: 7")
+            .ThenConfigures(mesh => mesh.Balanced.Balancing.ChoiceCount == 7, NeedsLoad),
+        Given("!tested SlowStart: 7s").ThenConfigures(mesh => mesh.Balanced.Balancing.SlowStart.Seconds == 7, NeedsLoad),
+        Warns("!tested Policy: maglev, !tested SlowStart: 7s"),
     ];
 }

@@ -1,97 +1,146 @@
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Settings.Tests.Harness;
-using static Konsul.Mesh.Settings.Tests.Harness.Cell;
-using static Konsul.Mesh.Settings.Tests.Harness.Row;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using static Konsul.Mesh.Settings.Tests.Rows.SharedRows;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Cell;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Row;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Step;
 
 namespace Konsul.Mesh.Settings.Tests.Rows;
 
 /// <summary>service-router and service-splitter.</summary>
 internal static class RouterRows
 {
+    private const string AllowOrigin = "access-control-allow-origin";
+
     public static IEnumerable<Row> All() =>
     [
-        .. In("service-router api Routes: [{Match.HTTP: {...}, Destination.Service: alt}]",
-            Match().Select(r => r with { Instances = "az" })),
-        .. In(AltSubset + RoundRobin + "service-router api Routes: [{Match.HTTP.PathPrefix: /, Destination: {...}}]",
+        .. Within("service-router api Routes: [{Match.HTTP: {...}, Destination.Service: alt}]", MatchesThatLeadToAlt()),
+        .. Within(AltSubset + RoundRobin + "service-router api Routes: [{Match.HTTP.PathPrefix: /, Destination: {...}}]",
             [ToSubset(), .. Destination()]),
-        .. In(AltSubset + "service-router api Routes: [{Match.HTTP.PathPrefix: /, ...}]", Actions()),
-        Warns("service-defaults alt Destination: {Addresses: [*.a.test], Port: 80}; service-splitter api +Splits: [{Weight: 100, "
-            + "Service: alt}]"),
-        Warns("service-router api Routes: [{}, {+Destination.Service: alt}]"),
-        .. In(AltSubset + "service-splitter api Splits: [{Weight: 100, ...}]", [ToSubset(), .. HeaderEdits()]),
-        L7("service-splitter api Splits: [{+Weight: 75}, {Weight: 25, Service: alt}]", "*12", "a*(za*){2,4}") with { Instances = "az" },
+        .. Within(AltSubset + "service-router api Routes: [{Match.HTTP.PathPrefix: /, ...}]",
+            [.. Responses(), .. Actions(), MirrorsToSubset()]),
+        Warns("service-defaults alt Destination: {Addresses: [*.a.test], Port: 80}; "
+            + "service-splitter api !tested Splits: [{Weight: 100, Service: alt}]"),
+        Warns("service-router api Routes: [{}, {!tested Destination.Service: alt}]"),
+        .. Within(AltSubset + "service-splitter api Splits: [{Weight: 100, ...}]", [ToSubset(), .. HeaderEdits()]),
+        GivenHttp("service-splitter api Splits: [{!tested Weight: 75}, {Weight: 25, Service: alt}]").WithInstances(FirstApi, LightAlt)
+            .Then(Calls(12).GetBetween(2, 4, ServedBy(LightAlt), otherwise: ServedBy(FirstApi))),
     ];
 
-    private static Row ToSubset() => L7("+Service: alt, +ServiceSubset: z", "*4", "zzzz") with { Instances = "awz" };
-
-    public static IEnumerable<Row> Match() =>
-    [
-        .. Matches("z a"),
-        L7("PathExact: /p, +CaseInsensitive: true", "/P; /q", "z a"),
-        L7("PathRegex: /p, +CaseInsensitive: true", "/P; /q", "z a"),
-        L7("QueryParam: [{+Name: k, +Present: true}]", "/?k; /?q", "z a"),
-        L7("QueryParam: [{Name: k, +Exact: v}, {Name: q, +Regex: v.}]", "/?k=v&q=vw; /?k=w&q=vw; /?k=v&q=v", "z a a"),
-        Warns("+CaseInsensitive: true"),
-    ];
+    /// <summary>For a template that sends the requests that match to alt, and the others to api.</summary>
+    public static IEnumerable<Row> MatchesThatLeadToAlt()
+    {
+        Row[] rows =
+        [
+            .. RequestMatches(matching => matching.Reaches(LightAlt)),
+            GivenHttp("PathExact: /p, !tested CaseInsensitive: true").Then(Call("/P").Reaches(LightAlt), Call("/q").Reaches(FirstApi)),
+            GivenHttp("PathRegex: /p, !tested CaseInsensitive: true").Then(Call("/P").Reaches(LightAlt), Call("/q").Reaches(FirstApi)),
+            GivenHttp("QueryParam: [{!tested Name: k, !tested Present: true}]")
+                .Then(Call("/?k").Reaches(LightAlt), Call("/?q").Reaches(FirstApi)),
+            GivenHttp("QueryParam: [{Name: k, !tested Exact: v}, {Name: q, !tested Regex: v.}]")
+                .Then(Call("/?k=v&q=vw").Reaches(LightAlt), Call("/?k=w&q=vw").Reaches(FirstApi), Call("/?k=v&q=v").Reaches(FirstApi)),
+            Warns("!tested CaseInsensitive: true"),
+        ];
+        return rows.Select(row => row.WithInstances(FirstApi, LightAlt));
+    }
 
     public static IEnumerable<Row> Destination() =>
     [
         .. HeaderEdits(),
-        L7("+PrefixRewrite: /new/", "/p <path", "a /new/p"),
-        L7("+PathRewrite: /new", "/p/q?k=v <path", "a /new.k=v"),
-        L7("RetryOn: [5xx, unavailable], RequestTimeout: 1h, +RetryBackoff: 1m", "impatient idempotency-key=1 fail=a", "pending"),
-        L7("RetryOn: [5xx, unavailable], RequestTimeout: 1m, +RetryBackoff: 1m", "idempotency-key=1 fail=a; visits", "503 a"),
-        L7("+RequestTimeout: 20ms", "hang=a", "504"),
-        L7("+IdleTimeout: 20ms", "hang=a", "504"),
-        L7("+PerTryTimeout: 20ms", "POST hang=a", "504"),
-        L7("+RetryOn: [5xx, unavailable], +NumRetries: 1", "fail=a; visits", "503 aa"),
-        L7("+RetryOn: [5xx, unavailable]", "POST idempotency-key=1 fail=1", "a"),
-        L7("+RetryOnStatusCodes: [503]", "fail=1", "a") with { Inert = Cell.Grpc | Tcp },
-        L7("+HedgeDelay: 20ms", "hang=1", "a|b") with { Instances = "ab", Inert = Cell.Grpc | Tcp | AnyExternal },
-        Configures("+RetryOnConnectFailure: true", m => Route(m).Retry.On.Contains("connect-failure"), "True", "it is always retried")
-            with { Inert = Tcp },
-        Warns("RequestTimeout: 1s, +PerTryTimeout: 2s, +HedgeDelay: 2s, +RetryOn: [envoy-ratelimited]"),
-        Warns("+RequestTimeout: 30"),
+        GivenHttp("!tested PrefixRewrite: /new/").Then(Call("/p").Reaches(FirstApi, AppSeesTarget("/new/p"))),
+        GivenHttp("!tested PathRewrite: /new").Then(Call("/p/q?k=v").Reaches(FirstApi, AppSeesTarget("/new?k=v"))),
+        GivenHttp("RetryOn: [5xx, unavailable], RequestTimeout: 1h, !tested RetryBackoff: 1m")
+            .Then(Call().WithHeader("idempotency-key", "1").FailingAt(FirstApi).GivingUpSoon().Gets(NoReplyYet)),
+        GivenHttp("RetryOn: [5xx, unavailable], RequestTimeout: 1m, !tested RetryBackoff: 1m")
+            .Then(Call().WithHeader("idempotency-key", "1").FailingAt(FirstApi).Gets(Status(503)), VisitsWere(FirstApi)),
+        GivenHttp("!tested RequestTimeout: 20ms").Then(Call().HangingAt(FirstApi).Gets(Status(504))),
+        GivenHttp("!tested IdleTimeout: 20ms").Then(Call().HangingAt(FirstApi).Gets(Status(504))),
+        GivenHttp("!tested PerTryTimeout: 20ms").Then(Call().WithMethod("POST").HangingAt(FirstApi).Gets(Status(504))),
+        GivenHttp("!tested RetryOn: [5xx, unavailable], !tested NumRetries: 1")
+            .Then(Call().FailingAt(FirstApi).Gets(Status(503)), VisitsWere(FirstApi, FirstApi)),
+        GivenHttp("!tested RetryOn: [5xx, unavailable]")
+            .Then(Call().WithMethod("POST").WithHeader("idempotency-key", "1").FailingOnce().Reaches(FirstApi)),
+        GivenHttp("!tested RetryOnStatusCodes: [503]").WarnsIn(Cell.Grpc).Then(Call().FailingOnce().Reaches(FirstApi)),
+        GivenHttp("!tested HedgeDelay: 20ms").WithInstances(FirstApi, SecondApi).WarnsIn(Cell.Grpc | AnyExternal)
+            .Then(Call().HangingOnce().Gets(ServedByAnyInstance)),
+        GivenHttp("!tested RetryOnConnectFailure: true")
+            .ThenConfigures(mesh => FirstRule(mesh).Retry.On.Contains("connect-failure"), because: "it is always retried"),
+        Warns("RequestTimeout: 1s, !tested PerTryTimeout: 2s, !tested HedgeDelay: 2s, !tested RetryOn: [envoy-ratelimited]"),
+        Warns("!tested RequestTimeout: 30"),
     ];
 
+    /// <summary>Routes that respond themselves, and so have no destination.</summary>
+    public static IEnumerable<Row> Responses() =>
+    [
+        GivenHttp("Redirect: {!tested Scheme: https, !tested Host: h.test, !tested Port: 7, !tested Path: /q, !tested StatusCode: 308}")
+            .Then(Call("/p").Gets(Status(308), ResponseHeader("location", "https://h.test:7/q"))),
+        GivenHttp("Redirect: {!tested PathPrefix: /q/}").Then(Call("/p").Gets(Status(302), ResponseHeader("location", "/q/p"))),
+        GivenHttp("Redirect: {Path: /q, ResponseHeaders: {!tested Add.p: v, !tested Set.q: w, !tested Remove: [location]}}")
+            .Then(Call().Gets(Status(302), ResponseHeader("p", "v"), ResponseHeader("q", "w"), NoResponseHeader("location"))),
+        GivenHttp("Response: {!tested StatusCode: 404, !tested Body: text, !tested Headers.k: v}")
+            .Then(Call().Gets(Status(404), Body("text"), ResponseHeader("k", "v"))),
+    ];
+
+    /// <summary>What a route does besides forwarding.</summary>
     public static IEnumerable<Row> Actions() =>
     [
-        L7("Redirect: {+Scheme: https, +Host: h.test, +Port: 7, +Path: /q, +StatusCode: 308}", "/p >location", "308 https://h.test:7/q"),
-        L7("Redirect: {+PathPrefix: /q/}", "/p >location", "302 .*/q/p"),
-        L7("Redirect: {Path: /q, ResponseHeaders: {+Add.p: v, +Set.q: w, +Remove: [location]}}", ">p >q >location", "302 v w none"),
-        .. In("CORS: {...}", Cors()),
-        L7("Response: {+StatusCode: 404, +Body: text, +Headers.k: v}", ">body >k", "404 text v"),
-        L7("Fault: {+AbortPercent: 50, +AbortStatus: 403}", "*8", "a*(403a*){3,5}"),
-        L7("Fault: {+DelayPercent: 100, +Delay: 1m}", "impatient; visits", "pending "),
-        .. In("Mirror: {...}",
-        [
-            L7("+Service: alt, +ServiceSubset: z", "*4; visits", "aaaa (a*z){4}[az]*") with { Instances = "awz", Polls = true },
-            Configures("Service: alt, +Percent: 6, +MaxRequests: 7, +MaxBodyBytes: 8, +Timeout: 9s",
-                m => Route(m).Mirror is { } c ? (c.Percent, c.MaxRequests, c.MaxBodyBytes, c.Timeout.Seconds) : null, ".6, 7, 8, 9.",
-                "a copy that is dropped cannot be told from one that is late") with { Inert = Tcp },
-        ]),
+        .. Within("CORS: {...}", Cors()),
+        GivenHttp("Fault: {!tested AbortPercent: 50, !tested AbortStatus: 403}")
+            .Then(Calls(8).GetBetween(3, 5, Status(403), otherwise: ServedBy(FirstApi))),
+        GivenHttp("Fault: {!tested DelayPercent: 100, !tested Delay: 1m}").Then(Call().GivingUpSoon().Gets(NoReplyYet), NoAppWasVisited),
+        GivenHttp("Mirror: {Service: alt, !tested Percent: 6, !tested MaxRequests: 7, !tested MaxBodyBytes: 8, !tested Timeout: 9s}")
+            .ThenConfigures(
+                mesh => FirstRule(mesh).Mirror is { Percent: 6, MaxRequests: 7, MaxBodyBytes: 8, Timeout.Seconds: 9 },
+                because: "a copy that is dropped cannot be told from one that is late"),
     ];
+
+    private static Row ToSubset() =>
+        GivenHttp("!tested Service: alt, !tested ServiceSubset: light").WithInstances(FirstApi, HeavyAlt, LightAlt)
+            .Then(Calls(4).AllReach(LightAlt));
+
+    private static Row MirrorsToSubset() =>
+        GivenHttp("Mirror: {!tested Service: alt, !tested ServiceSubset: light}").WithInstances(FirstApi, HeavyAlt, LightAlt)
+            .ThenEventually(Calls(4).AllReach(FirstApi), WasVisited(LightAlt, atLeast: 4), WasNotVisited(HeavyAlt));
 
     private static IEnumerable<Row> Cors()
     {
-        const string Origin = ">access-control-allow-origin";
-        const string Preflight = "OPTIONS access-control-request-method=PUT access-control-request-headers=k origin=https://a.test "
-            + ">access-control-allow-methods >access-control-allow-headers >access-control-max-age";
+        var preflight = CallFrom("https://a.test").WithMethod("OPTIONS")
+            .WithHeader("access-control-request-method", "PUT").WithHeader("access-control-request-headers", "k");
+        string[] otherOrigins = ["https://a.test", "http://b.a.test", "https://b.a.test:8443", "https://ba.test", "null"];
         return
         [
-            L7("+AllowOrigins: ['https://*.a.test']",
-                $"origin=https://b.c.a.test {Origin} >vary; origin=https://a.test {Origin}; origin=http://b.a.test {Origin}; "
-                + $"origin=https://b.a.test:8443 {Origin}; origin=https://ba.test {Origin}; origin=null {Origin}",
-                "a https://b.c.a.test Origin( a none){5}"),
-            L7("AllowOrigins: [*], +AllowMethods: [PUT, GET], +AllowHeaders: [q], +MaxAge: 9", $"{Preflight}; visits", "204 PUT, GET q 9 "),
-            L7("AllowOrigins: [*], +AllowMethods: [*], +AllowHeaders: [*]", $"{Preflight}; OPTIONS", "204 PUT k 5 a"),
-            L7("AllowOrigins: [*], +ExposeHeaders: [k], +AllowCredentials: true",
-                $"origin=https://a.test {Origin} >access-control-expose-headers >access-control-allow-credentials",
-                "a https://a.test k true"),
-            Warns("+AllowMethods: [PUT]"),
+            GivenHttp("!tested AllowOrigins: ['https://*.a.test']").Then(
+            [
+                CallFrom("https://b.c.a.test")
+                    .Reaches(FirstApi, ResponseHeader(AllowOrigin, "https://b.c.a.test"), ResponseHeader("vary", "Origin")),
+                .. otherOrigins.Select(origin => CallFrom(origin).Reaches(FirstApi, NoResponseHeader(AllowOrigin))),
+            ]),
+            GivenHttp("AllowOrigins: [*], !tested AllowMethods: [PUT, GET], !tested AllowHeaders: [q], !tested MaxAge: 9")
+                .Then(preflight.Gets(Allows(methods: "PUT, GET", headers: "q", maxAge: 9)), NoAppWasVisited),
+            GivenHttp("AllowOrigins: [*], !tested AllowMethods: [*], !tested AllowHeaders: [*]")
+                .Then(preflight.Gets(Allows(methods: "PUT", headers: "k", maxAge: 5)), Call().WithMethod("OPTIONS").Reaches(FirstApi)),
+            GivenHttp("AllowOrigins: [*], !tested ExposeHeaders: [k], !tested AllowCredentials: true")
+                .Then(CallFrom("https://a.test").Reaches(
+                    FirstApi,
+                    ResponseHeader(AllowOrigin, "https://a.test"),
+                    ResponseHeader("access-control-expose-headers", "k"),
+                    ResponseHeader("access-control-allow-credentials", "true"))),
+            Warns("!tested AllowMethods: [PUT]"),
         ];
+
+        static Request CallFrom(string origin) => Call().WithHeader("origin", origin);
+
+        static Outcome Allows(string methods, string headers, int maxAge) => AllOf(
+            Status(204),
+            ResponseHeader("access-control-allow-methods", methods),
+            ResponseHeader("access-control-allow-headers", headers),
+            ResponseHeader("access-control-max-age", $"{maxAge}"));
     }
 
-    private static RouteRule Route(TestMesh mesh) => mesh.Snapshot("web").RouteTables.Values.MaxBy(t => t.Attachment is not null)!.Rules[0];
+    /// <summary>Of the attached routes if there are any, and otherwise of the service-router.</summary>
+    private static RouteRule FirstRule(IProxyConfigurations mesh) =>
+        mesh.Caller.RouteTables.Values.MaxBy(table => table.Attachment is not null)!.Rules[0];
 }

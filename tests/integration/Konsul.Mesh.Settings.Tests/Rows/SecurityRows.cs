@@ -1,8 +1,11 @@
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Settings.Tests.Harness;
-using static Konsul.Mesh.Settings.Tests.Harness.Cell;
-using static Konsul.Mesh.Settings.Tests.Harness.Row;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using static Konsul.Mesh.Settings.Tests.Rows.SharedRows;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Cell;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Row;
 
 namespace Konsul.Mesh.Settings.Tests.Rows;
 
@@ -10,57 +13,74 @@ namespace Konsul.Mesh.Settings.Tests.Rows;
 internal static class SecurityRows
 {
     private const string Required = "service-intentions api JWT.Providers: [{Name: idp}], Sources: [{Name: web, Action: allow}];";
-    private const string AsAdmin = "/?access_token=$admin";
 
     public static IEnumerable<Row> All() =>
     [
-        .. In(Idp + "service-intentions api ...",
+        .. Within(Idp + "service-intentions api ...",
         [
-            new("Sources: [{+Name: web, +Action: deny}]", "/", "403|closed"),
-            .. In("Sources: [{Name: web, Action: allow}], ...", [RequiresJwt()]),
-            .. In("Sources: [{Name: web, Permissions: [{+Action: allow, ...}, {Action: deny, HTTP.PathPrefix: /}]}]", [RequiresJwt()]),
-            .. In("Sources: [{Name: web, Permissions: [{Action: deny, HTTP: {...}}]}]", Matches("403 a")),
+            Given("Sources: [{!tested Name: web, !tested Action: deny}]").Then(Call().Gets(Denied)),
+            .. Within("Sources: [{Name: web, Action: allow}], ...", [RequiresJwt()]),
+            .. Within("Sources: [{Name: web, Permissions: [{!tested Action: allow, ...}, {Action: deny, HTTP.PathPrefix: /}]}]",
+                [RequiresJwt()]),
+            .. Within("Sources: [{Name: web, Permissions: [{Action: deny, HTTP: {...}}]}]",
+                RequestMatches(matching => matching.Gets(Status(403)))),
         ]),
-        .. In(Required + Idp + "jwt-provider idp ...", Tokens()),
-        .. In(Required + "jwt-provider idp JSONWebKeySet: {...}", Keys()),
+        .. Within(Required + Idp + "jwt-provider idp ...", Tokens()),
+        .. Within(Required + "jwt-provider idp JSONWebKeySet: {...}", Keys()),
     ];
 
+    /// <summary>The issuer, the audience and the role of a token are all admin, or all guest.</summary>
     private static IEnumerable<Row> Tokens() =>
     [
-        L7("+Issuer: admin", $"{AsAdmin}; /?access_token=$guest", "a 401"),
-        L7("+Audiences: [admin]", $"{AsAdmin}; /?access_token=$guest", "a 401"),
-        L7("+ClockSkewSeconds: 7200", "/?access_token=$expired", "a"),
-        L7("Locations: [{Header: {+Name: k, +ValuePrefix: t-, +Forward: true}}]", "k=t-$admin <k", "a t-.+"),
-        L7("Locations: [{+QueryParam.Name: q}, {+Cookie.Name: c}]", $"/?q=$admin; cookie=c=$admin; {AsAdmin}", "a a 40[13]"),
-        L7("Forwarding: {+HeaderName: k, +PadForwardPayloadHeader: true}", $"{AsAdmin} k=forged <k", "a ey[^,]+="),
-        L7("+Locations: [{Header.Name: k}]", "k=$admin <k", "a none"),
-        Configures("+CacheConfig.Size: 7", m => Provider(m).CacheConfig?.Size, "7", NeedsClock) with { Inert = Tcp },
+        GivenHttp("!tested Issuer: admin").Then(CallAsAdmin.Reaches(FirstApi), CallAsGuest.Gets(Status(401))),
+        GivenHttp("!tested Audiences: [admin]").Then(CallAsAdmin.Reaches(FirstApi), CallAsGuest.Gets(Status(401))),
+        GivenHttp("!tested ClockSkewSeconds: 7200").Then(Call("/?access_token=$expiredToken").Reaches(FirstApi)),
+        GivenHttp("Locations: [{Header: {!tested Name: k, !tested ValuePrefix: t-, !tested Forward: true}}]")
+            .Then(Call().WithHeader("k", "t-$adminToken").Reaches(FirstApi, AppSeesHeaderMatching("k", "t-.+"))),
+        GivenHttp("Locations: [{!tested QueryParam.Name: q}, {!tested Cookie.Name: c}]").Then(
+            Call("/?q=$adminToken").Reaches(FirstApi),
+            Call().WithHeader("cookie", "c=$adminToken").Reaches(FirstApi),
+            CallAsAdmin.Gets(TokenRejected)),
+
+        // The app gets only the payload: a JSON object in Base64 with padding.
+        GivenHttp("Forwarding: {!tested HeaderName: k, !tested PadForwardPayloadHeader: true}")
+            .Then(CallAsAdmin.WithHeader("k", "forged").Reaches(FirstApi, AppSeesHeaderMatching("k", "ey[^,]+="))),
+        GivenHttp("!tested Locations: [{Header.Name: k}]")
+            .Then(Call().WithHeader("k", "$adminToken").Reaches(FirstApi, AppSeesNoHeader("k"))),
+        GivenHttp("!tested CacheConfig.Size: 7").ThenConfigures(mesh => Provider(mesh).CacheConfig?.Size == 7, NeedsClock),
     ];
 
+    /// <summary>Every HTTP app serves the key set.</summary>
     private static IEnumerable<Row> Keys() =>
     [
-        L7("+Local.JWKS: $jwksBase64", AsAdmin, "a"),
-        L7("+Local.Filename: $jwksFile", AsAdmin, "a") with { Polls = true },
-        L7("+Remote.URI: 'http://127.0.0.1:$zHttp'", AsAdmin, "a") with { Polls = true },
-        .. In("Remote: {URI: 'https://localhost:$zHttps', JWKSCluster.TLSCertificates: {...}}",
+        GivenHttp("!tested Local.JWKS: $jwksBase64").Then(CallAsAdmin.Reaches(FirstApi)),
+        GivenHttp("!tested Local.Filename: $jwksFile").ThenEventually(CallAsAdmin.Reaches(FirstApi)),
+        GivenHttp("!tested Remote.URI: 'http://127.0.0.1:$lightAltHttpPort'").ThenEventually(CallAsAdmin.Reaches(FirstApi)),
+        .. Within("Remote: {URI: 'https://localhost:$lightAltHttpsPort', JWKSCluster.TLSCertificates: {...}}",
         [
-            L7("+TrustedCA.Filename: $caFile", AsAdmin, "a") with { Polls = true },
-            L7("+TrustedCA.InlineString: $ca", AsAdmin, "a") with { Polls = true },
-            L7("+TrustedCA.InlineBytes: $caBase64", AsAdmin, "a") with { Polls = true },
-            Warns("+TrustedCA.EnvironmentVariable: V"),
-            Warns("+CaCertificateProviderInstance: {InstanceName: i, CertificateName: c}"),
+            GivenHttp("!tested TrustedCA.Filename: $caFile").ThenEventually(CallAsAdmin.Reaches(FirstApi)),
+            GivenHttp("!tested TrustedCA.InlineString: $ca").ThenEventually(CallAsAdmin.Reaches(FirstApi)),
+            GivenHttp("!tested TrustedCA.InlineBytes: $caBase64").ThenEventually(CallAsAdmin.Reaches(FirstApi)),
+            Warns("!tested TrustedCA.EnvironmentVariable: V"),
+            Warns("!tested CaCertificateProviderInstance: {InstanceName: i, CertificateName: c}"),
         ]),
-        .. In("Remote: {URI: 'http://127.0.0.1:$zHttp', ...}",
+        .. Within("Remote: {URI: 'http://127.0.0.1:$lightAltHttpPort', ...}",
         [
-            Configures(
-                "+RequestTimeoutMs: 6, +CacheDuration: 7s, RetryPolicy.RetryPolicyBackOff: {+BaseInterval: 8s, +MaxInterval: 9s}",
-                m => Provider(m).JsonWebKeySet!.Remote, ".*Ms = 6, CacheDuration = 00:00:07.*:08, MaxInterval = 00:00:09.*", NeedsClock)
-                with { Inert = Tcp },
-            Warns("+FetchAsynchronously: true, +RetryPolicy.NumRetries: 1"),
-            Warns("+JWKSCluster: {DiscoveryType: STATIC, ConnectTimeout: 1s, TLSCertificates.TrustedCA.Filename: $caFile}"),
+            GivenHttp("!tested RequestTimeoutMs: 6, !tested CacheDuration: 7s, "
+                    + "RetryPolicy.RetryPolicyBackOff: {!tested BaseInterval: 8s, !tested MaxInterval: 9s}")
+                .ThenConfigures(
+                    mesh => Provider(mesh).JsonWebKeySet!.Remote is
+                    {
+                        RequestTimeoutMs: 6,
+                        CacheDuration.TotalSeconds: 7,
+                        RetryPolicy.RetryPolicyBackOff: { BaseInterval.TotalSeconds: 8, MaxInterval.TotalSeconds: 9 },
+                    },
+                    NeedsClock),
+            Warns("!tested FetchAsynchronously: true, !tested RetryPolicy.NumRetries: 1"),
+            Warns("!tested JWKSCluster: {DiscoveryType: STATIC, ConnectTimeout: 1s, TLSCertificates.TrustedCA.Filename: $caFile}"),
         ]),
     ];
 
-    private static JwtProvider Provider(TestMesh mesh) =>
+    private static JwtProvider Provider(IProxyConfigurations mesh) =>
         mesh.Destination.OutsideIntentions.GetValueOrDefault("api", mesh.Destination.Intentions).TokenProviders.Single();
 }

@@ -1,7 +1,10 @@
-using Konsul.Mesh.Settings.Tests.Harness;
-using static Konsul.Mesh.Settings.Tests.Harness.Cell;
-using static Konsul.Mesh.Settings.Tests.Harness.Row;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using static Konsul.Mesh.Settings.Tests.Rows.SharedRows;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Cell;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Instance;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Outcome;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Request;
+using static Konsul.Mesh.Settings.Tests.Vocabulary.Row;
 
 namespace Konsul.Mesh.Settings.Tests.Rows;
 
@@ -10,51 +13,59 @@ internal static class UpstreamRows
 {
     public static IEnumerable<Row> All() =>
     [
-        .. In("service-defaults web UpstreamConfig.Overrides: [{Name: api, ...}]", OfCaller()),
-
-        // Defaults also cover upstreams of other protocols, so they get no warning about one.
-        .. In("service-defaults web UpstreamConfig.Defaults: {...}", OfCaller().Select(AnyProtocol)),
-        .. In(RoundRobin + "service-defaults $picker UpstreamConfig.Overrides: [{Name: api, ...}]", OfPicker()),
-        .. In(RoundRobin + "service-defaults $picker UpstreamConfig.Defaults: {...}", OfPicker().Select(AnyProtocol)),
-        .. In("service-defaults egress UpstreamConfig.Overrides: [{Name: api, Limits: {...}}]", Limits().Take(2), except: Local | Remote),
-        L7("service-defaults web UpstreamConfig.Overrides: [{+Name: api, Limits.MaxConcurrentRequests: 0}]", "/", "503")
-            with { Except = Tcp },
-        Warns("service-defaults web UpstreamConfig.Defaults: {+Name: api}"),
-        Warns("service-defaults egress +UpstreamConfig.Defaults: {Protocol: tcp, MeshGateway.Mode: local}")
-            with { Except = Local | Remote },
+        .. Within("service-defaults web UpstreamConfig.Overrides: [{Name: api, ...}]", OfCaller()),
+        .. Within("service-defaults web UpstreamConfig.Defaults: {...}", OfCaller().Select(WithoutProtocolWarning)),
+        .. Within(RoundRobin + "service-defaults $balancingProxy UpstreamConfig.Overrides: [{Name: api, ...}]", OfBalancingProxy()),
+        .. Within(RoundRobin + "service-defaults $balancingProxy UpstreamConfig.Defaults: {...}",
+            OfBalancingProxy().Select(WithoutProtocolWarning)),
+        .. Within("service-defaults egress UpstreamConfig.Overrides: [{Name: api, Limits: {...}}]",
+            OpenCallLimits(), notIn: Local | Remote),
+        Given("service-defaults web UpstreamConfig.Overrides: [{!tested Name: api, Limits.MaxConcurrentRequests: 0}]").NotIn(Tcp)
+            .Then(Call().Gets(Status(503))),
+        Warns("service-defaults web UpstreamConfig.Defaults: {!tested Name: api}"),
+        Warns("service-defaults egress !tested UpstreamConfig.Defaults: {Protocol: tcp, MeshGateway.Mode: local}").NotIn(Local | Remote),
     ];
 
-    private static Row AnyProtocol(Row row) => row.Inert is Tcp or Cell.Grpc ? row with { Except = row.Except | row.Inert } : row;
+    /// <summary>Defaults also cover upstreams of other protocols, so they get no warning about one.</summary>
+    private static Row WithoutProtocolWarning(Row row) => row.WarningCells is Tcp or Cell.Grpc ? row.NotIn(row.WarningCells) : row;
 
     private static IEnumerable<Row> OfCaller() =>
     [
         BypassesGateways(),
-        new("+Protocol: tcp, Limits.MaxConnections: 0", "/", "closed") { Inert = Ingress, Except = Tcp },
-        .. In("Limits: {...}",
+        Given("!tested Protocol: tcp, Limits.MaxConnections: 0").WarnsIn(Ingress).NotIn(Tcp).Then(Call().Gets(ConnectionClosed)),
+        .. Within("Limits: {...}",
         [
             .. Limits(),
-            new("+MaxConnections: 0", "/; connection=upgrade upgrade=websocket", "a 503") { Except = Cell.Grpc | Tcp },
-            L7("+MaxPendingRequests: 0", "/", "503"),
-            Configures("+AdaptiveConcurrency: true", m => m.Upstream.Limits.AdaptiveConcurrency, "True", NeedsLoad) with { Inert = Tcp },
+            Given("!tested MaxConnections: 0").NotIn(Cell.Grpc | Tcp).Then(
+                Call().Reaches(FirstApi),
+                Call().WithHeader("connection", "upgrade").WithHeader("upgrade", "websocket").Gets(Status(503))),
+            GivenHttp("!tested MaxPendingRequests: 0").Then(Call().Gets(Status(503))),
+            GivenHttp("!tested AdaptiveConcurrency: true").ThenConfigures(mesh => mesh.Upstream.Limits.AdaptiveConcurrency, NeedsLoad),
         ]),
-        Warns("+EnvoyListenerJSON: j"),
-        Warns("+EnvoyClusterJSON: j"),
-        Warns("+BalanceOutboundConnections: exact_balance"),
+        Warns("!tested EnvoyListenerJSON: j"),
+        Warns("!tested EnvoyClusterJSON: j"),
+        Warns("!tested BalanceOutboundConnections: exact_balance"),
     ];
 
-    private static IEnumerable<Row> OfPicker() =>
+    private static IEnumerable<Row> OfBalancingProxy() =>
     [
         .. Outliers(),
-        Configures("+ConnectTimeoutMs: 7", m => m.Picked.ConnectTimeout.Milliseconds, "7", NeedsBlackHole),
-        .. In("HealthCheck: {..., Interval: 100ms, UnhealthyThreshold: 1}",
+        Given("!tested ConnectTimeoutMs: 7").ThenConfigures(mesh => mesh.Balanced.ConnectTimeout.Milliseconds == 7, NeedsBlackHole),
+
+        // The first instance fails a health check that mentions "sick".
+        .. Within("HealthCheck: {..., Interval: 100ms, UnhealthyThreshold: 1}",
         [
-            new("+Type: http, +Path: /sick", "*4", "bbbb") { Instances = "ab", Polls = true, Except = Tcp },
-            new("Type: grpc, +Service: sick", "*4", "bbbb") { Instances = "ab", Polls = true, Except = Http1 | Tcp },
-            Warns("Type: tcp, +Service: s, +Path: p"),
+            Given("!tested Type: http, !tested Path: /sick").WithInstances(FirstApi, SecondApi).NotIn(Tcp)
+                .ThenEventually(Calls(4).AllReach(SecondApi)),
+            Given("Type: grpc, !tested Service: sick").WithInstances(FirstApi, SecondApi).NotIn(Http1 | Tcp)
+                .ThenEventually(Calls(4).AllReach(SecondApi)),
+            Warns("Type: tcp, !tested Service: s, !tested Path: p"),
         ]),
-        Configures(
-            "HealthCheck: {Type: tcp, +Interval: 6s, +Timeout: 7s, +HealthyThreshold: 8, +UnhealthyThreshold: 9}",
-            m => m.Picked.HealthCheck is { } c ? (c.Interval.Seconds, c.Timeout.Seconds, c.HealthyThreshold, c.UnhealthyThreshold) : null,
-            ".6, 7, 8, 9.", NeedsClock),
+        Given("HealthCheck: {Type: tcp, !tested Interval: 6s, !tested Timeout: 7s, "
+                + "!tested HealthyThreshold: 8, !tested UnhealthyThreshold: 9}")
+            .ThenConfigures(
+                mesh => mesh.Balanced.HealthCheck is
+                    { Interval.Seconds: 6, Timeout.Seconds: 7, HealthyThreshold: 8, UnhealthyThreshold: 9 },
+                NeedsClock),
     ];
 }

@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Settings.Tests.Harness;
+namespace Konsul.Mesh.Settings.Tests.Vocabulary;
 
 /// <summary>Where a setting is tried: one protocol, one caller and one destination.</summary>
 [Flags]

@@ -1,65 +1,64 @@
-namespace Konsul.Mesh.Settings.Tests.Harness;
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 
-/// <summary>Some fields, and what they do to calls from <c>web</c> to <c>api</c>.</summary>
-/// <param name="Entries">See <see cref="EntryText"/>.</param>
-/// <param name="Calls">See <see cref="Caller"/>.</param>
-/// <param name="Expected">A pattern for the outcomes, which must not match once any marked field is removed.</param>
-internal sealed record Row(string Entries, string Calls, string Expected)
+namespace Konsul.Mesh.Settings.Tests.Vocabulary;
+
+/// <summary>Config entries with some fields under test, and what those fields do to calls from web to api.</summary>
+/// <param name="Entries">In the notation that the project's README explains.</param>
+internal sealed record Row(string Entries)
 {
-    private static readonly Cell[] AllCells =
-    [
-        .. from protocol in new[] { Cell.Http1, Cell.Grpc, Cell.Tcp }
-           from caller in new[] { Cell.Sidecar, Cell.Ingress }
-           from destination in new[] { Cell.Local, Cell.Remote, Cell.External, Cell.RemoteExternal }
-           select protocol | caller | destination,
-    ];
+    /// <summary>They must pass with the entries as written, and fail once any one tested field is removed.</summary>
+    public ImmutableArray<Step> Steps { get; private init; } = [];
 
-    /// <summary>Where the fields, or these calls, do not apply.</summary>
-    public Cell Except { get; init; }
+    /// <summary>Whether the steps are repeated until they pass, because the effect comes in the background.</summary>
+    public bool Polls { get; private init; }
+
+    /// <summary>Replaces the steps, for an effect that traffic cannot show in process.</summary>
+    public ConfigurationCheck? Configuration { get; private init; }
+
+    /// <summary>Where the fields, or the steps, do not apply.</summary>
+    public Cell ExcludedCells { get; private init; }
 
     /// <summary>Where the fields must get a warning, or be rejected.</summary>
-    public Cell Inert { get; init; }
+    public Cell WarningCells { get; private init; }
 
-    /// <summary>
-    /// The instances of api, a letter each. Only a is in the caller's zone, b has a warning, x is critical and y is in dc2.
-    /// The service alt has z, and w with a weight of 3.
-    /// </summary>
-    public string Instances { get; init; } = "a";
+    public ImmutableArray<Instance> Instances { get; private init; } = [Instance.FirstApi];
 
-    /// <summary>What the apps speak, if not the cell's protocol: a key of <see cref="Apps.Port"/>.</summary>
-    public string? App { get; init; }
+    /// <summary>What the apps speak: http, grpc or tcp. Null for the cell's protocol.</summary>
+    public string? AppProtocol { get; private init; }
 
-    /// <summary>The effect comes in the background, so the calls are repeated.</summary>
-    public bool Polls { get; init; }
+    public bool AppsUseTls { get; private init; }
 
-    /// <summary>Replaces the calls, for an effect that traffic cannot show in process.</summary>
-    public (Func<TestMesh, object?> Read, string Reason)? Configuration { get; init; }
+    public static Row Given(string entries) => new(entries);
 
-    public static Row Warns(string entries) => new(entries, "", "") { Inert = Cell.Everywhere };
+    /// <summary>Fields that act on HTTP and gRPC requests, and so must get a warning for TCP.</summary>
+    public static Row GivenHttp(string entries) => Given(entries).WarnsIn(Cell.Tcp);
 
-    public static Row L7(string entries, string calls, string expected) => new(entries, calls, expected) { Inert = Cell.Tcp };
+    /// <summary>Fields that never have an effect, and so must always get a warning.</summary>
+    public static Row Warns(string entries) => Given(entries).WarnsIn(Cell.Everywhere);
 
-    public static Row Configures(string entries, Func<TestMesh, object?> read, string expected, string reason) =>
-        new(entries, "", expected) { Configuration = (read, reason) };
+    /// <summary>Puts each row's entries in place of the template's ellipsis.</summary>
+    public static IEnumerable<Row> Within(string template, IEnumerable<Row> rows, Cell notIn = Cell.None) =>
+        rows.Select(row => row.NotIn(notIn) with { Entries = template.Replace("...", row.Entries, StringComparison.Ordinal) });
 
-    /// <summary>
-    /// Pairs the row with every protocol, caller and destination, both where it takes effect and where it is inert.
-    /// </summary>
-    /// <param name="random">Null selects all cells.</param>
-    public IEnumerable<Cell> Cells(Random? random)
-    {
-        var cells = AllCells.Where(c => (c & Except) == 0).ToArray();
-        random?.Shuffle(cells);
-        return random is null ? cells : cells.GroupBy(c => (c & Inert) != 0).SelectMany(Cover);
+    public Row WithInstances(params ImmutableArray<Instance> instances) => this with { Instances = instances };
 
-        static IEnumerable<Cell> Cover(IEnumerable<Cell> candidates)
-        {
-            for (var missing = candidates.Aggregate((a, b) => a | b); missing != 0;)
-            {
-                var best = candidates.MaxBy(c => int.PopCount((int)(c & missing)));
-                missing &= ~best;
-                yield return best;
-            }
-        }
-    }
+    public Row WithAppsSpeaking(string protocol) => this with { AppProtocol = protocol };
+
+    public Row WithAppsBehindTls() => this with { AppsUseTls = true };
+
+    public Row NotIn(Cell cells) => this with { ExcludedCells = ExcludedCells | cells };
+
+    public Row WarnsIn(Cell cells) => this with { WarningCells = WarningCells | cells };
+
+    public Row Then(params ImmutableArray<Step> steps) => this with { Steps = steps };
+
+    public Row ThenEventually(params ImmutableArray<Step> steps) => this with { Steps = steps, Polls = true };
+
+    /// <param name="because">Why traffic cannot show the effect.</param>
+    public Row ThenConfigures(
+        Func<IProxyConfigurations, bool> holds, string because, [CallerArgumentExpression(nameof(holds))] string description = "") =>
+        this with { Configuration = new(description, holds, because) };
+
+    internal sealed record ConfigurationCheck(string Description, Func<IProxyConfigurations, bool> Holds, string Reason);
 }
