@@ -31,6 +31,29 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         }
     }
 
+    /// <summary>Starts buffering the request body. Returns null if the request is not mirrored.</summary>
+    private MirroredRequest? Begin(RequestContext context, MirrorStep mirror)
+    {
+        if (!mirror.Takes() || Upgrade.IsRequested(context))
+        {
+            return null;
+        }
+
+        if (!mirror.TryEnter())
+        {
+            metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
+            return null;
+        }
+
+        MirroredBody? body = null;
+        if (context.Body.Exists)
+        {
+            context.Http.Request.Body = body = new MirroredBody(context.Http.Request.Body, mirror.Rules.MaxBodyBytes);
+        }
+
+        return new MirroredRequest(this, mirror, body);
+    }
+
     /// <summary>Counts a copy that was dropped because its body was too large or incomplete.</summary>
     public void Drop(MirrorStep mirror) => metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
 
@@ -69,28 +92,5 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
             request.Dispose();
             mirror.Leave();
         }
-    }
-
-    /// <summary>Starts buffering the request body. Returns null if the request is not mirrored.</summary>
-    private MirroredRequest? Begin(RequestContext context, MirrorStep mirror)
-    {
-        if (!mirror.Takes() || Upgrade.IsRequested(context))
-        {
-            return null;
-        }
-
-        if (!mirror.TryEnter())
-        {
-            metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
-            return null;
-        }
-
-        MirroredBody? body = null;
-        if (context.Body.Exists)
-        {
-            context.Http.Request.Body = body = new MirroredBody(context.Http.Request.Body, mirror.Rules.MaxBodyBytes);
-        }
-
-        return new MirroredRequest(this, mirror, body);
     }
 }
