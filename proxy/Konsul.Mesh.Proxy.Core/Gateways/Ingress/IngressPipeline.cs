@@ -2,7 +2,6 @@ using System.Net;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Gateways.Caching;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
@@ -28,14 +27,20 @@ internal sealed class IngressPipeline(
         return new(service?.Cluster, service);
     }
 
-    public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
-        request.Destination.Ingress is { } service
-        && (sessions is not null || authorizer.IngressChecks is not null
+    public override FallbackReason? NeedsGeneralPath(ProxyRequest request)
+    {
+        if (request.Destination.Ingress is not { } service)
+        {
+            return null;
+        }
+
+        var isNeeded = GatewaySessions.NeedsGeneralPath(sessions)
+            || ExternalAuthorizer.NeedsGeneralPath(authorizer.IngressChecks)
+            || ResponseCache.NeedsGeneralPath(cache, request, service)
             || service is { RequestHeaders.IsVerbatim: false } or { ResponseHeaders.IsVerbatim: false }
-            || (cache is not null && CacheRules.IsCacheable(request, service))
-            || request.Destination.Routes?.IsFast(request, areHeadersFinal: false) is false)
-            ? FallbackReason.Route
-            : null;
+            || request.Destination.Routes?.IsFast(request, areHeadersFinal: false) is false;
+        return isNeeded ? FallbackReason.Route : null;
+    }
 
     public override PooledTask<LocalReply?> RunAsync(ProxyRequest request)
     {
@@ -45,17 +50,18 @@ internal sealed class IngressPipeline(
             return new(LocalReply.NoRoute);
         }
 
-        if (IsMisdirected(request, port))
+        if (IsMisdirected(request, service, port))
         {
             return new(Reject(request, new LocalReply(
                 StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)")));
         }
 
         // A preflight request has no credentials, and a script can read a rejection only with the CORS headers.
-        if (request.Destination.Routes is { HasCors: true } routes && OutboundPipeline.ApplyCors(request, routes.Match(request)))
+        if (request.Destination.Routes is { HasCors: true } routes
+            && OutboundPipeline.ApplyCors(request, routes.Match(request)) is { } preflight)
         {
             AddResponseHeaders(request);
-            return default;
+            return new(preflight);
         }
 
         if (service.Permissions is { } permissions && !request.Authorize(permissions))
@@ -83,13 +89,13 @@ internal sealed class IngressPipeline(
             return Reject(request, LocalReply.RateLimited(limited));
         }
 
-        // A request on the fast path arrived before the checks did. A checked response may depend on who asked, so it is not cached.
-        var checks = request is RequestContext ? authorizer.IngressChecks : null;
-        var filter = checks is null && request is RequestContext context ? cache?.FilterFor(context, service) : null;
+        // A checked response may depend on who asked, so it is not cached.
+        var checks = authorizer.IngressChecksFor(request);
+        var filter = checks is null ? cache?.FilterFor(request, service) : null;
         cache?.InvalidateAfter(request);
         if (sessions is not null)
         {
-            await sessions.EnterAsync(((RequestContext)request).Http, port.Tls is not null);
+            await sessions.EnterAsync(request, port.Tls is not null);
         }
 
         if (checks is null)
@@ -97,7 +103,7 @@ internal sealed class IngressPipeline(
             return await SendAsync(request, service, filter);
         }
 
-        if (await authorizer.AuthorizeAsync((RequestContext)request, checks) is { } refused)
+        if (await authorizer.AuthorizeAsync(request, checks) is { } refused)
         {
             request.Cluster = ReportedCluster(request, service);
             return Reject(request, refused);
@@ -123,12 +129,44 @@ internal sealed class IngressPipeline(
     private static ClusterState ReportedCluster(ProxyRequest request, IngressService service) =>
         service.Routes?.Match(request).Targets.FirstOrDefault() ?? service.Cluster;
 
-    /// <summary>A client must not reach a different host from the one that a proxy in front authorized by SNI.</summary>
-    private static bool IsMisdirected(ProxyRequest request, IngressModel port) =>
-        request.Connection.ServerName is { Length: > 0 } sni && (string?)request.Header("Host") is var host && host != sni
-        && port.Find(host, sni) is var named && !ReferenceEquals(named, request.Destination.Ingress)
-        && !(named?.Listener is { } listener && listener.Name == request.Destination.Ingress!.Listener?.Name)
+    /// <summary>Whether the Host header leads somewhere else than the TLS server name (SNI) does.</summary>
+    /// <remarks>
+    /// The server name chose the certificate, and a proxy in front may have authorized the connection by it. The Host header chooses the
+    /// service. A client must not use one host's connection to reach another, but a browser does reuse a connection for the other names
+    /// in its certificate. So the names need not be equal: both are looked up in the port's host table, and must lead to the same service
+    /// or to the same listener of a Gateway. A connection without a server name claims no host, and is never misdirected.
+    /// </remarks>
+    /// <param name="service">What the Host header led to when the request was resolved.</param>
+    /// <param name="port">The current configuration, which may be newer than <paramref name="service"/>.</param>
+    private static bool IsMisdirected(ProxyRequest request, IngressService service, IngressModel port)
+    {
+        var serverName = request.Connection.ServerName;
+        if (string.IsNullOrEmpty(serverName))
+        {
+            return false;
+        }
 
-        // The configuration may have changed since the request was resolved.
-        && !(named is not null && ReferenceEquals(named, port.Find(host)));
+        string? host = request.Header("Host");
+        if (host == serverName)
+        {
+            return false;
+        }
+
+        var serviceOfServerName = port.Find(host, serverName);
+        if (serviceOfServerName is null)
+        {
+            return true;
+        }
+
+        var isSameService = ReferenceEquals(serviceOfServerName, service);
+        var isSameListener = serviceOfServerName.Listener is { } listener && listener.Name == service.Listener?.Name;
+        if (isSameService || isSameListener)
+        {
+            return false;
+        }
+
+        // A new configuration has new objects for the same services, so compare within the current one.
+        var currentServiceOfHost = port.Find(host);
+        return !ReferenceEquals(serviceOfServerName, currentServiceOfHost);
+    }
 }
