@@ -287,7 +287,7 @@ public sealed class GrpcTests
     internal static GrpcChannel Dial(TestServer server, X509Certificate2? certificate = null) =>
         GrpcChannel.ForAddress(Address(server).ToString(), new GrpcChannelOptions { HttpHandler = Handler(certificate), DisposeHttpClient = true });
 
-    private static SocketsHttpHandler Handler(X509Certificate2? certificate)
+    internal static SocketsHttpHandler Handler(X509Certificate2? certificate)
     {
         var handler = new SocketsHttpHandler { UseProxy = false };
         handler.SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, _) => true };
