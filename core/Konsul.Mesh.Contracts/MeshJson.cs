@@ -1,8 +1,10 @@
 using System.Text.Json.Serialization;
 using Konsul.Mesh.Contracts.Diagnosis;
+using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Contracts.Json;
 using Konsul.Mesh.Contracts.Proxies;
 using Konsul.Mesh.Contracts.Rehearsal;
+using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Contracts.Secrets;
 using Konsul.Mesh.Contracts.Traffic;
 
@@ -12,6 +14,13 @@ namespace Konsul.Mesh.Contracts;
 [JsonSourceGenerationOptions(Converters = [typeof(UtcTimeConverter)], GenerationMode = JsonSourceGenerationMode.Metadata)]
 
 // Configuration changes
+[JsonSerializable(typeof(ApplyRequest))]
+[JsonSerializable(typeof(IReadOnlyList<AppliedEntry>))]
+[JsonSerializable(typeof(IReadOnlyList<EntryRevision>))]
+[JsonSerializable(typeof(IReadOnlyList<RestoredEntry>))]
+[JsonSerializable(typeof(IReadOnlyList<RevisionSummary>))]
+[JsonSerializable(typeof(IReadOnlyList<RolloutReport>))]
+[JsonSerializable(typeof(StartRolloutRequest))]
 
 // Any list of strings
 [JsonSerializable(typeof(IReadOnlyList<string>))]
