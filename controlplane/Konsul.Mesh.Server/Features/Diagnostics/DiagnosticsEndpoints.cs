@@ -1,8 +1,9 @@
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Diagnosis;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model;
@@ -21,15 +22,13 @@ internal sealed class DiagnosticsEndpoints(
     ReplicatedState state, StatusCollector statuses, TrafficStore traffic, DatacenterLinks links, DiscoveryOptions options, CaSettings ca,
     Func<CancellationToken, Task<ClusterHealth>> health, TimeProvider time) : IEndpoints
 {
-    private const int MaxFindings = 50;
-
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RecentWindow = TimeSpan.FromSeconds(15);
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/mesh/check") { AllNamespaces = true }.Get(RouteRule.Filtered, CheckAsync),
-        new ApiRoute("/v1/mesh/explain") { Namespaced = true }.Get(RouteRule.Handler, ExplainAsync),
+        new ApiRoute(DiagnosisRoutes.Check.Path) { AllNamespaces = true }.Get(RouteRule.Filtered, CheckAsync),
+        new ApiRoute(DiagnosisRoutes.Explain.Path) { Namespaced = true }.Get(RouteRule.Handler, ExplainAsync),
     ];
 
     private async Task CheckAsync(ApiContext context)
@@ -37,7 +36,9 @@ internal sealed class DiagnosticsEndpoints(
         var hasLeader = await HasLeaderAsync(context);
         var facts = await FactsAsync(context);
         var isScoped = context.Query.Has("ns") || context.Http.Request.Headers.ContainsKey("X-Consul-Namespace");
-        var (cluster, services, config) = (new ClusterChecks(facts), new ServiceChecks(facts, Includes), new ConfigChecks(facts, Includes));
+        var cluster = new ClusterChecks(facts);
+        var services = new ServiceChecks(facts, Includes);
+        var config = new ConfigChecks(facts, Includes);
         await ResolveAsync(facts, services.Upstreams.Select(u => u.Path), context.Aborted);
 
         var isOperator = context.Access.Allows(AclResource.Operator, AclAccess.Read, "");
@@ -45,7 +46,7 @@ internal sealed class DiagnosticsEndpoints(
         var readsAny = context.Sees.WholeCatalog || facts.View.Catalog.ServiceNames.Any(s => s != Names.ServerService && Includes(s));
         var leafTtl = ca.With(facts.View.Ca?.Config).LeafTtl;
         var platforms = new PlatformChecks(StoredPlatformReport.All(facts.View), facts.Now, IncludesNamespace);
-        CheckResult[] checks =
+        CheckResult[] results =
         [
             new("cluster", "quorum", "There is a leader, and every server is healthy", Operator(() => cluster.Quorum(servers))),
             new("cluster", "server-versions", "The servers run one version", Operator(cluster.Versions)),
@@ -73,25 +74,9 @@ internal sealed class DiagnosticsEndpoints(
                 Catalog(() => config.Entries(entry => ConfigPermissions.Sees(context.Access, entry)))),
             .. KubernetesChecks(platforms, Operator),
         ];
-        await context.JsonAsync(w =>
-        {
-            w.WriteStartObject();
-            w.WriteBoolean("Success", checks.All(c => c.Findings.TrueForAll(f => f.Status != Outcome.Error)));
-            w.WriteObjects("Checks", checks, check =>
-            {
-                w.WriteString("Category", check.Category);
-                w.WriteString("ID", check.Id);
-                w.WriteString("Description", check.Description);
-                w.WriteString("Status", (check.Findings.FirstOrDefault()?.Status ?? Outcome.Ok).ToString().ToLowerInvariant());
-                w.WriteObjects("Findings", check.Findings.Take(MaxFindings), finding =>
-                {
-                    w.WriteString("Subject", finding.Subject);
-                    finding.Write(w);
-                });
-                w.WriteNumber("OmittedFindings", Math.Max(0, check.Findings.Count - MaxFindings));
-            });
-            w.WriteEndObject();
-        });
+        var checks = Array.ConvertAll(results, r => DiagnosisResponse.Check(r.Category, r.Id, r.Description, r.Findings));
+        var report = new MeshCheckReport { Success = checks.All(check => check.Status != DiagnosisStatus.Error), Checks = checks };
+        await context.JsonAsync(report, MeshJson.Default.MeshCheckReport);
 
         bool Includes(string service) =>
             (!isScoped || context.Includes(QualifiedName.NamespaceOf(service))) && context.Sees.Service(service);
@@ -146,21 +131,16 @@ internal sealed class DiagnosticsEndpoints(
             .Preceding(facts.Aliases.Resolve(source, facts.Sees), [destination, .. call.Path.Clusters.Select(c => c.PeeredService)]);
         steps[^1] = (steps[^1].Name, steps[^1].Result with { Details = [.. steps[^1].Result.Details, .. changes] });
         var failed = steps.Where(s => s.Result.Status == Outcome.Error).Select(s => s.Name).FirstOrDefault();
-        await context.JsonAsync(w =>
+        var explanation = new CallExplanation
         {
-            w.WriteStartObject();
-            w.WriteString("Source", source);
-            w.WriteString("Destination", destination);
-            w.WriteBoolean("Exact", query.IsExact);
-            w.WriteBoolean("Success", failed is null);
-            w.WriteString("FailedStep", failed);
-            w.WriteObjects("Steps", steps, step =>
-            {
-                w.WriteString("Name", step.Name);
-                step.Result.Write(w);
-            });
-            w.WriteEndObject();
-        });
+            Source = source,
+            Destination = destination,
+            Exact = query.IsExact,
+            Success = failed is null,
+            FailedStep = failed,
+            Steps = steps.ConvertAll(step => DiagnosisResponse.Step(step.Name, step.Result)),
+        };
+        await context.JsonAsync(explanation, MeshJson.Default.CallExplanation);
 
         string Required(string parameter) =>
             TrafficQuery.Service(context, parameter) ?? throw ApiException.BadRequest($"Missing {parameter}: name a service");

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using Konsul.Mesh.Api.Json;
-
 namespace Konsul.Mesh.Server.Features.Diagnostics;
 
 /// <summary>One observation, and what to do about it. Backticks mark commands and options.</summary>
@@ -37,12 +34,4 @@ internal sealed record Finding(Outcome Status, string Message, string Fix = "")
         DurationText.Format(TimeSpan.FromSeconds(Math.Round(duration.Duration().TotalSeconds)));
 
     public Finding About(string subject) => this with { Subject = subject };
-
-    public void Write(Utf8JsonWriter w)
-    {
-        w.WriteString(nameof(Status), Status.ToString().ToLowerInvariant());
-        w.WriteString(nameof(Message), Message);
-        w.WriteStrings("Details", Details);
-        w.WriteString(nameof(Fix), Fix);
-    }
 }

@@ -1,56 +1,46 @@
 using System.Text.Json;
-using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Proxies;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Streams;
 
 namespace Konsul.Mesh.Server.Features.Proxies;
 
-/// <summary>A connected proxy as <c>/v1/mesh/proxies</c> shows it.</summary>
+/// <summary>One server's part of <c>/v1/mesh/proxies</c>. Servers send theirs to each other in the JSON of the API.</summary>
 internal static class ConnectedProxyResponse
 {
     /// <param name="proxyId">Selects one proxy and adds its expected resource versions; empty lists all, without versions.</param>
-    public static byte[] ToJson(DiscoveryService discovery, string proxyId)
+    public static IReadOnlyList<ProxyConnection> Of(DiscoveryService discovery, string proxyId)
     {
-        var one = proxyId.Length > 0;
-        using var json = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(json))
-        {
-            writer.WriteList(discovery.ConnectedProxies.Where(p => !one || p.ProxyId == proxyId), (w, p) => Write(w, p, one));
-        }
-
-        return json.ToArray();
+        var selectsOne = proxyId.Length > 0;
+        var proxies = discovery.ConnectedProxies.Where(proxy => !selectsOne || proxy.ProxyId == proxyId);
+        return [.. proxies.Select(proxy => Describe(proxy, withVersions: selectsOne))];
     }
 
-    private static void Write(Utf8JsonWriter w, ConnectedProxy proxy, bool versions)
+    public static byte[] ToJson(IReadOnlyList<ProxyConnection> proxies) =>
+        JsonSerializer.SerializeToUtf8Bytes(proxies, MeshJson.Default.IReadOnlyListProxyConnection);
+
+    public static IReadOnlyList<ProxyConnection> FromJson(ReadOnlyMemory<byte> json) =>
+        JsonSerializer.Deserialize(json.Span, MeshJson.Default.IReadOnlyListProxyConnection) ?? [];
+
+    private static ProxyConnection Describe(ConnectedProxy proxy, bool withVersions) => new()
     {
-        w.WriteStartObject();
-        w.WriteString("ProxyID", proxy.ProxyId);
-        w.WriteString("Node", proxy.Node);
-        w.WriteString("Service", proxy.Service);
-        w.WriteString("Version", DisplayText.Of(proxy.Version));
-        w.WriteStrings("Features", proxy.Features);
-        w.WriteTime("ConnectedSince", proxy.ConnectedSince);
-        w.WriteStartArray("Resources");
-        foreach (var type in proxy.Types)
-        {
-            w.WriteStartObject();
-            w.WriteString("Type", type.Type);
-            w.WriteNumber("Sent", type.Sent);
-            w.WriteNumber("Acked", type.Acked);
-            w.WriteNumber("Nacked", type.Nacked);
-            w.WriteString("LastNackError", type.LastNackError ?? "");
-            if (versions)
-            {
-                w.WriteStartObject("Versions");
-                foreach (var (name, version) in type.Versions)
-                    w.WriteString(name, version);
-                w.WriteEndObject();
-            }
+        ProxyId = proxy.ProxyId,
+        Node = proxy.Node,
+        Service = proxy.Service,
+        Version = DisplayText.Of(proxy.Version),
+        Features = proxy.Features,
+        ConnectedSince = proxy.ConnectedSince,
+        Resources = [.. proxy.Types.Select(type => Describe(type, withVersions))],
+    };
 
-            w.WriteEndObject();
-        }
-
-        w.WriteEndArray();
-        w.WriteEndObject();
-    }
+    private static ResourceSync Describe(ConnectedProxyType type, bool withVersions) => new()
+    {
+        Type = type.Type,
+        Sent = type.Sent,
+        Acked = type.Acked,
+        Nacked = type.Nacked,
+        LastNackError = type.LastNackError ?? "",
+        Versions = withVersions ? type.Versions.ToDictionary() : null,
+    };
 }

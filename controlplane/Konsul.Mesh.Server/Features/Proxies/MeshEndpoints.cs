@@ -1,7 +1,7 @@
 using System.Text;
-using System.Text.Json;
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Proxies;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
@@ -16,27 +16,29 @@ internal sealed class MeshEndpoints(
     DiscoveryService discovery, Func<ReadOnlyMemory<byte>, CancellationToken, Task<IReadOnlyList<ReadOnlyMemory<byte>>>> queryPeers)
     : IEndpoints
 {
-    public IEnumerable<ApiRoute> Routes => [new ApiRoute("/v1/mesh/proxies").Get(RouteRule.Filtered, ProxiesAsync)];
+    public IEnumerable<ApiRoute> Routes => [new ApiRoute(ProxyRoutes.List.Path).Get(RouteRule.Filtered, ProxiesAsync)];
 
     private async Task ProxiesAsync(ApiContext context)
     {
         var only = context.Query.Value("proxy");
-        var lists = await queryPeers(Encoding.UTF8.GetBytes(only), context.Aborted);
-        var proxies = lists.Prepend(ConnectedProxyResponse.ToJson(discovery, only)).SelectMany(Elements)
-            .Where(p => Sees(context, p.GetProperty("Node").GetString()!, p.GetProperty("Service").GetString()!, resources: only.Length > 0))
-            .OrderBy(p => p.GetProperty("ProxyID").GetString(), StringComparer.Ordinal);
-        await context.JsonAsync(w => w.WriteList(proxies, static (writer, proxy) => proxy.WriteTo(writer)));
+        var peerLists = await queryPeers(Encoding.UTF8.GetBytes(only), context.Aborted);
+        var proxies = ConnectedProxyResponse.Of(discovery, only)
+            .Concat(peerLists.SelectMany(ConnectedProxyResponse.FromJson))
+            .Where(proxy => Sees(context, proxy, withVersions: only.Length > 0))
+            .OrderBy(proxy => proxy.ProxyId, StringComparer.Ordinal)
+            .ToList();
+        await context.JsonAsync(proxies, MeshJson.Default.IReadOnlyListProxyConnection);
     }
 
-    /// <summary>Resources name other services: they are for those who may read the whole namespace, or open that stream.</summary>
-    private static bool Sees(ApiContext context, string node, string service, bool resources) =>
-        context.Sees.Node(node) && context.Sees.Service(service)
-        && (!resources || context.Sees.WholeNamespace(QualifiedName.NamespaceOf(service))
-            || context.Sees.Note(context.Access.Allows(AclResource.Service, AclAccess.Write, service)));
-
-    private static IEnumerable<JsonElement> Elements(ReadOnlyMemory<byte> list)
+    private static bool Sees(ApiContext context, ProxyConnection proxy, bool withVersions)
     {
-        var reader = new Utf8JsonReader(list.Span);
-        return JsonElement.ParseValue(ref reader).EnumerateArray();
+        if (!context.Sees.Node(proxy.Node) || !context.Sees.Service(proxy.Service))
+            return false;
+        if (!withVersions)
+            return true;
+
+        // Resources name other services: they are for those who may read the whole namespace, or open that stream.
+        return context.Sees.WholeNamespace(QualifiedName.NamespaceOf(proxy.Service))
+            || context.Sees.Note(context.Access.Allows(AclResource.Service, AclAccess.Write, proxy.Service));
     }
 }

@@ -28,7 +28,8 @@ internal static class ProxiesModule
         server.Parts.Metrics.IncludeMeters(DiscoveryMeter.Name);
         server.Map(new MeshEndpoints(discovery, (id, c) => server.CallPeersAsync(PeerCallKind.ListProxies, id, c)));
         server.PeerCalls.Add(
-            PeerCallKind.ListProxies, id => ConnectedProxyResponse.ToJson(discovery, Encoding.UTF8.GetString(id.Span)).ToArray());
+            PeerCallKind.ListProxies,
+            id => ConnectedProxyResponse.ToJson(ConnectedProxyResponse.Of(discovery, Encoding.UTF8.GetString(id.Span))));
         return discovery;
     }
 }

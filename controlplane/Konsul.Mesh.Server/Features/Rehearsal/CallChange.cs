@@ -1,5 +1,4 @@
-using System.Text.Json;
-using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts.Rehearsal;
 using Konsul.Mesh.Server.Features.Traffic;
 
 namespace Konsul.Mesh.Server.Features.Rehearsal;
@@ -14,27 +13,35 @@ internal sealed record CallChange(ObservedCall Call, bool? Before, bool? After, 
 {
     public long Count => Call.Allowed + Call.Denied;
 
-    public string Effect => MayDeny ? After == false ? "deny" : "may-deny" : (Before, After) == (false, true) ? "allow" : "may-allow";
-
-    public static void Write(Utf8JsonWriter writer, CallChange change)
+    public string Effect => (MayDeny, Before, After) switch
     {
-        var call = change.Call;
-        writer.WriteStartObject();
-        writer.WriteString("Source", call.Source);
-        writer.WriteString("Destination", call.Destination);
-        writer.WriteString("Protocol", call.Protocol.ToString().ToLowerInvariant());
-        writer.WriteString("Method", call.Method);
-        writer.WriteString("Path", call.Path);
-        writer.WriteBoolean("PathIsPrefix", call.IsPrefix && call.Path.Length > 0);
-        writer.WriteNumber("Count"u8, change.Count);
-        writer.WriteTime("FirstSeen", call.FirstSeen);
-        writer.WriteTime("LastSeen", call.LastSeen);
-        writer.WriteString("Before"u8, Word(change.Before));
-        writer.WriteString("After"u8, Word(change.After));
-        writer.WriteString("Effect"u8, change.Effect);
-        writer.WriteString("Reason"u8, change.Reason);
-        writer.WriteEndObject();
-    }
+        (MayDeny: true, _, After: false) => CallEffect.Deny,
+        (MayDeny: true, _, _) => CallEffect.MayDeny,
+        (MayDeny: false, Before: false, After: true) => CallEffect.Allow,
+        _ => CallEffect.MayAllow,
+    };
 
-    private static string Word(bool? verdict) => verdict switch { true => "allow", false => "deny", null => "undetermined" };
+    public ChangedCalls ToChangedCalls() => new()
+    {
+        Source = Call.Source,
+        Destination = Call.Destination,
+        Protocol = ProtocolNames.Of(Call.Protocol),
+        Method = Call.Method,
+        Path = Call.Path,
+        PathIsPrefix = Call.IsPrefix && Call.Path.Length > 0,
+        Count = Count,
+        FirstSeen = Call.FirstSeen,
+        LastSeen = Call.LastSeen,
+        Before = VerdictOf(Before),
+        After = VerdictOf(After),
+        Effect = Effect,
+        Reason = Reason,
+    };
+
+    private static string VerdictOf(bool? isAllowed) => isAllowed switch
+    {
+        true => CallVerdict.Allow,
+        false => CallVerdict.Deny,
+        null => CallVerdict.Undetermined,
+    };
 }

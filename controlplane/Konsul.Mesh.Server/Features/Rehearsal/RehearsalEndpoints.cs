@@ -1,8 +1,11 @@
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
-using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Rehearsal;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
@@ -21,8 +24,8 @@ internal sealed class RehearsalEndpoints(
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/mesh/intentions/rehearse") { MaxBody = 16 << 20, AllNamespaces = true }.Post(RouteRule.Handler, RehearseAsync),
-        new ApiRoute("/v1/mesh/intentions/suggest") { AllNamespaces = true }.Get(RouteRule.Handler, SuggestAsync),
+        new ApiRoute(RehearsalRoutes.Rehearse.Path) { MaxBody = 16 << 20, AllNamespaces = true }.Post(RouteRule.Handler, RehearseAsync),
+        new ApiRoute(RehearsalRoutes.Suggest.Path) { AllNamespaces = true }.Get(RouteRule.Handler, SuggestAsync),
     ];
 
     private async Task RehearseAsync(ApiContext context)
@@ -33,7 +36,8 @@ internal sealed class RehearsalEndpoints(
         var proposal = Proposal.Read((await context.BodyAsync()).Span, context);
         if (proposal.Entries.Any(EntryNamespaces.AreUsedBy))
             await state.Features.RequireAsync(ServerFeatures.Namespaces, context.Aborted);
-        var (view, notes) = (await queries.ViewAsync(context), new List<string>());
+        var view = await queries.ViewAsync(context);
+        var notes = new List<string>();
         var before = new MeshPolicy(view, defaultAction == IntentionAction.Allow);
         var after = new MeshPolicy(proposal.ApplyTo(view, notes), proposal.DefaultAllow ?? before.DefaultAllow);
 
@@ -52,18 +56,16 @@ internal sealed class RehearsalEndpoints(
         notes.AddRange(observed.Plaintext.Where(comparison.Affects).Select(Observation.PlaintextNote));
 
         var total = observed.Calls.Values.Append(observed.Passthrough).Sum(d => d.Sum(c => c.Allowed + c.Denied));
-        await context.JsonAsync(w =>
+        var report = new RehearsalReport
         {
-            w.WriteStartObject();
-            window.Write(w);
-            w.WriteNumber("Observed", total);
-            w.WriteNumber("Unchanged", total - changes.Sum(c => c.Count));
-            w.WriteNumber("Denied", changes.Count(c => c.MayDeny));
-            w.WritePropertyName("Changes");
-            w.WriteList(changes, CallChange.Write);
-            w.WriteStrings("Notes", notes);
-            w.WriteEndObject();
-        });
+            Window = window.ToObservedWindow(),
+            Observed = total,
+            Unchanged = total - changes.Sum(change => change.Count),
+            Denied = changes.Count(change => change.MayDeny),
+            Changes = [.. changes.Select(change => change.ToChangedCalls())],
+            Notes = notes,
+        };
+        await context.JsonAsync(report, MeshJson.Default.RehearsalReport);
     }
 
     private async Task SuggestAsync(ApiContext context)
@@ -100,31 +102,27 @@ internal sealed class RehearsalEndpoints(
         window = window.About(service => MayEnforce(view, service, IsRequested) || IsCaller(service));
         window = WithGaps(window, context, isFiltered, PassthroughGaps(context, IsCaller));
 
-        await context.JsonAsync(w =>
+        var response = new IntentionSuggestions
         {
-            w.WriteStartObject();
-            window.Write(w);
-            if (isEgress) w.WriteBoolean("Egress", true);
-            w.WritePropertyName("Entries");
-            w.WriteList(suggestion.Entries, static (writer, json) => writer.WriteRawValue(json, skipInputValidation: true));
-            w.WritePropertyName("Skipped");
-            w.WriteList(suggestion.Skipped, static (writer, skipped) =>
-            {
-                writer.WriteStartObject();
-                writer.WriteString("Source", skipped.Source);
-                writer.WriteString("Destination", skipped.Destination);
-                writer.WriteString("Reason", skipped.Reason);
-                writer.WriteEndObject();
-            });
-            w.WriteStrings("Notes", suggestion.Notes);
-            w.WriteEndObject();
-        });
+            Window = window.ToObservedWindow(),
+            Egress = isEgress,
+            Entries = suggestion.Entries.ConvertAll(json => JsonNode.Parse(json)!.AsObject()),
+            Skipped = suggestion.Skipped.ConvertAll(
+                skipped => new SkippedCaller { Source = skipped.Source, Destination = skipped.Destination, Reason = skipped.Reason }),
+            Notes = [.. suggestion.Notes],
+        };
+        await context.JsonAsync(response, MeshJson.Default.IntentionSuggestions);
 
         bool IsCaller(string service) => isEgress && context.Includes(QualifiedName.NamespaceOf(service));
 
-        bool IsRequested(string destination) => !isEgress && (only is null
-            ? context.Includes(QualifiedName.NamespaceOf(destination))
-            : destination == only || identities.Contains(destination));
+        bool IsRequested(string destination)
+        {
+            if (isEgress)
+                return false;
+            if (only is null)
+                return context.Includes(QualifiedName.NamespaceOf(destination));
+            return destination == only || identities.Contains(destination);
+        }
     }
 
     /// <summary>Whether a service's proxies may enforce the intentions of one of some destinations.</summary>
@@ -149,32 +147,46 @@ internal sealed class RehearsalEndpoints(
         let isHidden = !context.Sees.Service(proxy.Service)
         where isHidden || proxy.Status.Version.StartsWith("0.1.", StringComparison.Ordinal)
         select isHidden
-            ? new Gap(TrafficGap.Forbidden, "", "Passthrough traffic of services that this token may not read is left out")
-            : new Gap(TrafficGap.NotReporting, proxy.Service, $"A proxy of {proxy.Service} is too old to report passthrough traffic"))
+            ? new Gap(GapKind.Forbidden, "", "Passthrough traffic of services that this token may not read is left out")
+            : new Gap(GapKind.NotReporting, proxy.Service, $"A proxy of {proxy.Service} is too old to report passthrough traffic"))
         .Distinct();
 
-    private static IEnumerable<Gap> Unjudged(
-        Proposal proposal, PolicyComparison comparison, EgressComparison egress, Observation observed) =>
-    [
-        .. observed.Calls.Count + observed.Passthrough.Count == 0
-            ? [new Gap("no-calls", "", "No calls were observed")]
-            : proposal.Destinations.Where(d => Intention.IsWildcard(d)
-                    ? !observed.Calls.Keys.Any(service => Intention.Covers(d, service))
-                    : !observed.Calls.ContainsKey(d) && comparison.Restricts(d) && !egress.Reaches(d))
-                .Select(d => new Gap("no-calls", d, $"No calls to {d} were observed")),
-        .. proposal.Entries
-            .Where(e => e is not (ServiceIntentions or ServiceDefaults or ProxyDefaults or JwtProvider)
-                && comparison.Modifies(e.Kind, e.Name) && !egress.Predicts(e))
-            .Select(e => new Gap("not-rehearsed", e.Name, $"{e.Kind} {e.Name} is valid, but its effect on traffic is not predicted")),
-    ];
+    /// <summary>The parts of a proposal about which the observed calls say nothing.</summary>
+    private static IEnumerable<Gap> Unjudged(Proposal proposal, PolicyComparison comparison, EgressComparison egress, Observation observed)
+    {
+        if (observed.Calls.Count + observed.Passthrough.Count == 0)
+        {
+            yield return new Gap(GapKind.NoCalls, "", "No calls were observed");
+        }
+        else
+        {
+            foreach (var destination in proposal.Destinations.Where(LacksCalls))
+                yield return new Gap(GapKind.NoCalls, destination, $"No calls to {destination} were observed");
+        }
+
+        foreach (var entry in proposal.Entries.Where(IsUnpredicted))
+        {
+            var message = $"{entry.Kind} {entry.Name} is valid, but its effect on traffic is not predicted";
+            yield return new Gap(GapKind.NotRehearsed, entry.Name, message);
+        }
+
+        bool LacksCalls(string destination) => Intention.IsWildcard(destination)
+            ? !observed.Calls.Keys.Any(service => Intention.Covers(destination, service))
+            : !observed.Calls.ContainsKey(destination) && comparison.Restricts(destination) && !egress.Reaches(destination);
+
+        bool IsUnpredicted(ConfigEntry entry) =>
+            entry is not (ServiceIntentions or ServiceDefaults or ProxyDefaults or JwtProvider)
+            && comparison.Modifies(entry.Kind, entry.Name)
+            && !egress.Predicts(entry);
+    }
 
     private TrafficWindow WithGaps(TrafficWindow window, ApiContext context, bool isFiltered, IEnumerable<Gap> gaps)
     {
         if (isFiltered)
             gaps = gaps.Append(
-                new Gap(TrafficGap.Forbidden, "", "Calls to services whose intentions this token may not read are left out"));
+                new Gap(GapKind.Forbidden, "", "Calls to services whose intentions this token may not read are left out"));
         var remote = (settings.Remote?.Names ?? []).Where(settings.IsRemoteDatacenter).Order(StringComparer.Ordinal).Select(dc => new Gap(
-            "other-datacenter", dc, $"Intentions also apply in the datacenter {dc}, whose servers keep its traffic"));
+            GapKind.OtherDatacenter, dc, $"Intentions also apply in the datacenter {dc}, whose servers keep its traffic"));
         var visible = window.VisibleTo(context.Sees);
         var added = gaps.Concat(remote).Select(g => new TrafficGap(g.Kind, g.Subject, window.From, window.To, g.Message));
         return visible with { Gaps = [.. visible.Gaps, .. added] };

@@ -1,8 +1,9 @@
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json.Nodes;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Secrets;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
@@ -18,7 +19,8 @@ namespace Konsul.Mesh.Server.Features.Secrets;
 internal sealed class DeliveryEndpoints(
     SecretStore store, BlockingQueries queries, SecretGuard guard, Func<X509Certificate2, SpiffeId?> identify) : IEndpoints
 {
-    public IEnumerable<ApiRoute> Routes => [new ApiRoute("/v1/mesh/secrets") { LocalOnly = true }.Get(RouteRule.Own, DeliverAsync)];
+    public IEnumerable<ApiRoute> Routes =>
+        [new ApiRoute(SecretRoutes.Deliver.Path) { LocalOnly = true }.Get(RouteRule.Own, DeliverAsync)];
 
     private async Task DeliverAsync(ApiContext context)
     {
@@ -27,25 +29,26 @@ internal sealed class DeliveryEndpoints(
             throw new ApiException(403, "Secret delivery requires a service's mesh certificate");
         context.Access.Require(AclResource.Service, AclAccess.Write, id.QualifiedService!);
 
-        var (table, own) = (SecretStore.Metadata, $"services/{id.Namespace}/{id.Service}/");
+        var table = SecretStore.Metadata;
+        var own = $"services/{id.Namespace}/{id.Service}/";
         var prefixes = context.Query.Values("prefix").ToList();
 
         // Most tokens have no secret rule. Their sidecars then sleep through changes to other services' secrets.
         var folder = context.Access.IsChecked && context.Caller.Authorizer.AllowsAny(AclResource.Secret, AclAccess.Read) ? "" : own;
         var view = await queries.ReadAsync<StateView>(context, [Topic.KvPrefix(table.KeyOf(folder))], Evaluate);
 
-        var secrets = new JsonArray();
+        var secrets = new List<DeliveredSecret>();
         foreach (var path in table.Ids(view, where: IsDelivered))
         {
             var metadata = table.Read(view, path)!;
             if (store.Read(view, path, metadata, metadata.Current) is not { } fields)
                 continue;
             context.AuditResource($"secret:{path}");
-            secrets.Add((JsonNode)new JsonObject { ["Path"] = path, ["Version"] = metadata.Current, ["Data"] = fields });
+            secrets.Add(new DeliveredSecret { Path = path, Version = metadata.Current, Data = fields });
         }
 
         context.Http.Response.Headers.CacheControl = "no-store";
-        await context.JsonAsync(writer => secrets.WriteTo(writer));
+        await context.JsonAsync(secrets, MeshJson.Default.IReadOnlyListDeliveredSecret);
 
         bool IsDelivered(string path) =>
             (prefixes.Count == 0 || prefixes.Exists(prefix => path.StartsWith(prefix, StringComparison.Ordinal)))

@@ -1,9 +1,8 @@
 using System.Globalization;
-using System.Text.Json;
 using Grpc.Core;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
@@ -29,7 +28,7 @@ internal sealed class BreakdownQuery(ApiContext context, TrafficScope scope, Tra
 
     private bool HidesIdentities => Identities.Count < snapshot.Aliases.IdentitiesOf(_service).Count;
 
-    public (TrafficWindow Window, List<BreakdownLine> Lines) Run(TrafficStore store)
+    public TrafficBreakdown Run(TrafficStore store)
     {
         if (scope.To is { } to)
             throw TrafficQuery.Invalid("to", to, "does not apply to a breakdown, whose destination is the service");
@@ -44,25 +43,13 @@ internal sealed class BreakdownQuery(ApiContext context, TrafficScope scope, Tra
         var owners = edges.Select(s => s.Owner).Append("").ToHashSet();
         var missing = gaps.Where(g => owners.Contains(g.Subject)).Select(g => (g.Subject, g.FromMs, g.ToMs))
             .Concat(rows.Select(r => (r.Series.Owner, 0L, r.DiscardedUntil)));
-        return (
-            window with { Gaps = [.. window.Gaps, .. Describe(window, missing)] },
-            BreakdownLine.Summarize(lines.Where(l => !l.Stats.IsEmpty), _by == Dimension.Route));
-    }
-
-    public void Write(Utf8JsonWriter w, List<BreakdownLine> lines)
-    {
-        var nodes = lines.DistinctBy(l => (l.Name, l.Node)).CountBy(l => l.Name).ToDictionary();
-        w.WriteString("By", context.Query.Value("by"));
-        w.WriteObjects("Rows", lines, line =>
+        var windowWithGaps = window with { Gaps = [.. window.Gaps, .. Describe(window, missing)] };
+        return new TrafficBreakdown
         {
-            var key = nodes[line.Name] > 1 ? $"{line.Name} on {line.Node}" : line.Name;
-            w.WriteString("Key", line.Caller.Length > 0 ? $"{key} (at {line.Caller})" : key);
-            w.WriteString("Name", line.Name);
-            w.WriteString("Node", line.Node);
-            w.WriteString("Caller", line.Caller);
-            w.WriteNumber("ClientErrors", line.Stats.ClientErrors);
-            line.Stats.Write(w, knowsOpen: line.Caller.Length == 0 && (_by == Dimension.Instance || line.Stats.Requests == 0));
-        });
+            Window = windowWithGaps.ToObservedWindow(),
+            By = context.Query.Value("by"),
+            Rows = EntriesOf(BreakdownLine.Summarize(lines.Where(l => !l.Stats.IsEmpty), _by == Dimension.Route)),
+        };
     }
 
     private static string StatusName(string key) => key.Split(' ') switch
@@ -71,6 +58,27 @@ internal sealed class BreakdownQuery(ApiContext context, TrafficScope scope, Tra
         ["gRPC", var number] when int.TryParse(number, CultureInfo.InvariantCulture, out var code) => $"gRPC {(StatusCode)code}",
         _ => key,
     };
+
+    private List<BreakdownEntry> EntriesOf(List<BreakdownLine> lines)
+    {
+        // An instance ID is unique only on its node.
+        var nodesByName = lines.DistinctBy(line => (line.Name, line.Node)).CountBy(line => line.Name).ToDictionary();
+        return lines.ConvertAll(line =>
+        {
+            var uniqueName = nodesByName[line.Name] > 1 ? $"{line.Name} on {line.Node}" : line.Name;
+            var isOwn = line.Caller.Length == 0;
+            var knowsOpen = isOwn && (_by == Dimension.Instance || line.Stats.Requests == 0);
+            return new BreakdownEntry
+            {
+                Key = isOwn ? uniqueName : $"{uniqueName} (at {line.Caller})",
+                Name = line.Name,
+                Node = line.Node,
+                Caller = line.Caller,
+                ClientErrors = line.Stats.ClientErrors,
+                Stats = line.Stats.ToCallStats(knowsOpen),
+            };
+        });
+    }
 
     private void Authorize()
     {
@@ -135,12 +143,12 @@ internal sealed class BreakdownQuery(ApiContext context, TrafficScope scope, Tra
         var start = window.From.ToUnixTimeMilliseconds();
         var subjects = missing.Where(m => m.To > start).GroupBy(m => context.Sees.Service(m.Subject) ? m.Subject : "");
         var gaps = subjects.Select(g => new TrafficGap(
-            TrafficGap.NoBreakdown, g.Key, DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(start, g.Min(m => m.From))),
+            GapKind.NoBreakdown, g.Key, DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(start, g.Min(m => m.From))),
             DateTimeOffset.FromUnixTimeMilliseconds(g.Max(m => m.To)),
             $"Some calls{(g.Key.Length > 0 ? $" that {g.Key} reported" : "")} may be in no row: a proxy or server ran an older version, "
                 + "or --traffic-memory-mib is too low")).ToList();
         if (HidesIdentities)
-            gaps.Add(new(TrafficGap.Forbidden, "", window.From, window.To, "Pods whose identity this token may not read are left out"));
+            gaps.Add(new(GapKind.Forbidden, "", window.From, window.To, "Pods whose identity this token may not read are left out"));
         return gaps;
     }
 }

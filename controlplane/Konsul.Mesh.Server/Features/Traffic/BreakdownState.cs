@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Traffic;
 using Konsul.Mesh.Wire.V1;
@@ -124,7 +125,7 @@ internal sealed class BreakdownState(long capacity, EdgeSeries.Scratch scratch)
     /// <summary>The heap size of a row without its records, with its entries in the table and the limiter.</summary>
     private static int BytesOf(string name) => 176 + (2 * name.Length) + (32 * name.AsSpan().Count('/'));
 
-    private void AddGap(string service, long from, long to) => Gaps.Add(TrafficGap.NoBreakdown, service, from, to);
+    private void AddGap(string service, long from, long to) => Gaps.Add(GapKind.NoBreakdown, service, from, to);
 
     private EdgeSeries? Find(TableKey key, string name, bool isFailing, long baseMs)
     {

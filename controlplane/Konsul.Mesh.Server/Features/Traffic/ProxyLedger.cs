@@ -1,3 +1,4 @@
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State.Catalog;
@@ -63,7 +64,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         var end = entry.ReceivedMs - interval.AgeMs;
         var start = end - interval.DurationMs;
         if (interval.Sequence == 1 && awaited > 0 && start > awaited + JitterMs)
-            gaps.Add(TrafficGap.MissingReports, proxy.Service, awaited, start);
+            gaps.Add(GapKind.MissingReports, proxy.Service, awaited, start);
         var run = RunOf(proxy, interval, start);
         if (interval.Sequence > run.Highest)
         {
@@ -81,7 +82,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         run.StartMs = Math.Min(run.StartMs, start);
         if (run.Missing.Count > MaxMissing)
         {
-            gaps.Add(TrafficGap.MissingReports, proxy.Service, run.Missing[0].FromMs, run.Missing[0].ToMs);
+            gaps.Add(GapKind.MissingReports, proxy.Service, run.Missing[0].FromMs, run.Missing[0].ToMs);
             run.Missing.RemoveAt(0);
         }
 
@@ -137,7 +138,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
                 continue;
             var silentSince = SilentSince(proxy, catalog, now);
             if (silentSince is { } since)
-                open(TrafficGap.NotReporting, proxy.Service, since, now);
+                open(GapKind.NotReporting, proxy.Service, since, now);
             var (registered, silent) = counts.GetValueOrDefault(proxy.Service);
             counts[proxy.Service] = (registered + 1, silent + (silentSince is null ? 0 : 1));
         }
@@ -225,20 +226,20 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         foreach (var run in proxy.Runs)
             FindMissing(proxy, run, now, add);
         if (proxy is { AwaitedSinceMs: > 0, DeregisteredMs: > 0 } && now - proxy.AwaitedSinceMs > _silence)
-            add(TrafficGap.MissingReports, proxy.Service, proxy.AwaitedSinceMs, Math.Max(proxy.AwaitedSinceMs, proxy.DeregisteredMs));
+            add(GapKind.MissingReports, proxy.Service, proxy.AwaitedSinceMs, Math.Max(proxy.AwaitedSinceMs, proxy.DeregisteredMs));
     }
 
     /// <summary>A process that fell silent may have served traffic until it was replaced or deregistered.</summary>
     private void FindMissing(TrackedProxy proxy, TrackedRun run, long now, Action<string, string, long, long> add)
     {
         foreach (var missing in run.Missing)
-            add(TrafficGap.MissingReports, proxy.Service, missing.FromMs, missing.ToMs);
+            add(GapKind.MissingReports, proxy.Service, missing.FromMs, missing.ToMs);
         if (run.Ended || IsLive(run, now))
             return;
         var replaced = proxy.Runs.Where(r => r.StartMs > run.StartMs).Min(r => (long?)r.StartMs) ?? proxy.DeregisteredMs;
         var nextReport = run.EndMs + (long)settings.ReportInterval.TotalMilliseconds;
         if (replaced > 0)
-            add(TrafficGap.MissingReports, proxy.Service, run.EndMs, Math.Max(replaced, nextReport));
+            add(GapKind.MissingReports, proxy.Service, run.EndMs, Math.Max(replaced, nextReport));
     }
 
     /// <summary>Null if a registered proxy reports, or has exited with a last report and nothing has taken its place.</summary>
@@ -258,7 +259,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
             proxy.UnreportedSinceMs = unreported > 0 ? unreported : now;
         var overdue = healthy && now - proxy.UnreportedSinceMs > _silence;
         if (overdue)
-            gaps.Add(TrafficGap.NotReporting, proxy.Service, proxy.UnreportedSinceMs, now);
+            gaps.Add(GapKind.NotReporting, proxy.Service, proxy.UnreportedSinceMs, now);
         return last is null ? proxy.FirstSeenMs : overdue || proxy.AwaitedSinceMs > 0 ? last.EndMs : null;
     }
 }

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 
@@ -26,7 +27,7 @@ internal sealed class ProxylessServers
     public void AddGaps(GapSet gaps, long now)
     {
         foreach (var (service, since) in _servers.Values)
-            gaps.Add(TrafficGap.Proxyless, service, since, now);
+            gaps.Add(GapKind.Proxyless, service, since, now);
     }
 
     /// <summary>A pod has a proxy record for each Service that selects it, and intentions apply to the identity behind those.</summary>

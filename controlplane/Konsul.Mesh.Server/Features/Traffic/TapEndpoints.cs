@@ -3,10 +3,14 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
@@ -28,7 +32,7 @@ internal sealed class TapEndpoints(
     private static readonly TimeSpan UnservedFor = TimeSpan.FromSeconds(15);
 
     public IEnumerable<ApiRoute> Routes =>
-        [new ApiRoute("/v1/mesh/tap") { Namespaced = true }.Get(Api.Http.RouteRule.Handler, TapAsync)];
+        [new ApiRoute(TrafficRoutes.Tap.Path) { Namespaced = true }.Get(Api.Http.RouteRule.Handler, TapAsync)];
 
     private static TapRequest Parse(ApiContext context)
     {
@@ -54,45 +58,34 @@ internal sealed class TapEndpoints(
         $"No proxy of \"{service}\" can serve a tap: none is connected, or they run an older version or have reporting turned off, "
         + "or the service is proxyless";
 
-    private static void WriteLine(PipeWriter body, Action<Utf8JsonWriter> members)
+    private static void WriteLine<T>(PipeWriter body, T line, JsonTypeInfo<T> type)
     {
         using (var writer = new Utf8JsonWriter(body, JsonOutput.Compact))
-        {
-            writer.WriteStartObject();
-            members(writer);
-            writer.WriteEndObject();
-        }
-
+            JsonSerializer.Serialize(writer, line, type);
         body.Write("\n"u8);
     }
 
-    private static void Write(Utf8JsonWriter w, string proxy, TapEvent e)
+    private static TappedRequest Describe(string proxy, TapEvent sample) => new()
     {
-        w.WriteTime("Time", DateTimeOffset.FromUnixTimeMilliseconds(e.StartedAtMs));
-        w.WriteString("Proxy", proxy);
-        w.WriteString("Direction", e.Inbound ? "inbound" : "outbound");
-        w.WriteString("Source", e.Source);
-        w.WriteString("Destination", e.Destination);
-        w.WriteString("Protocol", e.Protocol.ToString().ToLowerInvariant());
-        w.WriteString("Method", e.Method);
-        w.WriteString("Path", e.Path);
-        w.WriteNumber("Status", e.Status);
-        if (e.HasGrpcStatus)
-            w.WriteNumber("GrpcStatus", e.GrpcStatus);
-        else
-            w.WriteNull("GrpcStatus");
-        w.WriteString("Flag", e.Flag);
-        w.WriteNumber("DurationMs", e.DurationUs / 1000d);
-        w.WriteNumber("RequestBytes", e.RequestBytes);
-        w.WriteNumber("ResponseBytes", e.ResponseBytes);
-        w.WriteString("Upstream", e.Upstream);
-        w.WriteString("TraceID", e.TraceId);
-        w.WriteStartObject("Headers");
-        foreach (var (name, value) in e.Headers.OrderBy(h => h.Key, StringComparer.Ordinal))
-            w.WriteString(name, value);
-        w.WriteEndObject();
-        w.WriteNumber("Skipped", e.Skipped);
-    }
+        Time = DateTimeOffset.FromUnixTimeMilliseconds(sample.StartedAtMs),
+        Proxy = proxy,
+        Direction = sample.Inbound ? TapDirection.Inbound : TapDirection.Outbound,
+        Source = sample.Source,
+        Destination = sample.Destination,
+        Protocol = sample.Protocol.ToString().ToLowerInvariant(),
+        Method = sample.Method,
+        Path = sample.Path,
+        Status = sample.Status,
+        GrpcStatus = sample.HasGrpcStatus ? sample.GrpcStatus : null,
+        Flag = sample.Flag,
+        DurationMs = sample.DurationUs / 1000d,
+        RequestBytes = sample.RequestBytes,
+        ResponseBytes = sample.ResponseBytes,
+        Upstream = sample.Upstream,
+        TraceId = sample.TraceId,
+        Headers = new SortedDictionary<string, string>(sample.Headers, StringComparer.Ordinal),
+        Skipped = sample.Skipped,
+    };
 
     private async Task TapAsync(ApiContext context)
     {
@@ -124,8 +117,8 @@ internal sealed class TapEndpoints(
 
             polling = KeepPollingAsync(tap, proxies, stop.Token);
             (context.Blocked, context.Http.Response.ContentType) = (true, "application/x-ndjson");
-            var error = await StreamAsync(context, tap, IsServed, stop.Token);
-            WriteLine(context.Http.Response.BodyWriter, w => w.WriteString("Error", error));
+            var end = await StreamAsync(context, tap, IsServed, stop.Token);
+            WriteLine(context.Http.Response.BodyWriter, end, MeshJson.Default.TapEnd);
         }
         finally
         {
@@ -136,7 +129,7 @@ internal sealed class TapEndpoints(
     }
 
     /// <returns>Why the tap ended.</returns>
-    private async Task<string> StreamAsync(ApiContext context, Tap tap, Func<bool> isServed, CancellationToken stop)
+    private async Task<TapEnd> StreamAsync(ApiContext context, Tap tap, Func<bool> isServed, CancellationToken stop)
     {
         var body = context.Http.Response.BodyWriter;
         Task arrived = Task.CompletedTask, keepalive = Task.CompletedTask;
@@ -146,7 +139,7 @@ internal sealed class TapEndpoints(
             {
                 context.Access.Renew();
                 for (var i = 0; i < Tap.QueueLength && tap.Events.TryRead(out var next); i++)
-                    WriteLine(body, w => Write(w, next.ProxyId, next.Event));
+                    WriteLine(body, Describe(next.ProxyId, next.Event), MeshJson.Default.TappedRequest);
                 if (keepalive.IsCompleted)
                 {
                     body.Write("\n"u8);
@@ -160,15 +153,15 @@ internal sealed class TapEndpoints(
                 stop.ThrowIfCancellationRequested();
             }
 
-            return Unserved(tap.Service);
+            return new TapEnd { Error = Unserved(tap.Service), Code = ApiErrorCode.Unavailable };
         }
         catch (ApiException e)
         {
-            return e.Message;
+            return new TapEnd { Error = e.Message, Code = ApiErrorCode.ForStatus(e.Status) };
         }
         catch (OperationCanceledException) when (!context.Aborted.IsCancellationRequested)
         {
-            return "The server is shutting down";
+            return new TapEnd { Error = "The server is shutting down", Code = ApiErrorCode.Unavailable };
         }
     }
 

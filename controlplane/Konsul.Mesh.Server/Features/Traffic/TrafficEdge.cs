@@ -1,3 +1,4 @@
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Egress;
 
@@ -18,4 +19,16 @@ internal sealed record TrafficEdge(
     public bool IsPassthrough => ExternalHost.IsAuthority(Destination);
 
     public bool MutualTls => Source.Length > 0 && !IsPassthrough;
+
+    public EdgeTraffic ToEdgeTraffic() => new()
+    {
+        Source = Source,
+        SourceDatacenter = SourceDatacenter,
+        Destination = Destination,
+        Datacenter = Datacenter,
+        Subset = Subset,
+        Protocol = ProtocolNames.Of(Protocol),
+        MutualTls = MutualTls,
+        Stats = Stats.ToCallStats(),
+    };
 }

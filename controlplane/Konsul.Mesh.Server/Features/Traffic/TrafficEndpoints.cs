@@ -1,7 +1,7 @@
-using System.Text.Json;
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Acl;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
@@ -11,24 +11,36 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
 {
     private static readonly StringComparer Ordinal = StringComparer.Ordinal;
 
-    private Tuple<(ulong, ulong), Dictionary<string, CatalogService>>? _catalog;
+    private CachedCatalog? _catalog;
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/mesh/traffic/services") { AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
-        new ApiRoute("/v1/mesh/traffic/edges") { AllNamespaces = true }.Get(RouteRule.Filtered, EdgesAsync),
-        new ApiRoute("/v1/mesh/traffic/series") { AllNamespaces = true }.Get(RouteRule.Filtered, SeriesAsync),
-        new ApiRoute("/v1/mesh/traffic/map") { AllNamespaces = true }.Get(RouteRule.Filtered, MapAsync),
-        new ApiRoute("/v1/mesh/traffic/breakdown") { Namespaced = true }.Get(RouteRule.Handler, BreakdownAsync),
+        new ApiRoute(TrafficRoutes.Services.Path) { AllNamespaces = true }.Get(RouteRule.Filtered, ServicesAsync),
+        new ApiRoute(TrafficRoutes.Edges.Path) { AllNamespaces = true }.Get(RouteRule.Filtered, EdgesAsync),
+        new ApiRoute(TrafficRoutes.Series.Path) { AllNamespaces = true }.Get(RouteRule.Filtered, SeriesAsync),
+        new ApiRoute(TrafficRoutes.Map.Path) { AllNamespaces = true }.Get(RouteRule.Filtered, MapAsync),
+        new ApiRoute(TrafficRoutes.Breakdown.Path) { Namespaced = true }.Get(RouteRule.Handler, BreakdownAsync),
     ];
 
-    private static Task RespondAsync(ApiContext context, TrafficWindow window, Action<Utf8JsonWriter> members) => context.JsonAsync(w =>
+    private static ServiceTraffic Summarize(string name, CatalogService service, IEnumerable<TrafficEdge> edges)
     {
-        w.WriteStartObject();
-        window.Write(w);
-        members(w);
-        w.WriteEndObject();
-    });
+        var subsets = edges.GroupBy(edge => (edge.Subset, edge.Datacenter))
+            .Select(calls => new SubsetTraffic
+            {
+                Subset = calls.Key.Subset,
+                Datacenter = calls.Key.Datacenter,
+                Stats = TrafficStats.Sum(calls).ToCallStats(),
+            });
+        return new ServiceTraffic
+        {
+            Name = name,
+            Instances = service.Instances,
+            Healthy = service.Healthy,
+            Meshed = service.Meshed,
+            Stats = TrafficStats.Sum(edges).ToCallStats(),
+            Subsets = [.. subsets.OrderBy(subset => subset.Subset, Ordinal).ThenBy(subset => subset.Datacenter, Ordinal)],
+        };
+    }
 
     /// <summary>The traffic to each service; with <c>to</c> alone, the traffic from each of its callers.</summary>
     private Task ServicesAsync(ApiContext context)
@@ -36,64 +48,52 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
         var scope = Scope(context);
         if (scope.Service is not null)
             context.Access.Require(AclResource.Service, AclAccess.Read, scope.Service);
-        var snapshot = Snapshot(context, 1);
+        var snapshot = Snapshot(context, defaultMinutes: 1);
         var window = scope.Window(snapshot);
-        Func<string, string, string> row = scope.To is null ? (_, destination) => destination : (source, _) => source;
-        bool Includes(string s, string d) => scope.Includes(s, d) && scope.Lists(row(s, d)) && (scope.Service ?? row(s, d)) == row(s, d);
-        var edges = snapshot.Edges(Includes, scope.ReporterOf);
+        var listsCallers = scope.To is not null;
 
         // A caller's row shows its edge, with the requests that never arrived.
-        var shown = scope.To is null
-            ? snapshot.EdgesByEitherName(Includes, scope.ReporterOf)
-            : snapshot.Edges(Includes, scope.EdgeReporterOf);
-        var rows = shown.ToLookup(e => row(e.Source, e.Destination));
-        return RespondAsync(context, window, w =>
+        var shown = listsCallers ? snapshot.Edges(Includes, scope.EdgeReporterOf) : snapshot.EdgesByEitherName(Includes, scope.ReporterOf);
+        var edgesByRow = shown.ToLookup(edge => RowOf(edge.Source, edge.Destination));
+        var names = scope.Listed.Union(edgesByRow.Select(row => row.Key)).Order(Ordinal);
+        var report = new ServiceTrafficReport
         {
-            TrafficStats.Sum(edges).Write(w, "Total");
-            w.WriteObjects("Services", scope.Listed.Union(rows.Select(r => r.Key)).Order(Ordinal), name =>
-            {
-                var service = scope.Describe(name);
-                w.WriteString("Name", name);
-                w.WriteNumber("Instances", service.Instances);
-                w.WriteNumber("Healthy", service.Healthy);
-                w.WriteNumber("Meshed", service.Meshed);
-                TrafficStats.Sum(rows[name]).Write(w);
-                var subsets = rows[name].GroupBy(e => (e.Subset, e.Datacenter));
-                w.WriteObjects("Subsets", subsets.OrderBy(s => s.Key.Subset, Ordinal).ThenBy(s => s.Key.Datacenter, Ordinal), subset =>
-                {
-                    w.WriteString("Subset", subset.Key.Subset);
-                    w.WriteString("Datacenter", subset.Key.Datacenter);
-                    TrafficStats.Sum(subset).Write(w);
-                });
-            });
-        });
+            Window = window.ToObservedWindow(),
+            Total = TrafficStats.Sum(snapshot.Edges(Includes, scope.ReporterOf)).ToCallStats(),
+            Services = [.. names.Select(name => Summarize(name, scope.Describe(name), edgesByRow[name]))],
+        };
+        return context.JsonAsync(report, MeshJson.Default.ServiceTrafficReport);
+
+        string RowOf(string source, string destination) => listsCallers ? source : destination;
+
+        bool Includes(string source, string destination)
+        {
+            var row = RowOf(source, destination);
+            return scope.Includes(source, destination) && scope.Lists(row) && (scope.Service is null || scope.Service == row);
+        }
     }
 
     private Task EdgesAsync(ApiContext context)
     {
-        var (scope, snapshot) = (Scope(context), Snapshot(context, 1));
+        var scope = Scope(context);
+        var snapshot = Snapshot(context, defaultMinutes: 1);
         var window = scope.Window(snapshot);
-        var edges = snapshot.Edges(scope.Includes, scope.EdgeReporterOf).OrderBy(e => e.Source, Ordinal)
-            .ThenBy(e => e.Destination, Ordinal)
-            .ThenBy(e => e.Subset, Ordinal).ThenBy(e => e.Datacenter, Ordinal).ThenBy(e => e.SourceDatacenter, Ordinal)
-            .ThenBy(e => e.Protocol);
-        return RespondAsync(context, window, w => w.WriteObjects("Edges", edges, edge =>
-        {
-            w.WriteString("Source", edge.Source);
-            w.WriteString("SourceDatacenter", edge.SourceDatacenter);
-            w.WriteString("Destination", edge.Destination);
-            w.WriteString("Datacenter", edge.Datacenter);
-            w.WriteString("Subset", edge.Subset);
-            w.WriteString("Protocol", edge.Protocol.ToString().ToLowerInvariant());
-            w.WriteBoolean("MutualTLS", edge.MutualTls);
-            edge.Stats.Write(w);
-        }));
+        var edges = snapshot.Edges(scope.Includes, scope.EdgeReporterOf)
+            .OrderBy(edge => edge.Source, Ordinal)
+            .ThenBy(edge => edge.Destination, Ordinal)
+            .ThenBy(edge => edge.Subset, Ordinal)
+            .ThenBy(edge => edge.Datacenter, Ordinal)
+            .ThenBy(edge => edge.SourceDatacenter, Ordinal)
+            .ThenBy(edge => edge.Protocol);
+        var report = new EdgeTrafficReport { Window = window.ToObservedWindow(), Edges = [.. edges.Select(edge => edge.ToEdgeTraffic())] };
+        return context.JsonAsync(report, MeshJson.Default.EdgeTrafficReport);
     }
 
     /// <summary>The traffic in each step, and the total of the same calls.</summary>
     private Task SeriesAsync(ApiContext context)
     {
-        var (scope, snapshot) = (Scope(context), Snapshot(context, 15));
+        var scope = Scope(context);
+        var snapshot = Snapshot(context, defaultMinutes: 15);
         var subset = TrafficQuery.Subset(context);
         if (subset is not null && scope.To is null)
             throw TrafficQuery.Invalid("subset", subset, "needs the parameter to, which names its service");
@@ -104,39 +104,40 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
         Reporter ReporterOf(string source, string destination) => subset is null ? scope.ReporterOf(source, destination) : Reporter.Source;
 
         var window = scope.Window(snapshot);
-        var (step, points) = snapshot.Points(Includes, ReporterOf, subset);
+        var (stepMs, points) = snapshot.Points(Includes, ReporterOf, subset);
         var edges = snapshot.Edges(Includes, ReporterOf).Where(edge => subset is null || edge.Subset == subset);
-        return RespondAsync(context, window, w =>
+        var series = new TrafficSeries
         {
-            w.WriteNonEmpty("Subset", subset ?? "");
-            TrafficStats.Sum(edges).Write(w, "Total");
-            w.WriteNumber("StepSeconds", step / 1000);
-            w.WriteObjects("Points", points, point =>
+            Window = window.ToObservedWindow(),
+            Subset = subset,
+            Total = TrafficStats.Sum(edges).ToCallStats(),
+            StepSeconds = stepMs / 1000,
+            Points = points.ConvertAll(point => new SeriesPoint
             {
-                w.WriteTime("Time", point.Time);
-                if (point.Stats is null)
-                    w.WriteNull("Stats");
-                point.Stats?.Write(w);
-                point.Stats?.WriteRates(w, point.Seconds);
-            });
-        });
+                Time = point.Time,
+                Stats = point.Stats?.ToCallStats(),
+                PerSecond = point.Stats?.ToCallRates(point.Seconds),
+            }),
+        };
+        return context.JsonAsync(series, MeshJson.Default.TrafficSeries);
     }
 
     private Task MapAsync(ApiContext context)
     {
         var limit = TrafficQuery.Number(context, "limit", 4, 5000) ?? 500;
-        var (scope, snapshot) = (Scope(context, "focus"), Snapshot(context, 1));
+        var scope = Scope(context, "focus");
+        var snapshot = Snapshot(context, defaultMinutes: 1);
         var window = scope.Window(snapshot);
         var edges = snapshot.EdgesByEitherName(scope.Includes, scope.EdgeReporterOf);
         var map = new TrafficMap(scope, edges, context.Query.Value("group"), limit);
-        return RespondAsync(context, window, w => map.Write(w, snapshot.Edges(scope.Includes, (_, _) => Reporter.Destination)));
+        var received = snapshot.Edges(scope.Includes, (_, _) => Reporter.Destination);
+        return context.JsonAsync(map.ToServiceMap(window, received), MeshJson.Default.ServiceMap);
     }
 
     private Task BreakdownAsync(ApiContext context)
     {
-        var query = new BreakdownQuery(context, Scope(context), Snapshot(context, 1), state.View.Catalog);
-        var (window, lines) = query.Run(store);
-        return RespondAsync(context, window, w => query.Write(w, lines));
+        var query = new BreakdownQuery(context, Scope(context), Snapshot(context, defaultMinutes: 1), state.View.Catalog);
+        return context.JsonAsync(query.Run(store), MeshJson.Default.TrafficBreakdown);
     }
 
     private TrafficScope Scope(ApiContext context, string either = "service") =>
@@ -149,6 +150,11 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
     {
         var catalog = state.View.Catalog;
         var version = (catalog.ServicesIndex, catalog.ChecksIndex);
-        return (_catalog is { } cached && cached.Item1 == version ? cached : _catalog = new(version, CatalogService.All(catalog))).Item2;
+        var cached = _catalog;
+        if (cached is null || cached.Version != version)
+            _catalog = cached = new CachedCatalog(version, CatalogService.All(catalog));
+        return cached.Services;
     }
+
+    private sealed record CachedCatalog((ulong Services, ulong Checks) Version, Dictionary<string, CatalogService> Services);
 }

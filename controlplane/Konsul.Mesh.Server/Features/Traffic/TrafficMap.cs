@@ -1,6 +1,5 @@
-using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
-using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Egress;
 
@@ -68,49 +67,47 @@ internal sealed class TrafficMap
     }
 
     /// <param name="received">The edges as their destinations report them, for the figures of the nodes.</param>
-    public void Write(Utf8JsonWriter w, List<TrafficEdge> received)
+    public ServiceMap ToServiceMap(TrafficWindow window, List<TrafficEdge> received)
     {
         var nodeOf = _nodes.SelectMany(n => n.Services.Select(s => (Service: s, n.Id))).ToDictionary(n => n.Service, n => n.Id);
-        var inbound = received.Concat(_edges.Where(e => e.IsPassthrough || PeeredName.IsPeered(e.Destination)))
-            .ToLookup(e => nodeOf.GetValueOrDefault(e.Destination));
-        var links = _edges.Where(IsShown)
-            .GroupBy(e => (Source: nodeOf.GetValueOrDefault(e.Source), Destination: nodeOf.GetValueOrDefault(e.Destination)))
-            .Where(g => g.Key.Source != g.Key.Destination || g.Key.Source == g.First().Source)
-            .Select(g => (g.Key.Source, g.Key.Destination, Stats: TrafficStats.Sum(g))).ToList();
 
-        // Trouble first, then the busiest.
-        var kept = links.Where(l => l is { Source: not null, Destination: not null })
-            .OrderByDescending(l => (l.Stats.Errors + l.Stats.Denied > 0, l.Stats.Requests + l.Stats.Connections))
+        // A destination outside this mesh reports nothing, so its callers' figures stand in.
+        var leaving = _edges.Where(edge => edge.IsPassthrough || PeeredName.IsPeered(edge.Destination));
+        var inbound = received.Concat(leaving).ToLookup(edge => nodeOf.GetValueOrDefault(edge.Destination));
+
+        var (edges, withoutNode) = Connect(nodeOf);
+        var kept = edges.OrderByDescending(edge => edge.Stats.Errors + edge.Stats.Denied > 0)
+            .ThenByDescending(edge => edge.Stats.Requests + edge.Stats.Connections)
             .Take(_limit * EdgesPerNode)
-            .OrderBy(l => l.Source, StringComparer.Ordinal).ThenBy(l => l.Destination, StringComparer.Ordinal).ToList();
-        w.WriteBoolean("Aggregated", _nodes.Exists(n => n.IsGroup));
-        w.WriteNumber("TotalServices", _services);
-        w.WriteObjects("Nodes", _nodes, node =>
+            .OrderBy(edge => edge.Source, StringComparer.Ordinal)
+            .ThenBy(edge => edge.Destination, StringComparer.Ordinal)
+            .ToList();
+        return new ServiceMap
         {
-            var services = node.Services.ConvertAll(_scope.Describe);
-            var health = services.Select(s => s.Health).Where(h => h != CatalogService.Unknown.Health).Distinct().ToList();
-            var (first, last) = (QualifiedName.NamespaceOf(node.Services[0]), QualifiedName.NamespaceOf(node.Services[^1]));
-            w.WriteString("ID", node.Id);
-            w.WriteString("Label", node.Label);
-            var kind = node switch
-            {
-                { IsGroup: true } => "group",
-                _ when services[0].IsGateway => "gateway",
-                _ => node.IsExternal || PeeredName.IsPeered(node.Id) ? "external" : "service",
-            };
-            w.WriteString("Kind", kind);
-            w.WriteString("Namespace", !node.IsExternal && first == last ? last : "");
-            w.WriteNumber("Services", node.Services.Count);
-            w.WriteString("Health", health.Count > 1 ? "warning" : health.FirstOrDefault(CatalogService.Unknown.Health));
-            TrafficStats.Sum(inbound[node.Id]).Write(w);
-        });
-        w.WriteObjects("Edges", kept, link =>
-        {
-            w.WriteString("Source", link.Source);
-            w.WriteString("Destination", link.Destination);
-            link.Stats.Write(w);
-        });
-        w.WriteNumber("OmittedEdges", links.Count - kept.Count);
+            Window = window.ToObservedWindow(),
+            Aggregated = _nodes.Exists(node => node.IsGroup),
+            TotalServices = _services,
+            Nodes = _nodes.ConvertAll(node => Describe(node, inbound[node.Id])),
+            Edges = kept,
+            OmittedEdges = withoutNode + edges.Count - kept.Count,
+        };
+    }
+
+    private static string KindOf(Node node, CatalogService first)
+    {
+        if (node.IsGroup)
+            return MapNodeKind.Group;
+        if (first.IsGateway)
+            return MapNodeKind.Gateway;
+        return node.IsExternal || PeeredName.IsPeered(node.Id) ? MapNodeKind.External : MapNodeKind.Service;
+    }
+
+    /// <summary>The health that all known services share, or a warning if they differ.</summary>
+    private static string HealthOf(List<CatalogService> services)
+    {
+        var unknown = CatalogService.Unknown.Health;
+        var known = services.Select(service => service.Health).Where(health => health != unknown).Distinct().ToList();
+        return known.Count > 1 ? "warning" : known.FirstOrDefault(unknown);
     }
 
     private static ReadOnlySpan<char> NamespaceOf(string service) =>
@@ -153,6 +150,47 @@ internal sealed class TrafficMap
         var ranges = Math.Min(limit, Math.Min(MaxRanges, (int)Math.Ceiling(Math.Sqrt(services.Count))));
         return [.. services.Chunk((services.Count + ranges - 1) / ranges)
             .Select(r => Node.Group($"{RangePrefix}{r[0]}|{r[^1]}", $"{Node.Of(r[0]).Id} – {r[^1]}", [.. r]))];
+    }
+
+    /// <summary>Adds up the calls between each pair of nodes. Also counts the pairs of which one end has no node.</summary>
+    private (List<MapEdge> Edges, int WithoutNode) Connect(Dictionary<string, string> nodeOf)
+    {
+        var edges = new List<MapEdge>();
+        var withoutNode = 0;
+        var pairs = _edges.Where(IsShown).GroupBy(e => (nodeOf.GetValueOrDefault(e.Source), nodeOf.GetValueOrDefault(e.Destination)));
+        foreach (var calls in pairs)
+        {
+            var (source, destination) = calls.Key;
+
+            // A service that calls itself has a loop, but the calls within a group do not give it one.
+            if (source == destination && source != calls.First().Source)
+                continue;
+            if (source is null || destination is null)
+                withoutNode++;
+            else
+                edges.Add(new MapEdge { Source = source, Destination = destination, Stats = TrafficStats.Sum(calls).ToCallStats() });
+        }
+
+        return (edges, withoutNode);
+    }
+
+    private MapNode Describe(Node node, IEnumerable<TrafficEdge> inbound)
+    {
+        var services = node.Services.ConvertAll(_scope.Describe);
+
+        // The services are sorted by namespace, so the first and the last tell whether there is only one.
+        var firstNamespace = QualifiedName.NamespaceOf(node.Services[0]);
+        var isInOneNamespace = !node.IsExternal && firstNamespace == QualifiedName.NamespaceOf(node.Services[^1]);
+        return new MapNode
+        {
+            Id = node.Id,
+            Label = node.Label,
+            Kind = KindOf(node, services[0]),
+            Namespace = isInOneNamespace ? firstNamespace : "",
+            Services = node.Services.Count,
+            Health = HealthOf(services),
+            Stats = TrafficStats.Sum(inbound).ToCallStats(),
+        };
     }
 
     private bool IsShown(TrafficEdge edge) => _inside is null || _inside.Contains(edge.Source) || _inside.Contains(edge.Destination);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Cluster;
@@ -101,7 +102,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
                 page.Proxies.Add(proxy);
             else if (item is StoredBreakdown row)
                 page.Breakdowns.Add(row);
-            else if (item is StoredGap { Kind: TrafficGap.NoBreakdown } gap)
+            else if (item is StoredGap { Kind: GapKind.NoBreakdown } gap)
                 page.BreakdownGaps.Add(gap);
             else
                 page.Gaps.Add((StoredGap)item);

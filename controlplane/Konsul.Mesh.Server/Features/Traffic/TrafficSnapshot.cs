@@ -1,3 +1,4 @@
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
@@ -131,7 +132,7 @@ internal sealed class TrafficSnapshot(
         Func<string, string, bool>? include, Func<string, string, Reporter>? reporter, bool bySubset)
     {
         var incomplete =
-            window.Gaps.Where(g => g.Kind is not (TrafficGap.BeforeStart or TrafficGap.Proxyless)).Select(g => g.Subject).ToHashSet();
+            window.Gaps.Where(g => g.Kind is not (GapKind.BeforeStart or GapKind.Proxyless)).Select(g => g.Subject).ToHashSet();
         foreach (var pair in series.Where(s => include?.Invoke(s.Key.Source, s.Key.Destination) != false).GroupBy(s => s.Key.Pair))
         {
             var parts = PartsOf(pair);

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Wire.V1;
 
@@ -66,7 +67,7 @@ internal sealed class TrafficState
         }
 
         if (!complete)
-            Gaps.Add(TrafficGap.Overflow, entry.Service, start, end);
+            Gaps.Add(GapKind.Overflow, entry.Service, start, end);
 
         bool TryAppend(EdgeKey key)
         {
@@ -144,7 +145,7 @@ internal sealed class TrafficState
             foreach (var call in edge.Calls)
                 (call.FirstMs, call.LastMs, call.UndeliveredMs) = (Local(call.FirstMs), Local(call.LastMs), Local(call.UndeliveredMs));
             if (!TryImport(edge, Local(edge.BaseMs)))
-                Gaps.Add(TrafficGap.Overflow, edge.Owner, Since, Local(page.NowMs));
+                Gaps.Add(GapKind.Overflow, edge.Owner, Since, Local(page.NowMs));
         }
     }
 

@@ -1,4 +1,5 @@
-using System.Text.Json;
+using System.Collections.ObjectModel;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Traffic;
 using Konsul.Mesh.Wire.V1;
 
@@ -18,6 +19,11 @@ internal sealed class TrafficStats
     private const int RequestBytesIndex = 5;
     private const int ResponseBytesIndex = 6;
     private const int LatencyIndex = 7;
+
+    // The decimal places in a response.
+    private const int RateDigits = 4;
+    private const int ShareDigits = 6;
+    private const int LatencyDigits = 3;
 
     private static readonly Dictionary<string, double> NoFlags = [];
     private Dictionary<string, double>? _flags;
@@ -121,48 +127,42 @@ internal sealed class TrafficStats
     /// <summary>Null without requests.</summary>
     public double? LatencyMs(double quantile) => 1000 * LatencyBuckets.Quantile(Latency, quantile);
 
-    public void Write(Utf8JsonWriter w, string name = "Stats", bool knowsOpen = true)
+    /// <param name="knowsOpen">False for a part of an edge's calls to which its open connections cannot be attributed.</param>
+    public CallStats ToCallStats(bool knowsOpen = true) => new()
     {
-        w.WriteStartObject(name);
-        w.WriteNumber("Requests"u8, Requests);
-        w.WriteNumber("Errors"u8, Errors);
-        w.WriteNumber("Denied"u8, Denied);
-        Write(w, "RequestsPerSecond"u8, RequestsPerSecond, 4);
-        Write(w, "SuccessRate"u8, SuccessRate, 6);
-        Write(w, "LatencyP50Ms"u8, LatencyMs(0.5), 3);
-        Write(w, "LatencyP95Ms"u8, LatencyMs(0.95), 3);
-        Write(w, "LatencyP99Ms"u8, LatencyMs(0.99), 3);
-        w.WriteNumber("Connections"u8, Connections);
-        if (knowsOpen)
-            w.WriteNumber("OpenConnections"u8, OpenConnections);
-        else
-            w.WriteNull("OpenConnections"u8);
-        w.WriteNumber("RequestBytes"u8, Count(RequestBytesIndex));
-        w.WriteNumber("ResponseBytes"u8, Count(ResponseBytesIndex));
-        w.WriteStartObject("Flags"u8);
-        foreach (var (flag, count) in _flags?.Where(f => f.Value >= 0.5).OrderBy(f => f.Key, StringComparer.Ordinal).ToArray() ?? [])
-            w.WriteNumber(flag, (long)(count + 0.5));
-        w.WriteEndObject();
-        w.WriteEndObject();
-    }
+        Requests = Requests,
+        Errors = Errors,
+        Denied = Denied,
+        RequestsPerSecond = Math.Round(RequestsPerSecond, RateDigits),
+        SuccessRate = Round(SuccessRate, ShareDigits),
+        LatencyP50Ms = Round(LatencyMs(0.5), LatencyDigits),
+        LatencyP95Ms = Round(LatencyMs(0.95), LatencyDigits),
+        LatencyP99Ms = Round(LatencyMs(0.99), LatencyDigits),
+        Connections = Connections,
+        OpenConnections = knowsOpen ? OpenConnections : null,
+        RequestBytes = Count(RequestBytesIndex),
+        ResponseBytes = Count(ResponseBytesIndex),
+        Flags = RoundedFlags(),
+    };
 
     /// <summary>From the fractional counts: the rounded ones are too coarse for a step that has just begun.</summary>
-    public void WriteRates(Utf8JsonWriter w, double seconds)
+    public CallRates ToCallRates(double seconds) => new()
     {
-        w.WriteStartObject("PerSecond"u8);
-        Write(w, "Requests"u8, Values[RequestsIndex] / seconds, 4);
-        Write(w, "Connections"u8, Values[ConnectionsIndex] / seconds, 4);
-        Write(w, "Errors"u8, Values[ErrorsIndex] / seconds, 4);
-        Write(w, "Denied"u8, Values[DeniedIndex] / seconds, 4);
-        w.WriteEndObject();
-    }
+        Requests = Math.Round(Values[RequestsIndex] / seconds, RateDigits),
+        Connections = Math.Round(Values[ConnectionsIndex] / seconds, RateDigits),
+        Errors = Math.Round(Values[ErrorsIndex] / seconds, RateDigits),
+        Denied = Math.Round(Values[DeniedIndex] / seconds, RateDigits),
+    };
 
-    private static void Write(Utf8JsonWriter w, ReadOnlySpan<byte> name, double? value, int digits)
+    private static double? Round(double? value, int digits) => value is null ? null : Math.Round(value.Value, digits);
+
+    /// <summary>Sorted by name. Most edges have no flags, and a large response has many edges, so those share one empty instance.</summary>
+    private IReadOnlyDictionary<string, long> RoundedFlags()
     {
-        if (value is { } number)
-            w.WriteNumber(name, Math.Round(number, digits));
-        else
-            w.WriteNull(name);
+        if (_flags is null)
+            return ReadOnlyDictionary<string, long>.Empty;
+        var counted = _flags.Where(flag => flag.Value >= 0.5).OrderBy(flag => flag.Key, StringComparer.Ordinal);
+        return counted.ToDictionary(flag => flag.Key, flag => (long)(flag.Value + 0.5));
     }
 
     /// <summary>Limits the counts here, because an older server passes them on unchecked.</summary>

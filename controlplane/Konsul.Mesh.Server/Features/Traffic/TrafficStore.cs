@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State;
 using Konsul.Mesh.Wire.Mapping;
@@ -184,7 +185,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
     public void AddLoss(string server, long since)
     {
         lock (_lock)
-            _state.Gaps.Add(TrafficGap.ServerUnreachable, server, since, Now);
+            _state.Gaps.Add(GapKind.ServerUnreachable, server, since, Now);
     }
 
     private static DateTimeOffset At(long unixMs) => DateTimeOffset.FromUnixTimeMilliseconds(unixMs);
@@ -195,15 +196,15 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         var service = gap.Subject.Length > 0 ? gap.Subject : "other services";
         return gap.Kind switch
         {
-            TrafficGap.NotReporting => proxies switch
+            GapKind.NotReporting => proxies switch
             {
                 (_, 0) => $"A proxy of {service} did not report traffic for a time",
                 (1, _) => $"The proxy of {service} does not report traffic {Causes}",
                 var (all, silent) => $"{silent} of {all} proxies of {service} {(silent == 1 ? "does" : "do")} not report traffic {Causes}",
             },
-            TrafficGap.Proxyless => $"{service} is proxyless and does not report the calls that it receives; only its callers count them",
-            TrafficGap.MissingReports => $"Reports of {service} are missing: a proxy was disconnected, or stopped without a last report",
-            TrafficGap.ServerUnreachable => $"Reports sent to server {service} may be missing: it was unreachable or runs an older version",
+            GapKind.Proxyless => $"{service} is proxyless and does not report the calls that it receives; only its callers count them",
+            GapKind.MissingReports => $"Reports of {service} are missing: a proxy was disconnected, or stopped without a last report",
+            GapKind.ServerUnreachable => $"Reports sent to server {service} may be missing: it was unreachable or runs an older version",
             _ => $"Some traffic of {service} was not recorded: too many or invalid edges, or --traffic-memory-mib is too low",
         };
     }
@@ -224,7 +225,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         foreach (var gap in _state.Gaps.All)
             Add(gap.Kind, gap.Subject, gap.FromMs, gap.ToMs);
         foreach (var (server, start) in _unreachable)
-            Add(TrafficGap.ServerUnreachable, server, start, now);
+            Add(GapKind.ServerUnreachable, server, start, now);
         List<TrafficGap> gaps =
         [
             .. found.All.OrderBy(g => g.Kind, StringComparer.Ordinal).ThenBy(g => g.Subject, StringComparer.Ordinal).Select(g =>
@@ -234,7 +235,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         {
             var held = DurationText.Format(TimeSpan.FromSeconds((now - from) / 1000));
             var message = from == since ? $"The servers began to collect traffic {held} ago" : $"Only the last {held} of traffic is kept";
-            gaps.Insert(0, new TrafficGap(TrafficGap.BeforeStart, "", At(askedFrom), At(from), message));
+            gaps.Insert(0, new TrafficGap(GapKind.BeforeStart, "", At(askedFrom), At(from), message));
         }
 
         return new TrafficWindow(At(from), At(now), gaps);

@@ -1,5 +1,4 @@
-using System.Text.Json;
-using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.State.Acl;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
@@ -12,43 +11,36 @@ internal sealed record TrafficWindow(DateTimeOffset From, DateTimeOffset To, IRe
 
     /// <summary>Only the gaps of some services, and those that concern all.</summary>
     public TrafficWindow About(Func<string, bool> service) =>
-        this with { Gaps = [.. Gaps.Where(g => g.Subject.Length == 0 || g.Kind == TrafficGap.ServerUnreachable || service(g.Subject))] };
+        this with { Gaps = [.. Gaps.Where(g => g.Subject.Length == 0 || g.Kind == GapKind.ServerUnreachable || service(g.Subject))] };
 
     /// <summary>Replaces the gaps whose subjects a token may not read by one that names none.</summary>
     public TrafficWindow VisibleTo(AclFilter sees)
     {
-        var gaps = Gaps.ToLookup(g => g.Kind == TrafficGap.ServerUnreachable ? sees.Node(g.Subject) : sees.Service(g.Subject));
+        var gaps = Gaps.ToLookup(g => g.Kind == GapKind.ServerUnreachable ? sees.Node(g.Subject) : sees.Service(g.Subject));
         const string Message = "There are gaps in the traffic of services or servers that this token may not read";
-        return gaps.Contains(false) ? this with { Gaps = [.. gaps[true], Summary(TrafficGap.Forbidden, gaps[false], Message)] } : this;
+        return gaps.Contains(false) ? this with { Gaps = [.. gaps[true], Summary(GapKind.Forbidden, gaps[false], Message)] } : this;
     }
 
-    public void Write(Utf8JsonWriter w)
+    public ObservedWindow ToObservedWindow()
     {
-        w.WriteStartObject("Window");
-        w.WriteTime("From", From);
-        w.WriteTime("To", To);
-        w.WriteNumber("Seconds", Math.Round((To - From).TotalSeconds, 3));
-        w.WriteStartArray("Gaps"u8);
-        foreach (var gap in Gaps.GroupBy(g => g.Kind).SelectMany(kind => Shorten(kind.Key, [.. kind])))
+        var listed = Gaps.GroupBy(gap => gap.Kind).SelectMany(kind => Shorten(kind.Key, [.. kind]));
+        return new ObservedWindow
         {
-            w.WriteStartObject();
-            w.WriteString("Kind", gap.Kind);
-            w.WriteString("Subject", gap.Subject);
-            w.WriteTime("From", gap.From);
-            w.WriteTime("To", gap.To);
-            w.WriteString("Message", gap.Message);
-            w.WriteEndObject();
-        }
-
-        w.WriteEndArray();
-        w.WriteEndObject();
+            From = From,
+            To = To,
+            Seconds = Math.Round((To - From).TotalSeconds, 3),
+            Gaps = [.. listed.Select(gap => gap.ToObservationGap())],
+        };
     }
 
-    private static List<TrafficGap> Shorten(string kind, List<TrafficGap> gaps) => gaps.Count <= ListedPerKind + 1 ? gaps :
-    [
-        .. gaps[..ListedPerKind],
-        Summary(kind, gaps[ListedPerKind..], $"{gaps.Count - ListedPerKind} more services have the same gap ({kind})"),
-    ];
+    private static List<TrafficGap> Shorten(string kind, List<TrafficGap> gaps)
+    {
+        // A summary of one gap would be no shorter than the gap.
+        if (gaps.Count <= ListedPerKind + 1)
+            return gaps;
+        var others = gaps[ListedPerKind..];
+        return [.. gaps[..ListedPerKind], Summary(kind, others, $"{others.Count} more services have the same gap ({kind})")];
+    }
 
     private static TrafficGap Summary(string kind, IEnumerable<TrafficGap> gaps, string message) =>
         new(kind, "", gaps.Min(g => g.From), gaps.Max(g => g.To), message);

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
@@ -46,7 +47,7 @@ public sealed class BreakdownStoreTests
         Assert.Equal(["POST /orders 1", "GET / 7"], Routes("shop/s99", Hour).Concat(Routes("api", Hour)));
         Assert.Contains(_store.Breakdown(Dimension.Route, [], default).Gaps, gap => gap.Subject == "shop/s99");
         Assert.Equal(4008, TrafficStats.Sum(_store.Edges(Hour).Edges).Requests);
-        Assert.Equal(TrafficGap.BeforeStart, Assert.Single(_store.Edges(Hour).Window.Gaps).Kind);
+        Assert.Equal(GapKind.BeforeStart, Assert.Single(_store.Edges(Hour).Window.Gaps).Kind);
         _time.Advance(2 * Hour);
         _store.Maintain();
         Assert.Equal(0, _store.BreakdownBytes);

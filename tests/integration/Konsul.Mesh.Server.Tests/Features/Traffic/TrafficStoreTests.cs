@@ -1,5 +1,4 @@
-using System.Text;
-using System.Text.Json;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
@@ -38,15 +37,8 @@ public sealed class TrafficStoreTests
         var points = _store.Snapshot(TimeSpan.FromMinutes(1)).Points((_, _) => true).Points.FindAll(p => p.Stats is not null);
 
         Assert.InRange(points[^1].Seconds, 0.1, 5.1);
-        Assert.All(points, point =>
-        {
-            using var json = new MemoryStream();
-            using (var writer = new Utf8JsonWriter(json, new() { SkipValidation = true }))
-                point.Stats!.WriteRates(writer, point.Seconds);
-            Assert.EndsWith(
-                """{"Requests":6,"Connections":3,"Errors":1,"Denied":2}""", Encoding.UTF8.GetString(json.ToArray()),
-                StringComparison.Ordinal);
-        });
+        var expected = new CallRates { Requests = 6, Connections = 3, Errors = 1, Denied = 2 };
+        Assert.All(points, point => Assert.Equal(expected, point.Stats!.ToCallRates(point.Seconds)));
     }
 
     [Fact]
@@ -210,5 +202,5 @@ public sealed class TrafficStoreTests
         _store.Edges(window).Edges.Select(e => $"{e.Source} {e.Destination} {e.Stats.Requests}").Order(StringComparer.Ordinal);
 
     private IEnumerable<string> Gaps() =>
-        _store.Edges(Hour).Window.Gaps.Where(g => g.Kind != TrafficGap.BeforeStart).Select(g => $"{g.Kind} {g.Subject}");
+        _store.Edges(Hour).Window.Gaps.Where(g => g.Kind != GapKind.BeforeStart).Select(g => $"{g.Kind} {g.Subject}");
 }
