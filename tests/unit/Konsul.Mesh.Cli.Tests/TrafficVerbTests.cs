@@ -37,15 +37,15 @@ public sealed class TrafficVerbTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("x:1", "true", 0, "")]
-    [InlineData("x:1", "null", 1, "older version")]
-    [InlineData("x", "true", 64, "NAME:VALUE")]
-    [InlineData("Authorization:Bearer eyJh.eyJp.c2ln", "true", 64, "--jwt")]
+    [InlineData("x:1", "\"Exact\":true,", 0, "")]
+    [InlineData("x:1", "", 1, "older version")]
+    [InlineData("x", "", 64, "NAME:VALUE")]
+    [InlineData("Authorization:Bearer eyJh.eyJp.c2ln", "", 64, "--jwt")]
     public async Task Explain_HeaderAndJwt_AreNeverIgnored(string header, string exact, int code, string error)
     {
         _server.On(
             "GET /v1/mesh/explain?source=web&destination=api&method=&path=&header=x%3A1&jwt=idp",
-            $$"""{"Exact":{{exact}},"Success":true,"Steps":[]}""");
+            $$"""{ {{exact}} "Success":true,"Steps":[]}""");
 
         var run = await RunAsync("explain", "web", "api", "-H", header, "--jwt", "idp");
 
@@ -80,6 +80,7 @@ public sealed class TrafficVerbTests : IAsyncLifetime
 
     [Theory]
     [InlineData("{\"Error\":\"ACL not found\"}\n", 77, "the tap ended: ACL not found")]
+    [InlineData("{\"Error\":\"Any wording\",\"Code\":\"permission-denied\"}\n", 77, "the tap ended: Any wording")]
     [InlineData("{\"Error\":\"The server is shutting down\"}\n", 1, "shutting down")]
     [InlineData("{\"Time\":", 1, "truncated")]
     [InlineData("", 1, "the server ended the tap")]

@@ -1,6 +1,7 @@
 using System.CommandLine;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Diagnosis;
 
 namespace Konsul.Mesh.Cli.Commands.Diagnostics;
 
@@ -8,45 +9,55 @@ internal static class CheckCommand
 {
     private static readonly Option<bool> Strict = new("--strict") { Description = "Also exit 1 on a warning or a skipped check" };
 
+    private static readonly string[] SummaryOrder =
+        [DiagnosisStatus.Ok, DiagnosisStatus.Warning, DiagnosisStatus.Error, DiagnosisStatus.Skipped];
+
     public static Command Create(CliEnvironment environment) =>
         new Command("check", "Check the servers, proxies and configuration, with a fix for each problem; exit 1 on an error") { Strict }
             .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var response = await run.Api.GetAsync("/v1/mesh/check", run.Cancellation);
-        var report = FindingText.Read(response);
-        var checks = report.Items("Checks").ToList();
-        var counts = checks.CountBy(c => c.Text("Status")).ToDictionary();
-        if (counts.Keys.All(status => status == "skipped"))
+        var response = FindingText.Found(await run.Api.GetAsync(DiagnosisRoutes.Check.Path, run.Cancellation));
+        var report = response.Read(MeshJson.Default.MeshCheckReport);
+        if (report.Checks.All(check => check.Status == DiagnosisStatus.Skipped))
             throw new CliException(CliExit.PermissionDenied, "nothing was checked: the token needs operator:read or service:read");
 
-        var text = new FindingText(run.Settings.Color, checks.Max(c => c.Text("ID").Length) + 2);
-        foreach (var check in checks)
-        {
-            text.Line(check.Text("Status"), check.Text("ID"), check.Text("Description"));
-            foreach (var finding in check.Items("Findings"))
-            {
-                text.Note(
-                    finding.Text("Subject") is { Length: > 0 } subject ? $"{subject}: {finding.Text("Message")}" : finding.Text("Message"));
-                text.DetailsAndFix(finding, "  ");
-            }
-
-            if (check.Text("OmittedFindings") is not ("" or "0") and var omitted)
-                text.Note($"And {omitted} more.");
-        }
-
-        var problems = checks.Where(c => c.Text("Status") != "ok").ToList();
+        var problems = report.Checks.Where(check => check.Status != DiagnosisStatus.Ok).ToList();
+        var fails = !report.Success || (run.Value(Strict) && problems.Count > 0);
         var isPartial = response.Header("X-Consul-Results-Filtered-By-ACLs") is not null;
-        var summary = string.Join(", ", ((string[])["ok", "warning", "error", "skipped"])
-            .Where(counts.ContainsKey).Select(s => $"{counts[s]} {s}"));
         return new CommandResult
         {
-            Code = !report.IsTrue("Success") || (run.Value(Strict) && problems.Count > 0) ? CliExit.Failed : CliExit.Ok,
-            Data = report,
-            Raw = text.Bytes,
-            Names = [.. problems.Select(c => TableView.Printable(c.Text("ID")))],
-            Message = $"Checks: {summary}.{(isPartial ? " What this token may not read was left out." : "")}",
+            Code = fails ? CliExit.Failed : CliExit.Ok,
+            Data = response.Json(),
+            Raw = Render(report.Checks, run.Settings.Color),
+            Names = [.. problems.Select(check => TableView.Printable(check.Id))],
+            Message = $"Checks: {CountByStatus(report.Checks)}.{(isPartial ? " What this token may not read was left out." : "")}",
         };
+    }
+
+    private static byte[] Render(IReadOnlyList<MeshCheck> checks, bool color)
+    {
+        var text = new FindingText(color, checks.Max(check => check.Id.Length) + 2);
+        foreach (var check in checks)
+        {
+            text.Line(check.Status, check.Id, check.Description);
+            foreach (var finding in check.Findings)
+            {
+                text.Note(finding.Subject.Length > 0 ? $"{finding.Subject}: {finding.Message}" : finding.Message);
+                text.DetailsAndFix(finding.Details, finding.Fix, indent: "  ");
+            }
+
+            if (check.OmittedFindings > 0)
+                text.Note($"And {check.OmittedFindings} more.");
+        }
+
+        return text.Bytes;
+    }
+
+    private static string CountByStatus(IReadOnlyList<MeshCheck> checks)
+    {
+        var counts = checks.CountBy(check => check.Status).ToDictionary();
+        return string.Join(", ", SummaryOrder.Where(counts.ContainsKey).Select(status => $"{counts[status]} {status}"));
     }
 }

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Diagnosis;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Headers;
@@ -38,34 +40,42 @@ internal static class ExplainCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var (source, destination, path) = (Service(run, Source), Service(run, Destination), run.Value(Path) ?? "");
+        var source = Service(run, Source);
+        var destination = Service(run, Destination);
+        var path = run.Value(Path) ?? "";
         if (path is not ("" or ['/', ..]))
             throw new CliException(CliExit.Usage, $"--path must start with /, got \"{TableView.Printable(path)}\"");
-        var query = $"{ApiPath.Pair(source, destination)}&method={Uri.EscapeDataString(run.Value(Method) ?? "")}";
+        var method = run.Value(Method) ?? "";
         var exact = ExactRequest(run);
-        var result = FindingText.Read(
-            await run.Api.GetAsync($"/v1/mesh/explain?{query}&path={Uri.EscapeDataString(path)}{exact}", run.Cancellation));
-        if (exact.Length > 0 && !result.IsTrue("Exact"))
+        var query = $"{ApiPath.Pair(source, destination)}&method={Uri.EscapeDataString(method)}&path={Uri.EscapeDataString(path)}{exact}";
+        var response = FindingText.Found(await run.Api.GetAsync($"{DiagnosisRoutes.Explain.Path}?{query}", run.Cancellation));
+        var explanation = response.Read(MeshJson.Default.CallExplanation);
+        if (exact.Length > 0 && !explanation.Exact)
             throw new CliException(CliExit.Failed, "this server runs an older version, which ignores --header and --jwt");
 
         var text = new FindingText(run.Settings.Color, "endpoints".Length + 2);
-        foreach (var step in result.Items("Steps"))
+        foreach (var step in explanation.Steps)
         {
-            text.Line(step.Text("Status"), step.Text("Name"), step.Text("Message"));
-            text.DetailsAndFix(step);
+            text.Line(step.Status, step.Name, step.Message);
+            text.DetailsAndFix(step.Details, step.Fix);
         }
 
-        var failed = TableView.Printable(result.Text("FailedStep"));
         return new CommandResult
         {
-            Code = result.IsTrue("Success") ? CliExit.Ok : CliExit.Failed,
-            Data = result,
+            Code = explanation.Success ? CliExit.Ok : CliExit.Failed,
+            Data = response.Json(),
             Raw = text.Bytes,
-            Names = failed.Length > 0 ? [failed] : [],
-            Message = failed.Length > 0 ? $"The call from {source} to {destination} fails at the {failed} step."
-                : result.Items("Steps").Any(s => s.Text("Status") == "warning") ? "No step is certain to fail; see the warnings."
-                : "No step fails.",
+            Names = explanation.FailedStep is null ? [] : [TableView.Printable(explanation.FailedStep)],
+            Message = Conclusion(explanation, source, destination),
         };
+    }
+
+    private static string Conclusion(CallExplanation explanation, string source, string destination)
+    {
+        if (explanation.FailedStep is not null)
+            return $"The call from {source} to {destination} fails at the {TableView.Printable(explanation.FailedStep)} step.";
+        var hasWarnings = explanation.Steps.Any(step => step.Status == DiagnosisStatus.Warning);
+        return hasWarnings ? "No step is certain to fail; see the warnings." : "No step fails.";
     }
 
     private static string ExactRequest(Invocation run)

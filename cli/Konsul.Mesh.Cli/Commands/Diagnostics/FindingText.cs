@@ -1,7 +1,7 @@
 using System.Text;
-using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts.Diagnosis;
 
 namespace Konsul.Mesh.Cli.Commands.Diagnostics;
 
@@ -9,29 +9,42 @@ namespace Konsul.Mesh.Cli.Commands.Diagnostics;
 internal sealed class FindingText(bool color, int nameWidth)
 {
     private const int StatusWidth = 9;
+    private const string Green = "\e[32m";
+    private const string Yellow = "\e[33m";
+    private const string Red = "\e[31m";
+    private const string Faint = "\e[2m";
+    private const string Reset = "\e[0m";
 
     private readonly StringBuilder _text = new();
 
     public byte[] Bytes => Encoding.UTF8.GetBytes(_text.ToString());
 
-    public static JsonObject Read(ApiResponse response) => response.IsFound
-        ? response.Object()
+    public static ApiResponse Found(ApiResponse response) => response.IsFound
+        ? response
         : throw new CliException(CliExit.Failed, "this server has no diagnostics: it runs an older version, or is not konsul-server");
 
     public void Line(string status, string name, string text)
     {
-        var code = status switch { "ok" => 32, "warning" => 33, "error" => 31, _ => 2 };
         var word = TableView.Printable(status).PadRight(StatusWidth);
-        _text.Append(color ? $"\e[{code}m{word}\e[0m" : word).Append(TableView.Printable(name.PadRight(nameWidth) + text)).Append('\n');
+        _text.Append(color ? $"{ColorOf(status)}{word}{Reset}" : word);
+        _text.Append(TableView.Printable(name.PadRight(nameWidth) + text)).Append('\n');
     }
 
     public void Note(string text) => _text.Append(' ', StatusWidth + 2).Append(TableView.Printable(text)).Append('\n');
 
-    public void DetailsAndFix(JsonNode finding, string indent = "")
+    public void DetailsAndFix(IEnumerable<string> details, string fix, string indent = "")
     {
-        foreach (var detail in finding.Items("Details"))
-            Note(indent + JsonReading.Text(detail));
-        if (finding.Text("Fix") is { Length: > 0 } fix)
+        foreach (var detail in details)
+            Note(indent + detail);
+        if (fix.Length > 0)
             Note($"{indent}Fix: {fix}");
     }
+
+    private static string ColorOf(string status) => status switch
+    {
+        DiagnosisStatus.Ok => Green,
+        DiagnosisStatus.Warning => Yellow,
+        DiagnosisStatus.Error => Red,
+        _ => Faint,
+    };
 }

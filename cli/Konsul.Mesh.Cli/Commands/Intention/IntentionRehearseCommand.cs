@@ -1,9 +1,11 @@
 using System.CommandLine;
-using System.Text;
+using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Rehearsal;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 
@@ -31,6 +33,9 @@ internal static class IntentionRehearseCommand
 
     private static readonly Option<bool> AllowGaps = new("--allow-gaps") { Description = "Do not exit 1 because the observation has gaps" };
 
+    private static readonly string[] Columns =
+        ["EFFECT", "SOURCE", "DESTINATION", "CALL", "COUNT", "FIRST SEEN+", "LAST SEEN", "BEFORE+", "AFTER+", "REASON"];
+
     public static Command Create(CliEnvironment environment) =>
         new Command("rehearse", "List observed calls that a change would deny or newly allow; exit 1 on a possible denial or a gap")
         {
@@ -40,38 +45,31 @@ internal static class IntentionRehearseCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         // An entry of the default namespace has no Namespace field, so --namespace must not reach the server with it.
-        var path = $"/v1/mesh/intentions/rehearse?ns=default{ObservedTraffic.WindowQuery(run)}";
-        var result = ObservedTraffic.Read(await run.Api.PostAsync(path, Body(run), run.Cancellation));
-        var changes = result.Items("Changes").ToList();
-        var denied = changes.Where(c => c.Text("Effect") is "deny" or "may-deny").ToList();
-        var isIncomplete = result.Member("Window").Items("Gaps").Any();
-        var verdict = $"Of {result.Text("Observed")} calls, {Count("deny")} would be denied and {Count("allow")} newly allowed"
-            + (Count("may-deny") is > 0 and var unknown ? $"; {unknown} may be denied" : "")
-            + (Count("may-allow") is > 0 and var other ? $"; {other} may be newly allowed." : ".");
-        var failsOnGaps = isIncomplete && !run.Value(AllowGaps);
+        var path = $"{RehearsalRoutes.Rehearse.Path}?ns=default{ObservedTraffic.WindowQuery(run)}";
+        var body = JsonSerializer.SerializeToUtf8Bytes(Request(run), MeshJson.Default.RehearsalRequest);
+        var response = ObservedTraffic.Found(await run.Api.PostAsync(path, body, run.Cancellation));
+        var report = response.Read(MeshJson.Default.RehearsalReport);
+
+        var denied = report.Changes.Where(calls => calls.Effect is CallEffect.Deny or CallEffect.MayDeny).ToList();
+        var failsOnGaps = report.Window.Gaps.Count > 0 && !run.Value(AllowGaps);
+        List<string> conclusion = [Verdict(report)];
+        if (failsOnGaps && denied.Count == 0)
+            conclusion.Add("Calls in the gaps may be denied; --allow-gaps accepts that risk.");
         return new CommandResult
         {
             Code = denied.Count > 0 || failsOnGaps ? CliExit.Failed : CliExit.Ok,
-            Data = result,
-            Table = changes.Count == 0 ? null : TableView.Of(
-                ["EFFECT", "SOURCE", "DESTINATION", "CALL", "COUNT", "FIRST SEEN+", "LAST SEEN", "BEFORE+", "AFTER+", "REASON"],
-                changes.Select(c => new[]
-                {
-                    c.Text("Effect"), c.Text("Source"), c.Text("Destination"), Call(c), c.Text("Count"),
-                    c.Time("FirstSeen"), c.Time("LastSeen"), c.Text("Before"), c.Text("After"),
-                    c.Text("Reason"),
-                })),
-            Names = [.. denied.Select(c => $"{c.Text("Source")} {c.Text("Destination")}").Distinct()],
-            Message = ObservedTraffic.Summary(result, [verdict])
-                + (failsOnGaps && denied.Count == 0 ? "\nCalls in the gaps may be denied; --allow-gaps accepts that risk." : ""),
+            Data = response.Json(),
+            Table = report.Changes.Count == 0 ? null : TableView.Of(Columns, report.Changes.Select(Row)),
+            Names = [.. denied.Select(calls => $"{calls.Source} {calls.Destination}").Distinct()],
+            Message = ObservedTraffic.Summary(report.Window, report.Notes, conclusion),
         };
-
-        long Count(string effect) => changes.Where(c => c.Text("Effect") == effect).Sum(c => (long?)c["Count"] ?? 0);
     }
 
-    private static byte[] Body(Invocation run)
+    private static RehearsalRequest Request(Invocation run)
     {
-        var (files, delete, policy) = (run.Value(Files) ?? [], run.Value(Delete) ?? [], run.Value(DefaultPolicy));
+        var files = run.Value(Files) ?? [];
+        var delete = run.Value(Delete) ?? [];
+        var policy = run.Value(DefaultPolicy);
         if (policy is not (null or "allow" or "deny"))
         {
             throw new CliException(CliExit.Usage, $"--default-policy must be allow or deny, got \"{policy}\"");
@@ -89,18 +87,39 @@ internal static class IntentionRehearseCommand
         }
 
         run.Progress();
-        return Encoding.UTF8.GetBytes(new JsonObject
+        return new RehearsalRequest
         {
-            ["Entries"] = new JsonArray([.. entries.Select(e => JsonNode.Parse(ConfigEntryWriter.ToBytes(e.Entry)))]),
-            ["Delete"] = new JsonArray([.. delete.Select(d => (JsonNode)QualifiedName.Resolve(run.Settings.Namespace ?? "", d))]),
-            ["DefaultPolicy"] = policy,
-        }.ToJsonString());
+            Entries = [.. entries.Select(read => JsonNode.Parse(ConfigEntryWriter.ToBytes(read.Entry))!.AsObject())],
+            Delete = [.. delete.Select(name => QualifiedName.Resolve(run.Settings.Namespace ?? "", name))],
+            DefaultPolicy = policy,
+        };
     }
 
-    private static string Call(JsonNode change) => (change.Text("Method"), change.Text("Path")) switch
+    private static string Verdict(RehearsalReport report)
     {
-        ("", "") => change.Text("Protocol"),
-        var (method, path) =>
-            $"{(method.Length > 0 ? method : "*")} {path}{(path.Length == 0 || change.IsTrue("PathIsPrefix") ? "*" : "")}",
-    };
+        var verdict = $"Of {report.Observed} calls, {Count(CallEffect.Deny)} would be denied and {Count(CallEffect.Allow)} newly allowed";
+        if (Count(CallEffect.MayDeny) > 0)
+            verdict += $"; {Count(CallEffect.MayDeny)} may be denied";
+        if (Count(CallEffect.MayAllow) > 0)
+            verdict += $"; {Count(CallEffect.MayAllow)} may be newly allowed";
+        return verdict + ".";
+
+        long Count(string effect) => report.Changes.Where(calls => calls.Effect == effect).Sum(calls => calls.Count);
+    }
+
+    private static string[] Row(ChangedCalls calls) =>
+    [
+        calls.Effect, calls.Source, calls.Destination, Pattern(calls), calls.Count.ToString(CultureInfo.InvariantCulture),
+        ObservedTraffic.Time(calls.FirstSeen), ObservedTraffic.Time(calls.LastSeen), calls.Before, calls.After, calls.Reason,
+    ];
+
+    /// <summary>The method and path with a star for what varies, or the protocol if neither matters.</summary>
+    private static string Pattern(ChangedCalls calls)
+    {
+        if (calls.Method.Length == 0 && calls.Path.Length == 0)
+            return calls.Protocol;
+        var method = calls.Method.Length > 0 ? calls.Method : "*";
+        var isOpenEnded = calls.Path.Length == 0 || calls.PathIsPrefix;
+        return isOpenEnded ? $"{method} {calls.Path}*" : $"{method} {calls.Path}";
+    }
 }

@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Commands.Config;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Rehearsal;
 
 namespace Konsul.Mesh.Cli.Commands.Intention;
 
@@ -37,14 +38,12 @@ internal static class IntentionSuggestCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         if (run.Value(Gateway) is not null && !run.Value(Egress)) throw new CliException(CliExit.Usage, "--gateway requires --egress");
-        var path = $"/v1/mesh/intentions/suggest?ns={Uri.EscapeDataString(run.Settings.Namespace ?? "*")}{ObservedTraffic.WindowQuery(run)}"
-            + (run.Value(Destination) is { } destination ? $"&destination={Uri.EscapeDataString(destination)}" : "")
-            + (run.Value(L7) ? "&l7" : "")
-            + (run.Value(Egress) ? $"&egress&gateway={Uri.EscapeDataString(run.Value(Gateway) ?? "")}" : "");
-        var result = ObservedTraffic.Read(await run.Api.GetAsync(path, run.Cancellation));
-        if (run.Value(Egress) && !result.IsTrue("Egress"))
+        var response = ObservedTraffic.Found(await run.Api.GetAsync(RehearsalRoutes.Suggest.Path + Query(run), run.Cancellation));
+        var suggestions = response.Read(MeshJson.Default.IntentionSuggestions);
+        if (run.Value(Egress) && !suggestions.Egress)
             throw new CliException(CliExit.Failed, "this server runs an older version, which ignores --egress");
-        var entries = result.Items("Entries").ToList();
+
+        var entries = suggestions.Entries;
         using var documents = new MemoryStream();
         foreach (var entry in entries)
         {
@@ -52,17 +51,32 @@ internal static class IntentionSuggestCommand
             YamlText.Write(entry, documents);
         }
 
+        var skipped = suggestions.Skipped.Select(caller => $"Skipped {caller.Source} => {caller.Destination}: {caller.Reason}.");
+        var conclusion = entries.Count switch
+        {
+            0 => "Nothing to suggest.",
+            1 => "Suggested 1 entry.",
+            _ => $"Suggested {entries.Count} entries.",
+        };
         return new CommandResult
         {
             Code = entries.Count > 0 ? CliExit.Ok : CliExit.Failed,
-            Data = new JsonArray([.. entries.Select(e => e.DeepClone())]),
+            Data = new JsonArray([.. entries]),
             Raw = documents.ToArray(),
             Names = [.. entries.Select(ConfigCommands.NameOf)],
-            Message = ObservedTraffic.Summary(result,
-            [
-                .. result.Items("Skipped").Select(s => $"Skipped {s.Text("Source")} => {s.Text("Destination")}: {s.Text("Reason")}."),
-                entries.Count > 0 ? $"Suggested {entries.Count} {(entries.Count == 1 ? "entry" : "entries")}." : "Nothing to suggest.",
-            ]),
+            Message = ObservedTraffic.Summary(suggestions.Window, suggestions.Notes, [.. skipped, conclusion]),
         };
+    }
+
+    private static string Query(Invocation run)
+    {
+        var query = $"?ns={Uri.EscapeDataString(run.Settings.Namespace ?? "*")}{ObservedTraffic.WindowQuery(run)}";
+        if (run.Value(Destination) is { } destination)
+            query += $"&destination={Uri.EscapeDataString(destination)}";
+        if (run.Value(L7))
+            query += "&l7";
+        if (run.Value(Egress))
+            query += $"&egress&gateway={Uri.EscapeDataString(run.Value(Gateway) ?? "")}";
+        return query;
     }
 }

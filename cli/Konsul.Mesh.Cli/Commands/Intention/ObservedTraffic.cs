@@ -1,7 +1,8 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using System.Globalization;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Intention;
@@ -15,23 +16,30 @@ internal static class ObservedTraffic
         HelpName = "DURATION",
     };
 
-    public static string WindowQuery(Invocation run) => run.Value(Window) is not { } text ? ""
-        : GoDuration.TryParse(text, out var window) && window > TimeSpan.Zero ? $"&window={Uri.EscapeDataString(text)}"
-        : throw new CliException(CliExit.Usage, $"--window must be a positive duration such as 30m or 24h, got \"{text}\"");
+    public static string WindowQuery(Invocation run)
+    {
+        var text = run.Value(Window);
+        if (text is null)
+            return "";
+        if (!GoDuration.TryParse(text, out var window) || window <= TimeSpan.Zero)
+            throw new CliException(CliExit.Usage, $"--window must be a positive duration such as 30m or 24h, got \"{text}\"");
+        return $"&window={Uri.EscapeDataString(text)}";
+    }
 
-    public static JsonObject Read(ApiResponse response) => response.IsFound
-        ? response.Object()
+    public static ApiResponse Found(ApiResponse response) => response.IsFound
+        ? response
         : throw new CliException(CliExit.Failed, "the server does not collect traffic; upgrade it");
 
-    public static string Summary(JsonNode result, IEnumerable<string> conclusion)
+    public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+
+    public static string Summary(ObservedWindow window, IEnumerable<string> notes, IEnumerable<string> conclusion)
     {
-        var window = result.Member("Window");
-        var length = DurationText.Format(TimeSpan.FromSeconds(Math.Round((double?)window.Member("Seconds") ?? 0)));
+        var length = DurationText.Format(TimeSpan.FromSeconds(Math.Round(window.Seconds)));
         string[] lines =
         [
-            $"Window: {window.Time("From")} to {window.Time("To")} ({length})",
-            .. window.Items("Gaps").Select(g => $"Gap: {g.Text("Message")}"),
-            .. result.Items("Notes").Select(n => $"Note: {JsonReading.Text(n)}"),
+            $"Window: {Time(window.From)} to {Time(window.To)} ({length})",
+            .. window.Gaps.Select(gap => $"Gap: {gap.Message}"),
+            .. notes.Select(note => $"Note: {note}"),
             .. conclusion,
         ];
         return string.Join('\n', lines.Select(TableView.Printable));

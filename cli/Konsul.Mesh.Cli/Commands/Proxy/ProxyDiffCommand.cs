@@ -2,6 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Proxies;
 
 namespace Konsul.Mesh.Cli.Commands.Proxy;
 
@@ -26,34 +28,37 @@ internal static class ProxyDiffCommand
         var dump = await ConfigDumpClient.GetAsync(run);
         var sent = await SentAsync(run, dump);
         var held = dump.Member("discovery").Items("types").ToArray();
-        var types = sent.Items("Resources").Select(t => Compare(t, held.FirstOrDefault(h => h.Text("type") == t.Text("Type")))).ToArray();
-        var inSync = types.All(t => !t.Items("Differences").Any());
+        var types = sent.Resources.Select(type => Compare(type, held.FirstOrDefault(h => h.Text("type") == type.Type))).ToList();
+        var inSync = types.TrueForAll(type => type.Differences.Count == 0);
         return new CommandResult
         {
             Code = inSync ? CliExit.Ok : CliExit.Failed,
             Data = new JsonObject
             {
-                ["ProxyID"] = sent.Text("ProxyID"),
-                ["Node"] = sent.Text("Node"),
-                ["Service"] = sent.Text("Service"),
+                ["ProxyID"] = sent.ProxyId,
+                ["Node"] = sent.Node,
+                ["Service"] = sent.Service,
                 ["InSync"] = inSync,
-                ["Resources"] = new JsonArray([.. types]),
+                ["Resources"] = new JsonArray([.. types.Select(type => type.ToJson())]),
             },
             Table = TableView.Of(["TYPE", "STATUS", "NAME", "PROXY", "SERVER", "LAST REJECTION"], types.SelectMany(Rows)),
-            Names = [.. types.SelectMany(t => t.Items("Differences").Select(d => $"{t.Text("Type")}/{d.Text("Name")}"))],
+            Names = [.. types.SelectMany(type => type.Differences.Select(difference => $"{type.Type}/{difference.Name}"))],
         };
     }
 
-    /// <summary>The servers' side. A stream that broke may be listed beside the one that followed it.</summary>
-    private static async Task<JsonNode> SentAsync(Invocation run, JsonObject dump)
+    /// <summary>The servers' side. A stream that broke may be listed beside the one that followed it, so this takes the newest.</summary>
+    private static async Task<ProxyConnection> SentAsync(Invocation run, JsonObject dump)
     {
-        var id = run.Required(Proxy) is { Length: > 0 } given
-            ? given
-            : throw new CliException(CliExit.Usage, "the proxy ID must not be empty");
+        var id = run.Required(Proxy);
+        if (id.Length == 0)
+            throw new CliException(CliExit.Usage, "the proxy ID must not be empty");
         var node = run.Value(Node);
-        var streams = (await run.Api.GetAsync($"/v1/mesh/proxies?proxy={Uri.EscapeDataString(id)}", run.Cancellation)).Array()
-            .OfType<JsonNode>().Where(p => node is null || p.Text("Node") == node).OrderBy(p => p.Text("ConnectedSince"), StringComparer.Ordinal).ToArray();
-        if (streams.Length == 0)
+        var response = await run.Api.GetAsync($"{ProxyRoutes.List.Path}?proxy={Uri.EscapeDataString(id)}", run.Cancellation);
+        var streams = response.Read(MeshJson.Default.IReadOnlyListProxyConnection)
+            .Where(stream => node is null || stream.Node == node)
+            .OrderBy(stream => stream.ConnectedSince)
+            .ToList();
+        if (streams.Count == 0)
         {
             var error = TableView.Printable(dump.Member("discovery").Text("lastError"));
             throw new CliException(
@@ -61,45 +66,69 @@ internal static class ProxyDiffCommand
                 $"proxy \"{id}\" is not connected, or the token cannot read it{(error.Length > 0 ? $"; the proxy reports: {error}" : "")}");
         }
 
-        if (streams.Select(p => p.Text("Node")).Distinct(StringComparer.Ordinal).Count() > 1)
-        {
+        var newest = streams[^1];
+        if (streams.Exists(stream => stream.Node != newest.Node))
             throw new CliException(CliExit.Usage, $"proxy \"{id}\" exists on several nodes; specify --node");
-        }
 
-        return dump.Text("service") is { Length: > 0 } service && service != streams[^1].Text("Service")
-            ? throw new CliException(
+        var service = dump.Text("service");
+        if (service.Length > 0 && service != newest.Service)
+        {
+            throw new CliException(
                 CliExit.Usage,
                 $"the proxy at {run.Value(ConfigDumpClient.AdminAddress)} belongs to service \"{TableView.Printable(service)}\","
-                + $" not to proxy \"{id}\"; check --admin-addr")
-            : streams[^1];
+                + $" not to proxy \"{id}\"; check --admin-addr");
+        }
+
+        return newest;
     }
 
-    private static JsonObject Compare(JsonNode sent, JsonNode? held)
+    /// <param name="held">The same type in the proxy's dump; null if the proxy has none.</param>
+    private static TypeComparison Compare(ResourceSync sent, JsonNode? held)
     {
-        var (server, proxy) = (sent.Member("Versions") as JsonObject ?? [], held.Member("versions") as JsonObject ?? []);
-        var names = server.Select(v => v.Key).Union(proxy.Select(v => v.Key), StringComparer.Ordinal).Order(StringComparer.Ordinal);
-        return new JsonObject
+        var atServer = sent.Versions ?? new Dictionary<string, string>();
+        var atProxy = (held.Member("versions") as JsonObject ?? []).ToDictionary(pair => pair.Key, pair => JsonReading.Text(pair.Value));
+        var differences = atServer.Keys.Union(atProxy.Keys).Order(StringComparer.Ordinal)
+            .Select(name => new Difference(name, atProxy.GetValueOrDefault(name, ""), atServer.GetValueOrDefault(name, "")))
+            .Where(difference => difference.Proxy != difference.Server);
+        return new TypeComparison(sent.Type, held.Text("lastRefusal"), [.. differences]);
+    }
+
+    private static IEnumerable<string[]> Rows(TypeComparison type)
+    {
+        if (type.Differences.Count == 0)
+            yield return [type.Type, "SYNCED", "-", "-", "-", type.LastRejection];
+        foreach (var resource in type.Differences)
+            yield return [type.Type, resource.Status, resource.Name, Shown(resource.Proxy), Shown(resource.Server), type.LastRejection];
+    }
+
+    private static string Shown(string version) => version.Length > 0 ? version : "-";
+
+    private sealed record TypeComparison(string Type, string LastRejection, List<Difference> Differences)
+    {
+        public JsonObject ToJson() => new()
         {
-            ["Type"] = sent.Text("Type"),
-            ["LastRejection"] = held.Text("lastRefusal"),
-            ["Differences"] = new JsonArray(
-            [
-                .. names.Select(n => (Name: n, Proxy: JsonReading.Text(proxy[n]), Server: JsonReading.Text(server[n]))).Where(v => v.Proxy != v.Server)
-                    .Select(v => new JsonObject
-                    {
-                        ["Name"] = v.Name,
-                        ["Status"] = v.Proxy.Length == 0 ? "MISSING" : v.Server.Length == 0 ? "EXTRA" : "DIFFERS",
-                        ["Proxy"] = v.Proxy,
-                        ["Server"] = v.Server,
-                    }),
-            ]),
+            [nameof(Type)] = Type,
+            [nameof(LastRejection)] = LastRejection,
+            [nameof(Differences)] = new JsonArray([.. Differences.Select(difference => difference.ToJson())]),
         };
     }
 
-    private static IEnumerable<string[]> Rows(JsonObject type) => type.Items("Differences")
-        .Select(d => new[] { d.Text("Status"), d.Text("Name"), Shown(d.Text("Proxy")), Shown(d.Text("Server")) })
-        .DefaultIfEmpty(["SYNCED", "-", "-", "-"])
-        .Select(cells => (string[])[type.Text("Type"), .. cells, type.Text("LastRejection")]);
+    /// <summary>The two versions of a resource. A side that lacks the resource has an empty one.</summary>
+    private sealed record Difference(string Name, string Proxy, string Server)
+    {
+        public string Status => (Proxy, Server) switch
+        {
+            ("", _) => "MISSING",
+            (_, "") => "EXTRA",
+            _ => "DIFFERS",
+        };
 
-    private static string Shown(string version) => version.Length > 0 ? version : "-";
+        public JsonObject ToJson() => new()
+        {
+            [nameof(Name)] = Name,
+            [nameof(Status)] = Status,
+            [nameof(Proxy)] = Proxy,
+            [nameof(Server)] = Server,
+        };
+    }
 }

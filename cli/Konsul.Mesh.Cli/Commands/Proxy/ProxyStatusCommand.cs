@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Proxies;
 
 namespace Konsul.Mesh.Cli.Commands.Proxy;
 
@@ -14,29 +15,34 @@ internal static class ProxyStatusCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var proxies = (await run.Api.GetAsync("/v1/mesh/proxies", run.Cancellation)).Array().SortedBy(p => p.Text("ProxyId"));
+        var response = await run.Api.GetAsync(ProxyRoutes.List.Path, run.Cancellation);
+
+        // Each record is sorted together with its JSON, which keeps a newer server's fields for the output.
+        var sorted = response.Read(MeshJson.Default.IReadOnlyListProxyConnection)
+            .Zip(response.Array(), (proxy, json) => (Proxy: proxy, Json: json))
+            .OrderBy(item => item.Proxy.ProxyId, StringComparer.Ordinal)
+            .ToList();
+        var proxies = sorted.ConvertAll(item => item.Proxy);
         return new CommandResult
         {
-            Data = proxies,
+            Data = new JsonArray([.. sorted.Select(item => item.Json?.DeepClone())]),
             Table = TableView.Of(["PROXY", "SERVICE", "NODE", "STATUS", "CONNECTED", "TYPES+", "LAST ERROR+"], proxies.Select(Row)),
-            Names = [.. proxies.Select(p => p.Text("ProxyId"))],
+            Names = [.. proxies.Select(proxy => proxy.ProxyId)],
         };
     }
 
-    private static string[] Row(JsonNode? proxy)
+    private static string[] Row(ProxyConnection proxy)
     {
-        var types = proxy.Items("Resources").ToArray();
-        var refused = types.Any(t => t.Text("LastNackError").Length > 0);
-        var behind = types.Any(t => Count(t, "Sent") > Count(t, "Acked") + Count(t, "Nacked"));
-        return
-        [
-            proxy.Text("ProxyId"), proxy.Text("Service"), proxy.Text("Node"),
-            refused ? "NACKED" : behind ? "STALE" : "SYNCED",
-            proxy.Text("ConnectedSince"),
-            string.Join(' ', types.Select(t => $"{t.Text("Type")}={t.Text("Acked")}/{t.Text("Sent")}")),
-            string.Join("; ", types.Select(t => t.Text("LastNackError")).Where(e => e.Length > 0).Distinct(StringComparer.Ordinal)),
-        ];
+        var since = proxy.ConnectedSince.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
+        var progress = proxy.Resources.Select(type => $"{type.Type}={type.Acked}/{type.Sent}");
+        var errors = proxy.Resources.Select(type => type.LastNackError).Where(error => error.Length > 0).Distinct(StringComparer.Ordinal);
+        return [proxy.ProxyId, proxy.Service, proxy.Node, StatusOf(proxy), since, string.Join(' ', progress), string.Join("; ", errors)];
     }
 
-    private static long Count(JsonNode type, string name) => long.TryParse(type.Text(name), CultureInfo.InvariantCulture, out var n) ? n : 0;
+    private static string StatusOf(ProxyConnection proxy)
+    {
+        if (proxy.Resources.Any(type => type.LastNackError.Length > 0))
+            return "NACKED";
+        return proxy.Resources.Any(type => type.Sent > type.Acked + type.Nacked) ? "STALE" : "SYNCED";
+    }
 }

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Traffic;
 
 namespace Konsul.Mesh.Cli.Commands.Traffic;
 
@@ -21,29 +21,35 @@ internal static class EdgesCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var response = await TrafficClient.GetAsync(run, "edges", run.Value(Service));
-        var edges = response.Items("Edges").ToList();
-
-        // Columns that would say the same in every row are for the wide form.
-        string Column(string header, Func<JsonNode, bool> differs) => edges.Exists(e => differs(e)) ? header : header + "+";
-        static bool IsRemote(JsonNode edge) => edge.Text("SourceDatacenter") != edge.Text("Datacenter");
-        static string Name(JsonNode e) => TableView.Printable($"{TrafficClient.Source(e.Text("Source"))} => {e.Text("Destination")}");
-        string[] columns =
-        [
-            "SOURCE", Column("SOURCE_DC", IsRemote), "DESTINATION", Column("DC", IsRemote),
-            Column("SUBSET", e => e.Text("Subset").Length > 0), "PROTOCOL", "MTLS", .. TrafficClient.StatsColumns,
-        ];
+        var response = await TrafficClient.GetAsync(run, TrafficRoutes.Edges, run.Value(Service));
+        var report = response.Read(MeshJson.Default.EdgeTrafficReport);
+        var names = report.Edges.Select(edge => TableView.Printable($"{TrafficText.Source(edge.Source)} => {edge.Destination}"));
         return new CommandResult
         {
-            Data = response,
-            Table = TableView.Of(columns, edges.Select(string[] (e) =>
-            [
-                TrafficClient.Source(e.Text("Source")), e.Text("SourceDatacenter"), e.Text("Destination"), e.Text("Datacenter"),
-                TrafficClient.OrDash(e.Text("Subset")), e.Text("Protocol"), e.IsTrue("MutualTLS") ? "yes" : "no",
-                .. TrafficClient.Cells(e["Stats"]),
-            ])),
-            Names = [.. edges.Select(Name).Distinct()],
-            Message = TrafficClient.Message(run, response, isIdle: edges.Count == 0),
+            Data = response.Json(),
+            Table = TableView.Of(Columns(report.Edges), report.Edges.Select(Row)),
+            Names = [.. names.Distinct()],
+            Message = TrafficClient.Message(run, report.Window, isIdle: report.Edges.Count == 0),
         };
     }
+
+    /// <summary>Columns that would say the same in every row are for the wide form.</summary>
+    private static string[] Columns(IReadOnlyList<EdgeTraffic> edges)
+    {
+        var crossesDatacenters = edges.Any(edge => edge.SourceDatacenter != edge.Datacenter);
+        var hasSubsets = edges.Any(edge => edge.Subset.Length > 0);
+        return
+        [
+            "SOURCE", WideUnless(crossesDatacenters, "SOURCE_DC"), "DESTINATION", WideUnless(crossesDatacenters, "DC"),
+            WideUnless(hasSubsets, "SUBSET"), "PROTOCOL", "MTLS", .. TrafficText.StatsColumns,
+        ];
+
+        static string WideUnless(bool isNeeded, string header) => isNeeded ? header : header + "+";
+    }
+
+    private static string[] Row(EdgeTraffic edge) =>
+    [
+        TrafficText.Source(edge.Source), edge.SourceDatacenter, edge.Destination, edge.Datacenter,
+        TrafficText.OrDash(edge.Subset), edge.Protocol, edge.MutualTls ? "yes" : "no", .. TrafficText.Cells(edge.Stats),
+    ];
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
-using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Traffic;
 
 namespace Konsul.Mesh.Cli.Commands.Traffic;
 
@@ -28,29 +29,35 @@ internal static class StatCommand
     {
         if (run.Value(By) is { } by)
             return await BreakDownAsync(run, by);
-        var response = await TrafficClient.GetAsync(run, "services", run.Value(Service));
-        var services = response.Items("Services").ToList();
-        var name = run.Value(TrafficClient.To) is null ? "NAME" : "SOURCE";
+        var response = await TrafficClient.GetAsync(run, TrafficRoutes.Services, run.Value(Service));
+        var report = response.Read(MeshJson.Default.ServiceTrafficReport);
+        var nameColumn = run.Value(TrafficClient.To) is null ? "NAME" : "SOURCE";
         var table = run.Value(Service) is null
-            ? TableView.Of([name, "MESHED", "HEALTHY+", .. TrafficClient.StatsColumns], services.Select(string[] (s) =>
-            [
-                TrafficClient.Source(s.Text("Name")), $"{s.Text("Meshed")}/{s.Text("Instances")}",
-                $"{s.Text("Healthy")}/{s.Text("Instances")}", .. TrafficClient.Cells(s["Stats"]),
-            ]))
-            : TableView.Of([name, "SUBSET", "DATACENTER", .. TrafficClient.StatsColumns], services.SelectMany(
-                s => s.Items("Subsets").DefaultIfEmpty(s),
-                string[] (s, subset) =>
-                [
-                    s.Text("Name"), TrafficClient.OrDash(subset.Text("Subset")), TrafficClient.OrDash(subset.Text("Datacenter")),
-                    .. TrafficClient.Cells(subset["Stats"]),
-                ]));
+            ? TableView.Of([nameColumn, "MESHED", "HEALTHY+", .. TrafficText.StatsColumns], report.Services.Select(ServiceRow))
+            : TableView.Of([nameColumn, "SUBSET", "DATACENTER", .. TrafficText.StatsColumns], report.Services.SelectMany(SubsetRows));
         return new CommandResult
         {
-            Data = response,
+            Data = response.Json(),
             Table = table,
-            Names = [.. services.Select(s => TableView.Printable(TrafficClient.Source(s.Text("Name"))))],
-            Message = TrafficClient.Message(run, response, isIdle: !services.Exists(s => s.Items("Subsets").Any())),
+            Names = [.. report.Services.Select(service => TableView.Printable(TrafficText.Source(service.Name)))],
+            Message = TrafficClient.Message(run, report.Window, isIdle: report.Services.All(service => service.Subsets.Count == 0)),
         };
+    }
+
+    private static string[] ServiceRow(ServiceTraffic service) =>
+    [
+        TrafficText.Source(service.Name), $"{service.Meshed}/{service.Instances}", $"{service.Healthy}/{service.Instances}",
+        .. TrafficText.Cells(service.Stats),
+    ];
+
+    /// <summary>A service without traffic has no subsets, but still gets a row.</summary>
+    private static IEnumerable<string[]> SubsetRows(ServiceTraffic service)
+    {
+        foreach (var subset in service.Subsets.DefaultIfEmpty(new SubsetTraffic { Stats = service.Stats }))
+        {
+            var cells = TrafficText.Cells(subset.Stats);
+            yield return [service.Name, TrafficText.OrDash(subset.Subset), TrafficText.OrDash(subset.Datacenter), .. cells];
+        }
     }
 
     private static async Task<CommandResult> BreakDownAsync(Invocation run, string by)
@@ -59,15 +66,17 @@ internal static class StatCommand
             throw new CliException(CliExit.Usage, $"--by must be route, status or instance, got \"{TableView.Printable(by)}\"");
         if (run.Value(Service) is not { } service || run.Value(TrafficClient.To) is not null)
             throw new CliException(CliExit.Usage, $"--by needs the called service as the argument, without --to: stat api --by {by}");
-        var response = await TrafficClient.GetAsync(run, "breakdown", service, by);
-        var rows = response.Items("Rows").ToList();
+        var response = await TrafficClient.GetAsync(run, TrafficRoutes.Breakdown, service, by);
+        var breakdown = response.Read(MeshJson.Default.TrafficBreakdown);
         return new CommandResult
         {
-            Data = response,
-            Table = TableView.Of([by.ToUpperInvariant(), .. TrafficClient.StatsColumns, "4XX"], rows.Select(string[] (row) =>
-                [row.Text("Key"), .. TrafficClient.Cells(row["Stats"]), row.Text("ClientErrors")])),
-            Names = [.. rows.Select(row => TableView.Printable(row.Text("Key")))],
-            Message = TrafficClient.Message(run, response, isIdle: rows.Count == 0),
+            Data = response.Json(),
+            Table = TableView.Of([by.ToUpperInvariant(), .. TrafficText.StatsColumns, "4XX"], breakdown.Rows.Select(BreakdownRow)),
+            Names = [.. breakdown.Rows.Select(row => TableView.Printable(row.Key))],
+            Message = TrafficClient.Message(run, breakdown.Window, isIdle: breakdown.Rows.Count == 0, spansNamespaces: false),
         };
     }
+
+    private static string[] BreakdownRow(BreakdownEntry row) =>
+        [row.Key, .. TrafficText.Cells(row.Stats), TrafficText.Count(row.ClientErrors)];
 }

@@ -3,8 +3,13 @@ using System.Globalization;
 using System.IO.Pipelines;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
+using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Contracts.Traffic;
 
 namespace Konsul.Mesh.Cli.Commands.Traffic;
 
@@ -47,11 +52,12 @@ internal static class TapCommand
             ("rate", InRange(run, Rate, 1, 500)?.ToString(CultureInfo.InvariantCulture)), ("headers", run.Value(Headers) ? "" : null));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
         var pipe = new Pipe();
-        var download = DownloadAsync(run, "/v1/mesh/tap" + query, pipe.Writer, stop.Token);
+        var download = DownloadAsync(run, TrafficRoutes.Tap.Path + query, pipe.Writer, stop.Token);
         try
         {
             using var lines = new StreamReader(pipe.Reader.AsStream());
-            var (printed, started) = (0, false);
+            var printed = 0;
+            var started = false;
             while (printed != count && await lines.ReadLineAsync(CancellationToken.None) is { } line)
             {
                 if (!started && !run.Settings.Quiet)
@@ -87,31 +93,34 @@ internal static class TapCommand
 
     private static void Print(Invocation run, string line, int number)
     {
-        var (e, output) = (Parse(line), run.Environment.Out);
-        if (e.Text("Error") is { Length: > 0 } error)
-        {
-            var isDenied = error.StartsWith("Permission denied", StringComparison.Ordinal) || error == "ACL not found";
-            throw new CliException(isDenied ? CliExit.PermissionDenied : CliExit.Failed, $"the tap ended: {TableView.Printable(error)}");
-        }
+        var end = Parse(line, MeshJson.Default.TapEnd);
+        if (end.Error.Length > 0)
+            throw Failure(end);
 
-        if (run.Settings.Format == OutputFormat.Yaml)
+        var output = run.Environment.Out;
+        switch (run.Settings.Format)
         {
-            Renderer.WriteText(output, number > 1 ? "---\n" : "");
-            YamlText.Write(e, output);
-        }
-        else
-        {
-            Renderer.WriteText(output, run.Settings.Format == OutputFormat.Json ? line + "\n" : Describe(e, run.Settings.Format));
+            case OutputFormat.Yaml:
+                Renderer.WriteText(output, number > 1 ? "---\n" : "");
+                YamlText.Write(JsonNode.Parse(line)!, output);
+                break;
+            case OutputFormat.Json:
+                Renderer.WriteText(output, line + "\n");
+                break;
+            default:
+                var request = Parse(line, MeshJson.Default.TappedRequest);
+                Renderer.WriteText(output, Describe(request, isWide: run.Settings.Format == OutputFormat.Wide));
+                break;
         }
 
         output.Flush();
     }
 
-    private static JsonNode Parse(string line)
+    private static T Parse<T>(string line, JsonTypeInfo<T> type)
     {
         try
         {
-            return JsonNode.Parse(line) ?? throw new JsonException();
+            return JsonSerializer.Deserialize(line, type) ?? throw new JsonException();
         }
         catch (JsonException)
         {
@@ -119,24 +128,43 @@ internal static class TapCommand
         }
     }
 
-    private static string Describe(JsonNode e, OutputFormat format)
+    private static CliException Failure(TapEnd end)
     {
-        string Labeled(string label, string member) => e.Text(member) is { Length: > 0 } value && value != "0" ? $"{label}={value}" : "";
-        var isTcp = e.Text("Protocol") == "tcp";
-        string[] wide =
+        var code = end.Code.Length > 0 ? end.Code : ApiError.FromReleasedText(end.Error).Code;
+        var isDenied = code is ApiErrorCode.PermissionDenied or ApiErrorCode.UnknownToken;
+        return new CliException(isDenied ? CliExit.PermissionDenied : CliExit.Failed, $"the tap ended: {TableView.Printable(end.Error)}");
+    }
+
+    /// <summary>One line for the request, and one for each of its headers.</summary>
+    private static string Describe(TappedRequest request, bool isWide)
+    {
+        string[] wideCells =
         [
-            Labeled("sent", "RequestBytes"), Labeled("received", "ResponseBytes"), Labeled("proxy", "Proxy"),
-            Labeled("upstream", "Upstream"), Labeled("trace", "TraceID"),
+            Labeled("sent", request.RequestBytes),
+            Labeled("received", request.ResponseBytes),
+            Labeled("proxy", request.Proxy),
+            Labeled("upstream", request.Upstream),
+            Labeled("trace", request.TraceId),
         ];
         string[] cells =
         [
-            TrafficClient.Time(e, "Time", "HH:mm:ss.fff"), e.Text("Direction") == "inbound" ? "in " : "out",
-            $"{TrafficClient.Source(e.Text("Source"))} => {e.Text("Destination")}", isTcp ? "TCP" : e.Text("Status"),
-            TrafficClient.Duration(TrafficClient.Number(e, "DurationMs")).PadLeft(5), $"{e.Text("Method")} {e.Text("Path")}".Trim(),
-            Labeled("grpc-status", "GrpcStatus"), Labeled("flag", "Flag"), .. format == OutputFormat.Wide ? wide : [],
-            Labeled("skipped", "Skipped"),
+            TrafficText.Time(request.Time, "HH:mm:ss.fff"),
+            request.Direction == TapDirection.Inbound ? "in " : "out",
+            $"{TrafficText.Source(request.Source)} => {request.Destination}",
+            request.Protocol == CallProtocol.Tcp ? "TCP" : TrafficText.Count(request.Status),
+            TrafficText.Duration(request.DurationMs).PadLeft(5),
+            $"{request.Method} {request.Path}".Trim(),
+            Labeled("grpc-status", (ulong)(request.GrpcStatus ?? 0)),
+            Labeled("flag", request.Flag),
+            .. isWide ? wideCells : [],
+            Labeled("skipped", request.Skipped),
         ];
-        var headers = (e["Headers"] as JsonObject ?? []).Select(h => $"    {h.Key}: {JsonReading.Text(h.Value)}");
-        return string.Concat(headers.Prepend(string.Join("  ", cells.Where(c => c.Length > 0))).Select(l => TableView.Printable(l) + "\n"));
+        var summary = string.Join("  ", cells.Where(cell => cell.Length > 0));
+        var headers = request.Headers.Select(header => $"    {header.Key}: {header.Value}");
+        return TableView.PrintableLines([summary, .. headers]);
     }
+
+    private static string Labeled(string label, string text) => text.Length > 0 ? $"{label}={text}" : "";
+
+    private static string Labeled(string label, ulong number) => number > 0 ? $"{label}={number}" : "";
 }
