@@ -22,6 +22,6 @@ public sealed record MeshRoute(string Method, string Path, string OperationId)
 
     public required JsonTypeInfo Response { get; init; }
 
-    /// <summary>Whether the response is a stream with one <see cref="Response"/> on each line.</summary>
-    public bool IsStream { get; init; }
+    /// <summary>Set for a stream with one <see cref="Response"/> on each line: what the server sends when it ends the stream.</summary>
+    public JsonTypeInfo? LastLine { get; init; }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Diagnosis;
+using Konsul.Mesh.Contracts.Routes;
 
 namespace Konsul.Mesh.Cli.Commands.Diagnostics;
 

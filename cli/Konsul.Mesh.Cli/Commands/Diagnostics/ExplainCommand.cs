@@ -3,6 +3,7 @@ using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Diagnosis;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Headers;

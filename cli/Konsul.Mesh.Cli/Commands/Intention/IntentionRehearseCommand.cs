@@ -6,6 +6,7 @@ using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Rehearsal;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 

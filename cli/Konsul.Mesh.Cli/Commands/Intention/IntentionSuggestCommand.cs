@@ -4,6 +4,7 @@ using Konsul.Mesh.Cli.Commands.Config;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Rehearsal;
+using Konsul.Mesh.Contracts.Routes;
 
 namespace Konsul.Mesh.Cli.Commands.Intention;
 

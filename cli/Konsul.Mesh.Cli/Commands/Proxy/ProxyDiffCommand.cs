@@ -4,6 +4,7 @@ using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Proxies;
+using Konsul.Mesh.Contracts.Routes;
 
 namespace Konsul.Mesh.Cli.Commands.Proxy;
 

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Proxies;
+using Konsul.Mesh.Contracts.Routes;
 
 namespace Konsul.Mesh.Cli.Commands.Proxy;
 

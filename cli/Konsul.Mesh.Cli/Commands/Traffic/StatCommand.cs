@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Contracts.Traffic;
 
 namespace Konsul.Mesh.Cli.Commands.Traffic;

@@ -9,6 +9,7 @@ using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Contracts.Traffic;
 
 namespace Konsul.Mesh.Cli.Commands.Traffic;

@@ -3,6 +3,7 @@ using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.State.Federation;
 

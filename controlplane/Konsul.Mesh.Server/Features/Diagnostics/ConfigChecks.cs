@@ -3,6 +3,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Warnings;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;

@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Diagnosis;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model;
@@ -13,6 +14,7 @@ using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Diagnostics.Explain;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Traffic;
 

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Platforms;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
 

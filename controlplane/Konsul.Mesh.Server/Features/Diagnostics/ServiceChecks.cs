@@ -2,6 +2,7 @@ using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;

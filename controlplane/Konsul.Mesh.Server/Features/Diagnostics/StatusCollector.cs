@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;

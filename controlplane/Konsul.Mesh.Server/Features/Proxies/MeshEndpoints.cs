@@ -2,6 +2,7 @@ using System.Text;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Proxies;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;

@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Rehearsal;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;

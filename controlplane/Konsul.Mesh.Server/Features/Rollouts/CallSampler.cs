@@ -3,6 +3,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Server.Features.Diagnostics;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.History;
 using Konsul.Mesh.Server.Features.Rehearsal;
 using Konsul.Mesh.Server.Features.Traffic;

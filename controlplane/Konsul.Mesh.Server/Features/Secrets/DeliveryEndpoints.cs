@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Contracts.Secrets;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Identity;

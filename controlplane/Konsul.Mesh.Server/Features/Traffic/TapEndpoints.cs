@@ -10,6 +10,7 @@ using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Replication;

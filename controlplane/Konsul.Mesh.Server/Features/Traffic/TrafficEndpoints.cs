@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Contracts.Traffic;
 using Konsul.Mesh.Model.Acl;
 

@@ -48,7 +48,7 @@ internal static class Contract
     private static List<Type> FindRecords()
     {
         var records = new HashSet<Type>();
-        foreach (var body in Routes.SelectMany(route => new[] { route.Request, route.Response }).OfType<JsonTypeInfo>())
+        foreach (var body in Routes.SelectMany(route => new[] { route.Request, route.Response, route.LastLine }).OfType<JsonTypeInfo>())
             Visit(body.Type);
         return [.. records.OrderBy(record => record.Name, StringComparer.Ordinal)];
 

@@ -54,7 +54,8 @@ internal static class MeshApiPage
             yield return Parameters(route.Parameters);
         if (route.Request is { } request)
             yield return $"Request: {TypeName(request.Type)}.";
-        yield return $"Response: {TypeName(route.Response.Type)}{(route.IsStream ? ", one on each line of a stream" : "")}.";
+        var stream = route.LastLine is { } last ? $" on each line, and {TypeName(last.Type)} on the last" : "";
+        yield return $"Response: {TypeName(route.Response.Type)}{stream}.";
     }
 
     private static string Parameters(IEnumerable<RouteParameter> parameters) =>

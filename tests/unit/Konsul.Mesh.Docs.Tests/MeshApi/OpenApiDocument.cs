@@ -69,15 +69,23 @@ internal static class OpenApiDocument
             ["parameters"] = ArrayOf(own.Concat(common)),
         };
         if (route.Request is { } request)
-            operation["requestBody"] = new JsonObject { ["required"] = true, ["content"] = Content("application/json", request) };
-
-        var success = new JsonObject
         {
-            ["description"] = route.IsStream ? "A stream with one of these objects on each line." : "The request succeeded.",
-            ["content"] = Content(route.IsStream ? "application/x-ndjson" : "application/json", route.Response),
-        };
-        operation["responses"] = new JsonObject { ["200"] = success, ["default"] = Reference("responses", "Error") };
+            var content = Content("application/json", Schema(request.Type));
+            operation["requestBody"] = new JsonObject { ["required"] = true, ["content"] = content };
+        }
+
+        operation["responses"] = new JsonObject { ["200"] = Success(route), ["default"] = Reference("responses", "Error") };
         return operation;
+    }
+
+    private static JsonObject Success(MeshRoute route)
+    {
+        var schema = Schema(route.Response.Type);
+        if (route.LastLine is not { } last)
+            return new JsonObject { ["description"] = "The request succeeded.", ["content"] = Content("application/json", schema) };
+
+        var line = new JsonObject { ["oneOf"] = new JsonArray(schema, Schema(last.Type)) };
+        return new JsonObject { ["description"] = "One object on each line.", ["content"] = Content("application/x-ndjson", line) };
     }
 
     private static JsonObject Parameter(RouteParameter parameter, string path = "")
@@ -176,8 +184,8 @@ internal static class OpenApiDocument
         _ => throw new NotSupportedException($"The contract uses {type}, which has no schema yet."),
     };
 
-    private static JsonObject Content(string mediaType, JsonTypeInfo body) =>
-        new() { [mediaType] = new JsonObject { ["schema"] = Schema(body.Type) } };
+    private static JsonObject Content(string mediaType, JsonObject schema) =>
+        new() { [mediaType] = new JsonObject { ["schema"] = schema } };
 
     private static JsonObject Reference(string section, string name) => new() { ["$ref"] = $"#/components/{section}/{name}" };
 

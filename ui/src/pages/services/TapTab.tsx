@@ -53,7 +53,7 @@ export function TapTab({ name }: { name: string }) {
       const added = events.map((event) => ({ ...event, id: nextId.current++ })).reverse();
       if (added.length > 0) setRows((last) => [...added, ...last].slice(0, maxRows));
     };
-    void tap({ service: name, ...running }, signal, receive).then(() => new Error('The server closed the stream.'), toError).then((end) => {
+    void tap({ service: name, ...running }, signal, receive).then((reason) => new Error(reason), toError).then((end) => {
       if (signal.aborted) return;
       setError(end);
       setRunning(null);

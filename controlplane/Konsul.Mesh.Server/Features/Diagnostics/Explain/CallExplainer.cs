@@ -1,5 +1,6 @@
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model.Egress;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Traffic;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;

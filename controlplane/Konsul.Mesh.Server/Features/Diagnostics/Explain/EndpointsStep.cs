@@ -1,5 +1,6 @@
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using UnusableSetting = Konsul.Mesh.Wire.V1.UnusableSetting;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 

@@ -1,3 +1,5 @@
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
+
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 
 /// <summary>Step 5: whether the call is authorized, by an ingress gateway's JWT requirement, intentions and external checks.</summary>

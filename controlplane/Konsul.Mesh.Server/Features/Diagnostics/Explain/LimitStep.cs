@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 

@@ -2,6 +2,7 @@ using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 

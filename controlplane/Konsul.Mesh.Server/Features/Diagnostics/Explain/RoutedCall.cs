@@ -2,6 +2,7 @@ using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.Wire.V1;
 

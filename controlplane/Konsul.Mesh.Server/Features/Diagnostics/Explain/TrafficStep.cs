@@ -1,3 +1,4 @@
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Traffic;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;

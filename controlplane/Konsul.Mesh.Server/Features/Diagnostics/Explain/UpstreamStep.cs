@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;

@@ -4,6 +4,7 @@ using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Diagnostics;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.State.Acl;

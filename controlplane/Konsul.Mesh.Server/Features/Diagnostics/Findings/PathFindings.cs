@@ -7,7 +7,7 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State.Queries;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>Findings on the path between an upstream and its destination. Both check and explain report these.</summary>
 internal sealed class PathFindings(MeshFacts facts)

@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>The rate limits of one service or ingress gateway that apply to a call.</summary>
 internal sealed class LimitFindings(MeshFacts facts, string service, ServiceProtocol protocol)

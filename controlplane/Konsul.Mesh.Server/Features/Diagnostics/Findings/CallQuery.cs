@@ -8,7 +8,7 @@ using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>What the caller of explain knows about a request.</summary>
 /// <param name="Method">Empty if unknown.</param>

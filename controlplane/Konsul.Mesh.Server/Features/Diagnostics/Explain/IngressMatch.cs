@@ -2,8 +2,9 @@ using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 
 /// <summary>How an ingress gateway's listener takes a request for one service.</summary>
 /// <param name="Listener">The one that the path starts at.</param>

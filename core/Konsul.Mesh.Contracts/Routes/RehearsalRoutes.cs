@@ -1,6 +1,4 @@
-using Konsul.Mesh.Contracts.Routes;
-
-namespace Konsul.Mesh.Contracts.Rehearsal;
+namespace Konsul.Mesh.Contracts.Routes;
 
 /// <summary>The routes that judge and suggest intentions by the observed calls. They write nothing.</summary>
 public static class RehearsalRoutes

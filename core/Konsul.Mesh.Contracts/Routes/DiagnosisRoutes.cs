@@ -1,6 +1,4 @@
-using Konsul.Mesh.Contracts.Routes;
-
-namespace Konsul.Mesh.Contracts.Diagnosis;
+namespace Konsul.Mesh.Contracts.Routes;
 
 /// <summary>The routes that find faults. They work from one server's state when there is no leader.</summary>
 public static class DiagnosisRoutes

@@ -3,7 +3,7 @@ using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Versioning;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>Whether the proxies of a service can run its authorization checks. What an authorizer decides is unknown.</summary>
 internal sealed class ExternalCheckFindings(MeshFacts facts)

@@ -1,6 +1,4 @@
-using Konsul.Mesh.Contracts.Routes;
-
-namespace Konsul.Mesh.Contracts.Traffic;
+namespace Konsul.Mesh.Contracts.Routes;
 
 /// <summary>The routes that show recent and live traffic.</summary>
 public static class TrafficRoutes
@@ -109,6 +107,6 @@ public static class TrafficRoutes
             new("headers", "The request headers are included.") { IsFlag = true },
         ],
         Response = MeshJson.Default.TappedRequest,
-        IsStream = true,
+        LastLine = MeshJson.Default.TapEnd,
     };
 }

@@ -1,6 +1,4 @@
-using Konsul.Mesh.Contracts.Routes;
-
-namespace Konsul.Mesh.Contracts.Rollouts;
+namespace Konsul.Mesh.Contracts.Routes;
 
 /// <summary>The routes of guarded changes and canary releases. The primary datacenter serves them.</summary>
 public static class RolloutRoutes

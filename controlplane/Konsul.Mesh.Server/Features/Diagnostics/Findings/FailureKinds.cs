@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>The ways in which calls fail, as far as traffic reports tell them apart.</summary>
 [Flags]

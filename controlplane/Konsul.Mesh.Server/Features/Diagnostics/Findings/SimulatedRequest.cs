@@ -5,7 +5,7 @@ using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Text;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>A request at one point on its way through the proxies. Every decision is made by the evaluator that they use.</summary>
 internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)

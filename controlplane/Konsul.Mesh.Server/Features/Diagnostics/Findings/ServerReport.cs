@@ -1,6 +1,6 @@
 using Konsul.Mesh.Wire.V1;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <param name="Name">The server's node.</param>
 /// <param name="Status">Null if it is unreachable, or too old to know the call.</param>

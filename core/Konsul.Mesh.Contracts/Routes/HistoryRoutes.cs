@@ -1,6 +1,4 @@
-using Konsul.Mesh.Contracts.Routes;
-
-namespace Konsul.Mesh.Contracts.History;
+namespace Konsul.Mesh.Contracts.Routes;
 
 /// <summary>The routes that write config entries atomically, list their revisions and roll them back.</summary>
 public static class HistoryRoutes

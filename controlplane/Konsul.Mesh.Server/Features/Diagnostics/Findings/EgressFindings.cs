@@ -9,7 +9,7 @@ using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.State.Queries;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>Findings about Destinations and passthrough. Both check and explain report these.</summary>
 internal sealed class EgressFindings(MeshFacts facts)

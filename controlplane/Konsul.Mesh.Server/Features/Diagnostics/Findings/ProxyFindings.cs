@@ -4,7 +4,7 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Wire.V1;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>Problems with the proxies of one service. Both check and explain report these.</summary>
 internal sealed class ProxyFindings(MeshFacts facts)

@@ -6,7 +6,7 @@ using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Peerings;
 using Konsul.Mesh.State.Queries;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>Findings on peerings, and on calls from and to peers.</summary>
 internal sealed class PeeringFindings(MeshFacts facts)

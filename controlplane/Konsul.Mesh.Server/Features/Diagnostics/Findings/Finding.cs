@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>One observation, and what to do about it. Backticks mark commands and options.</summary>
 internal sealed record Finding(Outcome Status, string Message, string Fix = "")

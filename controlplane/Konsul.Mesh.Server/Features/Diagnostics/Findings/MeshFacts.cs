@@ -9,7 +9,7 @@ using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Queries;
 using Konsul.Mesh.Wire.V1;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>One request's view of the mesh, with its ACL filter. Not thread-safe.</summary>
 internal sealed class MeshFacts(

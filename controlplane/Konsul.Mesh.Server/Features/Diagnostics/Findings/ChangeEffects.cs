@@ -9,7 +9,7 @@ using Konsul.Mesh.State;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.History;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>The ways in which a revision can make one source's calls to some services fail. Not thread-safe.</summary>
 /// <param name="services">The one that the source calls, and those that its calls reach.</param>

@@ -1,6 +1,4 @@
-using Konsul.Mesh.Contracts.Routes;
-
-namespace Konsul.Mesh.Contracts.Proxies;
+namespace Konsul.Mesh.Contracts.Routes;
 
 /// <summary>The route that shows connected proxies.</summary>
 public static class ProxyRoutes

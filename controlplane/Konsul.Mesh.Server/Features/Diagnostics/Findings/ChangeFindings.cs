@@ -4,7 +4,7 @@ using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State.History;
 using Konsul.Mesh.State.Rollouts;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>Finds the config change of the last hour after which an edge's failures rose most, among those that can cause them.</summary>
 /// <param name="traffic">The last hour.</param>

@@ -1,6 +1,6 @@
 using Konsul.Mesh.Server.Features.Traffic;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>The calls of one report interval, with each failure counted under one kind.</summary>
 /// <param name="Start">In Unix milliseconds, as is <paramref name="End"/>.</param>

@@ -4,7 +4,7 @@ using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>Where a call differs because one of its ends is a gRPC app without a proxy.</summary>
 internal sealed class ProxylessFindings(MeshFacts facts)

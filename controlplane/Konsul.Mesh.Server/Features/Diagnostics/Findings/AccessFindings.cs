@@ -3,7 +3,7 @@ using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Features.Traffic;
 
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>Whether an ingress gateway's JWT requirement and the destination's intentions allow a call.</summary>
 /// <param name="seen">The source's calls of the last minute.</param>

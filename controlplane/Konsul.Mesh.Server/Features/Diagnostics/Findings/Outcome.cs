@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Server.Features.Diagnostics;
+namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>The result of a check or a step, by increasing severity.</summary>
 internal enum Outcome

@@ -1,6 +1,4 @@
-using Konsul.Mesh.Contracts.Routes;
-
-namespace Konsul.Mesh.Contracts.Secrets;
+namespace Konsul.Mesh.Contracts.Routes;
 
 /// <summary>The route by which sidecars receive secrets.</summary>
 public static class SecretRoutes
