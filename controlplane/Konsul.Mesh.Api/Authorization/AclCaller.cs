@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Api.Authorization;
 
 /// <summary>A caller's token and permissions. Valid for one request, because the token may change or expire.</summary>
 /// <param name="AccessorId">The public id of the token; never its secret.</param>
-internal sealed record AclCaller(string AccessorId, IAclAuthorizer Authorizer)
+public sealed record AclCaller(string AccessorId, IAclAuthorizer Authorizer)
 {
     public const string AnonymousId = "00000000-0000-0000-0000-000000000002";
 

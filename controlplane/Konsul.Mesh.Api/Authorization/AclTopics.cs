@@ -4,7 +4,7 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.Api.Authorization;
 
 /// <summary>The topics that fire when a token or its permissions change.</summary>
-internal static class AclTopics
+public static class AclTopics
 {
     public static IReadOnlyList<Topic> All { get; } = [Topic.Acl];
 

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Api.Authorization;
 /// Collects the actor and the resources of one request for the audit log. It flows with the request, so permission checks and committed
 /// commands on every API report to it without help from the handler.
 /// </summary>
-internal sealed class AuditScope
+public sealed class AuditScope
 {
     /// <summary>Bounds what a stream or an oversized transaction can add.</summary>
     private const int MaxChecks = 1024;

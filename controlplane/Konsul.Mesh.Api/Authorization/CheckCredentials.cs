@@ -5,7 +5,7 @@ using Konsul.Mesh.State.Acl;
 namespace Konsul.Mesh.Api.Authorization;
 
 /// <summary>Masks the parts of a check that may hold credentials: header values, the body, the URL's query and script arguments.</summary>
-internal static class CheckCredentials
+public static class CheckCredentials
 {
     private const string Mask = "****";
 

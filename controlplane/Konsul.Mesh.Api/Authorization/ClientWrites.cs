@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Api.Authorization;
 /// <summary>
 /// The path of a client's write to tenant data, on every API: the command is authorized, confined, and proposed if it has an effect.
 /// </summary>
-internal static class ClientWrites
+public static class ClientWrites
 {
     /// <summary>Adds the server's own bookkeeping, such as tombstones, to an authorized command.</summary>
     public delegate Command Extension(StateView view, Command authorized);

@@ -15,7 +15,7 @@ using Konsul.Mesh.State.Transactions;
 namespace Konsul.Mesh.Api.Authorization;
 
 /// <summary>The permissions that a command needs, whichever API built it. A command that is not listed cannot come from a client.</summary>
-internal static class CommandPermissions
+public static class CommandPermissions
 {
     /// <summary>Whether the command names objects whose owners must be looked up.</summary>
     public static bool DependsOnState(Command command) => command is Transaction transaction

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Api.Authorization;
 /// Consul's rules for config entries. A service's entry uses that service's permissions, and routing to another service requires read
 /// access to it. Mesh-wide entries are readable by the callers that they affect, and need <c>mesh:write</c> to change.
 /// </summary>
-internal static class ConfigPermissions
+public static class ConfigPermissions
 {
     /// <summary>Null if no permission is required.</summary>
     private static AclResource? ToRead(string kind) => kind switch

@@ -3,7 +3,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Authorization;
 
 /// <summary>Resolves a token's secret to a caller and its permissions. Called for every request; thread-safe.</summary>
-internal interface IAclResolver
+public interface IAclResolver
 {
     /// <summary>If false, everything is allowed and <c>/v1/acl</c> reports that ACLs are disabled.</summary>
     bool Enabled { get; }

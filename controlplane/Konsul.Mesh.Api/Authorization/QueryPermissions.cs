@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Api.Authorization;
 /// usable by any caller with its ID, but is listed only for callers that manage tokens. Executing needs no permission, because the result
 /// is filtered.
 /// </summary>
-internal static class QueryPermissions
+public static class QueryPermissions
 {
     private const string Hidden = "<hidden>";
 

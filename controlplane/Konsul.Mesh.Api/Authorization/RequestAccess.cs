@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Api.Authorization;
 /// Authorizes one request or stream. Handlers call <see cref="Require"/> before acting or responding, and filter lists with
 /// <see cref="Sees"/>. After blocking they call <see cref="Renew"/>, which repeats all earlier checks. Not thread-safe.
 /// </summary>
-internal sealed class RequestAccess
+public sealed class RequestAccess
 {
     private readonly IAclResolver? _acl;
     private readonly string? _secret;

@@ -10,7 +10,7 @@ using Konsul.Mesh.State.Transactions;
 namespace Konsul.Mesh.Api.Authorization;
 
 /// <summary>Each operation needs the same permissions as the standalone request. Tree and instance reads are filtered afterwards.</summary>
-internal static class TransactionPermissions
+public static class TransactionPermissions
 {
     /// <summary>One error for each operation that the token does not allow.</summary>
     public static ImmutableArray<TxnError> Refusals(RequestAccess access, CatalogView catalog, Transaction transaction)

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Api.ConsulAgent;
 /// Expands the three common address templates: <c>{{ GetPrivateIP }}</c>, <c>{{ GetPublicIP }}</c> and <c>{{ GetInterfaceIP "eth0" }}</c>.
 /// Only IPv4 addresses are used.
 /// </summary>
-internal static partial class AddressTemplate
+public static partial class AddressTemplate
 {
     private const int MaxLength = 1024;
 

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Api.ConsulAgent;
 /// <summary>The merged configuration of Consul's agent. <see cref="UnusedKeys"/> checks the keys that are never read.</summary>
 /// <param name="root">Files and flags.</param>
 /// <param name="positions">The file and line of each key.</param>
-internal sealed class AgentConfig(JsonObject root, IReadOnlyDictionary<string, string> positions)
+public sealed class AgentConfig(JsonObject root, IReadOnlyDictionary<string, string> positions)
 {
     private readonly HashSet<string> _used = new(StringComparer.Ordinal);
     private readonly List<string> _ignored = [];

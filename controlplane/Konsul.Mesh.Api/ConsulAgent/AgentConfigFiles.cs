@@ -8,7 +8,7 @@ using Konsul.Mesh.Model.Text;
 namespace Konsul.Mesh.Api.ConsulAgent;
 
 /// <summary>The JSON and HCL files of Consul's agent and its <c>-hcl</c> flags, merged in order.</summary>
-internal sealed partial class AgentConfigFiles
+public sealed partial class AgentConfigFiles
 {
     private const int MaxBytes = 1024 * 1024;
 

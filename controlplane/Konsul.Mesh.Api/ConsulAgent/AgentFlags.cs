@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Api.ConsulAgent;
 /// The command line of Consul's agent, in the syntax of Go's flags: one dash or two, <c>-name value</c> or <c>-name=value</c>, a flag
 /// without a value is true. Each flag sets a configuration key or names a configuration source.
 /// </summary>
-internal static class AgentFlags
+public static class AgentFlags
 {
     private enum Kind
     {

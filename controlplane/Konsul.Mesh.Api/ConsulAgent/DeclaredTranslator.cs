@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Api.ConsulAgent;
 /// Translates configured services and checks as the HTTP API would. Their <c>token</c> is ignored: write access to a server's files exceeds
 /// any token's privileges.
 /// </summary>
-internal static class DeclaredTranslator
+public static class DeclaredTranslator
 {
     /// <exception cref="StartupException">Usage (64), with the name of the service or check.</exception>
     public static StaticDefinitions Translate(AgentConfig config, bool allowsScripts = false)

@@ -6,7 +6,7 @@ using Konsul.Mesh.Model.Text;
 namespace Konsul.Mesh.Api.ConsulAgent;
 
 /// <summary>Checks the keys that no translator has read: each is listed here as harmless, or the server does not start.</summary>
-internal static class UnusedKeys
+public static class UnusedKeys
 {
     private const string Enterprise = "it is a Consul Enterprise feature";
     private const string ImportCa = "import your CA with konsulctl ca import";

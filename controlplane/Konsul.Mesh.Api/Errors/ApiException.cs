@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Api.Errors;
 
 /// <summary>Fails a request with a status and a plain text body, like Consul's errors, and with a code for programs.</summary>
-internal sealed class ApiException(int status, string text) : Exception(text)
+public sealed class ApiException(int status, string text) : Exception(text)
 {
     /// <summary>Consul's text, which its clients match.</summary>
     public const string NoLeaderText = "No cluster leader";

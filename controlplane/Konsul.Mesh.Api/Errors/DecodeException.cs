@@ -1,4 +1,4 @@
 namespace Konsul.Mesh.Api.Errors;
 
 /// <summary>An invalid request body. The message names the field and follows "Request decode failed: ".</summary>
-internal sealed class DecodeException(string message) : Exception(message);
+public sealed class DecodeException(string message) : Exception(message);

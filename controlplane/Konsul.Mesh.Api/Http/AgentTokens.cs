@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>The agent's own tokens, by name. Kept in memory only, so they must be set again after a restart.</summary>
-internal sealed class AgentTokens
+public sealed class AgentTokens
 {
     private const string DefaultName = "default";
     private const string DnsName = "dns";

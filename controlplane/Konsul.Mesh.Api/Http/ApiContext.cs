@@ -15,7 +15,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>A parsed request, with helpers for writing Consul-style responses.</summary>
-internal sealed class ApiContext(HttpContext http, ApiRoute route, string parameter, QueryParameters query)
+public sealed class ApiContext(HttpContext http, ApiRoute route, string parameter, QueryParameters query)
 {
     public const string AgentHeader = "X-Konsul-Agent";
 

@@ -1,4 +1,4 @@
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>The authorization rule and handler for one HTTP method of a route.</summary>
-internal sealed record ApiMethod(RouteRule Rule, ApiHandler Handler);
+public sealed record ApiMethod(RouteRule Rule, ApiHandler Handler);

@@ -20,7 +20,7 @@ namespace Konsul.Mesh.Api.Http;
 /// <item>run the handler, and map its errors to a status, an error code and plain text</item>
 /// </list>
 /// </summary>
-internal sealed class ApiMiddleware
+public sealed class ApiMiddleware
 {
     /// <summary>Matches how long Consul holds a request while there is no leader.</summary>
     private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(7);

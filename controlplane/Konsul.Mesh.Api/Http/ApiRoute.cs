@@ -1,11 +1,9 @@
 namespace Konsul.Mesh.Api.Http;
 
-internal delegate Task ApiHandler(ApiContext context);
-
 /// <summary>An API path and its handlers by method.</summary>
 /// <param name="Pattern">A path; one that ends in a slash also takes everything below it, and that rest is the parameter.</param>
 /// <param name="Missing">The text of the 400 when the parameter is empty; null when it may be.</param>
-internal sealed record ApiRoute(string Pattern, string? Missing = null)
+public sealed record ApiRoute(string Pattern, string? Missing = null)
 {
     private readonly Dictionary<string, ApiMethod> _methods = new(StringComparer.Ordinal);
 

@@ -4,7 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>Finds the route of a raw path as Go's mux does: an exact pattern first, else the longest pattern that ends in a slash.</summary>
-internal sealed class ApiRouter
+public sealed class ApiRouter
 {
     private readonly FrozenDictionary<string, ApiRoute> _routes;
     private readonly int _longest;

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Api.Http;
 
 /// <summary>The server settings that the request pipeline needs.</summary>
 /// <param name="Datacenter">The local datacenter.</param>
-internal sealed record ApiSettings(string Datacenter)
+public sealed record ApiSettings(string Datacenter)
 {
     public AgentTokens Tokens { get; init; } = new();
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>gzip for large responses, if the client accepts it (RFC 9110 section 12.5.3).</summary>
-internal static class BodyCompression
+public static class BodyCompression
 {
     /// <summary>About one TCP segment; compressing less gains nothing.</summary>
     public const int Threshold = 1400;

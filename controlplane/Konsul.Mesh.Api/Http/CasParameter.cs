@@ -3,7 +3,7 @@ using Konsul.Mesh.Api.Errors;
 
 namespace Konsul.Mesh.Api.Http;
 
-internal static class CasParameter
+public static class CasParameter
 {
     /// <summary>The index that <c>?cas=</c> names; null without one.</summary>
     public static ulong? Of(QueryParameters query) => !query.Has("cas") ? null

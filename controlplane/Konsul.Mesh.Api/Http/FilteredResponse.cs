@@ -7,7 +7,7 @@ using Konsul.Mesh.Model.Filtering;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>Applies a <c>filter</c> expression to lists and maps. It is evaluated against each item's JSON form.</summary>
-internal static class FilteredResponse
+public static class FilteredResponse
 {
     public static Task ListAsync<T>(ApiContext context, IEnumerable<T> items, Action<Utf8JsonWriter, T> write, FilterSchema? schema = null)
     {

@@ -6,7 +6,7 @@ using Prometheus;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>Requests of the HTTP API by route, method and status. Route is the pattern, never the path, so the number of series is bounded.</summary>
-internal sealed class HttpApiMetrics
+public sealed class HttpApiMetrics
 {
     private readonly CounterFamily _requests;
     private readonly HistogramFamily _duration;

@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>A group of routes that belong together.</summary>
-internal interface IEndpoints
+public interface IEndpoints
 {
     IEnumerable<ApiRoute> Routes { get; }
 }

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>The federation operations used by request handling.</summary>
-internal interface IRemoteDatacenters
+public interface IRemoteDatacenters
 {
     /// <summary>The primary datacenter's name; null when it is the local one.</summary>
     string? PrimaryName { get; }

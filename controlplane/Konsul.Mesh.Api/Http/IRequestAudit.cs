@@ -3,7 +3,7 @@ using Konsul.Mesh.Api.Errors;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>The audit log's view of one HTTP request. A feature of the request; absent when auditing is off.</summary>
-internal interface IRequestAudit
+public interface IRequestAudit
 {
     /// <summary>Whether the request is refused while the log cannot be written.</summary>
     bool IsSensitive { get; }

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Api.Http;
 /// Warns in a response header about a written service name that looks misspelled. Other unknown names are normal: policy is often written
 /// before its services are deployed.
 /// </summary>
-internal static class NameWarnings
+public static class NameWarnings
 {
     /// <summary>Each unknown name is compared with the whole catalog.</summary>
     private const int MaxNames = 10;

@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>Which of a peer's imports a route reads.</summary>
-internal enum PeerScope
+public enum PeerScope
 {
     None,
 

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>Where a request carries its token's secret.</summary>
-internal static class PresentedToken
+public static class PresentedToken
 {
     private const string BearerScheme = "Bearer ";
 

@@ -3,7 +3,7 @@ using Konsul.Mesh.Api.Errors;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>The query string. Names are exact; a flag counts by its presence, whatever its value, so <c>?recurse=false</c> recurses.</summary>
-internal sealed class QueryParameters
+public sealed class QueryParameters
 {
     private readonly List<KeyValuePair<string, string>> _pairs = [];
 

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Api.Http;
 /// <param name="Consistency">The value of X-Consul-Effective-Consistency.</param>
 /// <param name="Cached">Allows a local read on cacheable routes.</param>
 /// <param name="MaxStale">A stale read contacts the leader if the last contact is older than this; null for no limit.</param>
-internal sealed record ReadOptions(ulong MinIndex, TimeSpan Wait, string Consistency, bool Cached, TimeSpan? MaxStale)
+public sealed record ReadOptions(ulong MinIndex, TimeSpan Wait, string Consistency, bool Cached, TimeSpan? MaxStale)
 {
     public static readonly TimeSpan DefaultWait = TimeSpan.FromSeconds(300);
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(600);

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Api.Http;
 /// </summary>
 /// <param name="Path">Still percent-encoded, starting with a slash.</param>
 /// <param name="Query">Without the question mark.</param>
-internal readonly record struct RequestTarget(string Path, string Query)
+public readonly record struct RequestTarget(string Path, string Query)
 {
     public static RequestTarget Parse(string raw)
     {

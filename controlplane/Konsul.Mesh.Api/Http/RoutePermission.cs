@@ -3,4 +3,4 @@ using Konsul.Mesh.Model.Acl;
 namespace Konsul.Mesh.Api.Http;
 
 /// <param name="Name">Null to use the path parameter.</param>
-internal sealed record RoutePermission(AclResource Resource, AclAccess Access, string? Name);
+public sealed record RoutePermission(AclResource Resource, AclAccess Access, string? Name);

@@ -4,7 +4,7 @@ using Konsul.Mesh.Model.Acl;
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>The authorization check that runs before a handler. Every method must declare one.</summary>
-internal sealed class RouteRule
+public sealed class RouteRule
 {
     private RouteRule(RouteRuleKind kind, RoutePermission? permission = null) => (Kind, Permission) = (kind, permission);
 

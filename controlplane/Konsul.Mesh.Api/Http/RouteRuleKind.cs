@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>See the members of <see cref="RouteRule"/>.</summary>
-internal enum RouteRuleKind
+public enum RouteRuleKind
 {
     Anonymous,
     Own,

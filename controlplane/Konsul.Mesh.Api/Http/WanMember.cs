@@ -1,4 +1,4 @@
 namespace Konsul.Mesh.Api.Http;
 
 /// <summary>A server as other datacenters list it.</summary>
-internal sealed record WanMember(string Name, string NodeId, string Address, int Port, string Version, bool IsAlive);
+public sealed record WanMember(string Name, string NodeId, string Address, int Port, string Version, bool IsAlive);

@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace Konsul.Mesh.Api.Json;
 
 /// <summary>Response formats: compact, or indented by four for <c>?pretty</c>.</summary>
-internal static class JsonOutput
+public static class JsonOutput
 {
     public static readonly JsonWriterOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 

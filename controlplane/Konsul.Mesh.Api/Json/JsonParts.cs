@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace Konsul.Mesh.Api.Json;
 
 /// <summary>Helpers for writing JSON responses. Lists are never null; times are RFC 3339.</summary>
-internal static class JsonParts
+public static class JsonParts
 {
     public static void WriteStrings(this Utf8JsonWriter writer, string name, IEnumerable<string> values)
     {

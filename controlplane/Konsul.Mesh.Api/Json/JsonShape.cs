@@ -3,17 +3,12 @@ using Konsul.Mesh.Api.Errors;
 
 namespace Konsul.Mesh.Api.Json;
 
-/// <summary>Reads one field's value into the target.</summary>
-/// <param name="reader">Positioned on the value's first token; must be left on its last.</param>
-/// <param name="path">The field's full name, for messages.</param>
-internal delegate void FieldReader<in T>(ref Utf8JsonReader reader, T target, string path);
-
 /// <summary>
 /// The schema and decoder of a JSON request object. As in Consul, the content type is ignored, names are case-insensitive, unknown fields
 /// are rejected, null keeps the default, durations are Go strings or nanoseconds, and bytes are base64. Unlike Consul, it rejects duplicate
 /// fields and trailing data, which are always mistakes.
 /// </summary>
-internal sealed class JsonShape<T>(Func<T> create)
+public sealed class JsonShape<T>(Func<T> create)
     where T : class
 {
     private const int MaxDepth = 16;

@@ -7,7 +7,7 @@ using Konsul.Mesh.Api.Errors;
 namespace Konsul.Mesh.Api.Json;
 
 /// <summary>Readers for field values. A type mismatch throws an error that names the field and the expected type.</summary>
-internal static class JsonValues
+public static class JsonValues
 {
     public delegate TItem ItemReader<out TItem>(ref Utf8JsonReader reader, string path);
 

@@ -4,7 +4,7 @@ using Konsul.Mesh.Model;
 namespace Konsul.Mesh.Api.Json;
 
 /// <summary>Validates the namespace that a client names in a query, a header, gRPC metadata or a body.</summary>
-internal static class NamespaceField
+public static class NamespaceField
 {
     /// <summary>The field's namespace, else the enclosing one; empty for the default one.</summary>
     /// <exception cref="ApiException">400: the name is invalid, or the enclosing namespace is another non-default one.</exception>

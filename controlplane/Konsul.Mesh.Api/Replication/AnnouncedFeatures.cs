@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Api.Replication;
 /// A server announces its features as <c>ft_NAME</c> metadata of its <c>consul</c> service. Every release replicates that record alike
 /// and rewrites it at startup, so a rollback withdraws the features.
 /// </summary>
-internal static class AnnouncedFeatures
+public static class AnnouncedFeatures
 {
     private const string Prefix = "ft_";
     private const string VersionKey = "version";

@@ -7,7 +7,7 @@ using Konsul.Mesh.State.Federation;
 namespace Konsul.Mesh.Api.Replication;
 
 /// <summary>Holds back the use of a <see cref="ServerFeatures">feature</see> until every server that would read it supports it.</summary>
-internal sealed class FeatureGate(ReplicatedState state)
+public sealed class FeatureGate(ReplicatedState state)
 {
     /// <summary>Null on a node agent.</summary>
     public ISecondaryFeatures? Secondaries { get; set; }

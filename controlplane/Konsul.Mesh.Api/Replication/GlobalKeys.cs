@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Api.Replication;
 /// Where global keys are stored. In the primary datacenter they are ordinary keys with a mark. A secondary keeps its copies apart from
 /// its own keys, in a reserved namespace for each real one. All keys here include their namespace.
 /// </summary>
-internal static class GlobalKeys
+public static class GlobalKeys
 {
     private const string Copies = NamespacedKey.ReservedPrefix + "copy.";
 

@@ -16,7 +16,7 @@ namespace Konsul.Mesh.Api.Replication;
 /// The state and the only way to change it. Reads take <see cref="View"/>; a write is proposed to the log and completes once it is durable
 /// and applied, so clients read their own writes.
 /// </summary>
-internal sealed class ReplicatedState(StateStore store, string nodeName, LogMetrics metrics, TimeProvider time)
+public sealed class ReplicatedState(StateStore store, string nodeName, LogMetrics metrics, TimeProvider time)
 {
     /// <summary>The largest command that a leader of 0.2.0 or earlier accepts, in bytes.</summary>
     private const int OldestMaxCommand = 1536 * 1024;

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Api.Scheduling;
 /// Schedules keyed callbacks on a single timer; setting a key again replaces its entry. Callbacks run on the timer's thread and must not
 /// block. Uses the monotonic clock, so wall clock changes have no effect.
 /// </summary>
-internal sealed class DeadlineScheduler : IDisposable
+public sealed class DeadlineScheduler : IDisposable
 {
     /// <summary>Timers are limited to 49 days, so a later deadline rearms the timer.</summary>
     private static readonly TimeSpan LongestTimer = TimeSpan.FromDays(40);

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Api.Scheduling;
 /// Deadlines of many waiters on few timers: those that fall into the same slot share one token, so ten thousand long polls cost as many
 /// timers as there are distinct slots, not ten thousand. A slot is 1/64 of the wait, at least 10 ms, and ends late, never early.
 /// </summary>
-internal sealed class SharedDeadlines(TimeProvider time)
+public sealed class SharedDeadlines(TimeProvider time)
 {
     private const int SlotFraction = 64;
     private static readonly TimeSpan MinSlot = TimeSpan.FromMilliseconds(10);
@@ -64,7 +64,7 @@ internal sealed class SharedDeadlines(TimeProvider time)
         public int Waiters { get; set; }
     }
 
-    internal sealed class Deadline(SharedDeadlines owner, long due, CancellationToken token) : IDisposable
+    public sealed class Deadline(SharedDeadlines owner, long due, CancellationToken token) : IDisposable
     {
         public CancellationToken Token { get; } = token;
 

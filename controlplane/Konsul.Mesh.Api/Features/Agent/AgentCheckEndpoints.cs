@@ -13,7 +13,7 @@ using Konsul.Mesh.State.Catalog;
 namespace Konsul.Mesh.Api.Features.Agent;
 
 /// <summary><c>/v1/agent/check*</c>: the checks in <see cref="AgentScope"/>.</summary>
-internal sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scope, WorkloadRegistry? workloads, TtlRouter ttl, bool runScripts)
+public sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scope, WorkloadRegistry? workloads, TtlRouter ttl, bool runScripts)
     : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>

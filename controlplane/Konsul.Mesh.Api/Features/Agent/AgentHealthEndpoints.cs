@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Api.Features.Agent;
 /// <c>/v1/agent/health/service/*</c>: services in <see cref="AgentScope"/>. The status code gives the health, for load balancers: 200
 /// passing, 429 warning, 503 critical or in maintenance, 404 unknown.
 /// </summary>
-internal sealed class AgentHealthEndpoints(ReplicatedState state, AgentScope scope, string datacenter) : IEndpoints
+public sealed class AgentHealthEndpoints(ReplicatedState state, AgentScope scope, string datacenter) : IEndpoints
 {
     private const string Passing = "passing";
     private const string Critical = "critical";

@@ -23,7 +23,7 @@ namespace Konsul.Mesh.Api.Features.Agent;
 /// deregistered in one command.
 /// </summary>
 /// <param name="workloads">Null on a node agent, which serves only its own node.</param>
-internal sealed class AgentServiceEndpoints(
+public sealed class AgentServiceEndpoints(
     ReplicatedState state, AgentScope scope, WorkloadRegistry? workloads, BlockingQueries queries, string datacenter, bool runScripts)
     : IEndpoints
 {

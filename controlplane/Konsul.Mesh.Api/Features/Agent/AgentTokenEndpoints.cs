@@ -7,7 +7,7 @@ using Konsul.Mesh.Model.Acl;
 namespace Konsul.Mesh.Api.Features.Agent;
 
 /// <summary><c>/v1/agent/token/*</c>: sets an agent token.</summary>
-internal sealed class AgentTokenEndpoints(ApiSettings settings, IAclResolver acl, string ownNode) : IEndpoints
+public sealed class AgentTokenEndpoints(ApiSettings settings, IAclResolver acl, string ownNode) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes => [new ApiRoute("/v1/agent/token/", "Missing token name").Put(RouteRule.Write(AclResource.Agent, ownNode), SetAsync)];
 

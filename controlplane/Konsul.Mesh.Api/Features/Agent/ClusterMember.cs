@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Api.Features.Agent;
 /// <param name="Address">Its IP.</param>
 /// <param name="Port">The Raft port.</param>
 /// <param name="IsAlone">Whether it is the only server.</param>
-internal sealed record ClusterMember(
+public sealed record ClusterMember(
     string Name, string NodeId, string Address, int Port, string Datacenter, string Version, MemberStatusCode Status, bool IsAlone)
 {
     /// <summary>False for a node agent.</summary>

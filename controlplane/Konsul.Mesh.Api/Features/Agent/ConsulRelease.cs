@@ -3,7 +3,7 @@ using Konsul.Mesh.Api.Http;
 namespace Konsul.Mesh.Api.Features.Agent;
 
 /// <summary>The release of Consul whose API is served. Clients ask for it before they use a newer feature.</summary>
-internal static class ConsulRelease
+public static class ConsulRelease
 {
     public const string Version = "1.21.4";
     public const string BuildDate = "0001-01-01T00:00:00Z";

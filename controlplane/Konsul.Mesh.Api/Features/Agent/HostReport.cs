@@ -5,7 +5,7 @@ using Konsul.Mesh.Api.Json;
 namespace Konsul.Mesh.Api.Features.Agent;
 
 /// <summary>The machine, as <c>/v1/agent/host</c> shows it; read from /proc, and empty where that is not there.</summary>
-internal sealed class HostReport
+public sealed class HostReport
 {
     private readonly Dictionary<string, long> _memory = new(StringComparer.Ordinal);
     private readonly List<string> _errors = [];

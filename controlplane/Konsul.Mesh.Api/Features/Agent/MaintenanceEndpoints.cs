@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Api.Features.Agent;
 /// <summary>
 /// <c>/v1/agent/maintenance</c> and <c>service/maintenance</c>: toggles maintenance mode for the local node or one of its services.
 /// </summary>
-internal sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope scope) : IEndpoints
+public sealed class MaintenanceEndpoints(ReplicatedState state, AgentScope scope) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [

@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace Konsul.Mesh.Api.Features.Agent;
 
 /// <summary>A member of the cluster as Serf would show it.</summary>
-internal static class MemberResponse
+public static class MemberResponse
 {
     public static void Write(Utf8JsonWriter w, ClusterMember member)
     {

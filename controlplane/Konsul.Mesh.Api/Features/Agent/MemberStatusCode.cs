@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Api.Features.Agent;
 
 /// <summary>Serf's member status codes.</summary>
-internal enum MemberStatusCode
+public enum MemberStatusCode
 {
     None = 0,
     Alive = 1,

@@ -5,7 +5,7 @@ using Konsul.Mesh.Api.Json;
 namespace Konsul.Mesh.Api.Features.Agent;
 
 /// <summary>The parts of <c>/v1/agent/self</c> that servers and node agents share.</summary>
-internal static class SelfResponse
+public static class SelfResponse
 {
     /// <summary>The members that both <c>Config</c> and <c>DebugConfig</c> have.</summary>
     public static void WriteIdentity(Utf8JsonWriter w, ClusterMember own, string primaryDatacenter)

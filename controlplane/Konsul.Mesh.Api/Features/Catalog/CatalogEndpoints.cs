@@ -14,7 +14,7 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.Api.Features.Catalog;
 
 /// <summary><c>/v1/catalog/*</c>: all nodes and services, as the state machine holds them.</summary>
-internal sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries queries, ResponseCache responses, ApiSettings settings)
+public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries queries, ResponseCache responses, ApiSettings settings)
     : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Api.Features.Catalog;
 /// Whether a listing includes a record: it is in the requested namespace, and the token may read it. The namespace is tested first, so
 /// that other namespaces do not set the header for results filtered by ACLs.
 /// </summary>
-internal static class CatalogListing
+public static class CatalogListing
 {
     public static bool Lists(this ApiContext context, ServiceInstance instance) =>
         context.Includes(instance.Namespace) && context.Sees.Instance(instance);

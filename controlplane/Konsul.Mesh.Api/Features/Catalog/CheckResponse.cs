@@ -7,7 +7,7 @@ using Konsul.Mesh.State.Acl;
 
 namespace Konsul.Mesh.Api.Features.Catalog;
 
-internal static class CheckResponse
+public static class CheckResponse
 {
     public static string StatusWord(CheckStatus status) => status switch
     {

@@ -6,7 +6,7 @@ using Konsul.Mesh.Model.Filtering;
 namespace Konsul.Mesh.Api.Features.Catalog;
 
 /// <summary>The fields by which each API list can be filtered.</summary>
-internal static class FilterSchemas
+public static class FilterSchemas
 {
     private const string Some = "x";
     private static readonly ImmutableSortedDictionary<string, string> AnyMap =

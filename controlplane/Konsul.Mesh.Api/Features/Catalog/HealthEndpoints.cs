@@ -10,7 +10,7 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.Api.Features.Catalog;
 
 /// <summary><c>/v1/health/*</c>: instances with their health checks.</summary>
-internal sealed class HealthEndpoints(BlockingQueries queries, ResponseCache responses, string ownNode) : IEndpoints
+public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache responses, string ownNode) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [

@@ -7,13 +7,10 @@ using Konsul.Mesh.State.Catalog;
 
 namespace Konsul.Mesh.Api.Features.Catalog;
 
-/// <summary>An instance with its node.</summary>
-internal sealed record InstanceOnNode(Node Node, ServiceInstance Service);
-
 /// <summary>
 /// The parameters that narrow a list of instances: every <c>tag</c> (case-insensitive) and every <c>node-meta</c> must match.
 /// </summary>
-internal sealed record InstanceFilter(ImmutableArray<string> Tags, ImmutableArray<KeyValuePair<string, string>> NodeMeta)
+public sealed record InstanceFilter(ImmutableArray<string> Tags, ImmutableArray<KeyValuePair<string, string>> NodeMeta)
 {
     public static InstanceFilter Parse(QueryParameters query)
     {

@@ -4,7 +4,7 @@ using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Api.Features.Catalog;
 
-internal static class NodeResponse
+public static class NodeResponse
 {
     public static void Write(Utf8JsonWriter writer, Node node)
     {

@@ -5,7 +5,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Features.Catalog;
 
 /// <summary>The three forms in which Consul shows one instance: to its agent, under its node, and joined with its node.</summary>
-internal static class ServiceResponse
+public static class ServiceResponse
 {
     /// <summary>AgentService: always includes the port, and omits catalog indexes.</summary>
     public static void WriteAgent(Utf8JsonWriter writer, ServiceInstance service, string datacenter, string? contentHash = null)

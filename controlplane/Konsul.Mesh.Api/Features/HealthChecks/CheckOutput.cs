@@ -3,7 +3,7 @@ using System.Text;
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
 /// <summary>Truncates check output.</summary>
-internal static class CheckOutput
+public static class CheckOutput
 {
     public const int DefaultMaxBytes = 4096;
 

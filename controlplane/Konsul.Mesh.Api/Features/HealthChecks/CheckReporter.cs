@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
 /// <summary>Writes check results to the log. Each method returns false if the log did not take the write.</summary>
-internal sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter> log)
+public sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter> log)
 {
     public Task<bool> ReportAsync(HealthCheck check, CheckStatus status, string output, CancellationToken cancellationToken) =>
         ReportAsync([new CheckUpdate

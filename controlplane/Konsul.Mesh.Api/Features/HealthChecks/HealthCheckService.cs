@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Api.Features.HealthChecks;
 /// Reconciles the running checks with the catalog for one node, usually the local one. Catalog changes only signal a single loop, so they
 /// coalesce.
 /// </summary>
-internal sealed class HealthCheckService : IAsyncDisposable
+public sealed class HealthCheckService : IAsyncDisposable
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 

@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
 /// <summary>Keeps the time of each TTL check's last report across restarts. Thread-safe.</summary>
-internal interface ITtlStore
+public interface ITtlStore
 {
     /// <summary>Null if unknown.</summary>
     TimeSpan? SinceReport(string checkId);

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Api.Features.HealthChecks;
 /// Whether this server can run a check of another node. Script checks never qualify; loopback targets qualify only if that
 /// node is on loopback too.
 /// </summary>
-internal static class RemoteCheckPolicy
+public static class RemoteCheckPolicy
 {
     public static bool CanRun(HealthCheck check, Node? node) => check.Type switch
     {

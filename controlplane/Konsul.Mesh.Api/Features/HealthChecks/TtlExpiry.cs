@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Api.Features.HealthChecks;
 /// Marks TTL checks critical when updates stop. Timers are local to the process; only the expiry command is replicated. Without a store, a
 /// restart resets every TTL.
 /// </summary>
-internal sealed class TtlExpiry(
+public sealed class TtlExpiry(
     DeadlineScheduler scheduler, CheckReporter reporter, Func<HealthCheck, HealthCheck?> current, ITtlStore? store,
     CancellationToken stopping)
 {

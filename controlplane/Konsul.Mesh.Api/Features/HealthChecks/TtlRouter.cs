@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Api.Features.HealthChecks;
 /// <summary>Takes the update of a TTL check to whichever server runs the check's timer.</summary>
 /// <param name="timersOf">The timers of a node, if this server runs them.</param>
 /// <param name="broadcast">Invokes <see cref="OnCall"/> on the other servers.</param>
-internal sealed class TtlRouter(ReplicatedState state, Func<string, TtlExpiry?> timersOf, Func<byte[], CancellationToken, Task> broadcast)
+public sealed class TtlRouter(ReplicatedState state, Func<string, TtlExpiry?> timersOf, Func<byte[], CancellationToken, Task> broadcast)
 {
     public Task RefreshAsync(HealthCheck check, CancellationToken cancellationToken)
     {

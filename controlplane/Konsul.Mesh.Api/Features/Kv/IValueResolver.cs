@@ -6,7 +6,7 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.Api.Features.Kv;
 
 /// <summary>Replaces KV values that are references, for reads with <c>?resolve</c>.</summary>
-internal interface IValueResolver
+public interface IValueResolver
 {
     /// <summary>Fires when the target of any reference may have changed.</summary>
     Topic Targets { get; }

@@ -19,7 +19,7 @@ namespace Konsul.Mesh.Api.Features.Kv;
 /// <summary><c>/v1/kv/:key</c>. A key is any text; it may end in a slash and hold encoded ones.</summary>
 /// <param name="listPolicy">Whether listing keys requires <c>key:list</c>; otherwise lists are filtered only.</param>
 /// <param name="references">Resolves values for <c>?resolve</c>; null on an agent, which has no secrets.</param>
-internal sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, bool listPolicy, IValueResolver? references = null)
+public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, bool listPolicy, IValueResolver? references = null)
     : IEndpoints
 {
     /// <summary>Mutually exclusive PUT parameters.</summary>

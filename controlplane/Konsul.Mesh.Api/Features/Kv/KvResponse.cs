@@ -4,7 +4,7 @@ using Konsul.Mesh.Model.Kv;
 
 namespace Konsul.Mesh.Api.Features.Kv;
 
-internal static class KvResponse
+public static class KvResponse
 {
     public static void Write(Utf8JsonWriter writer, KvEntry entry)
     {

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Api.Features.Kv;
 
 /// <summary>The largest KV value and transaction that a server accepts, in bytes.</summary>
-internal sealed record ValueLimits(int Value = KvSizes.DefaultLimit, int Transaction = KvSizes.DefaultLimit)
+public sealed record ValueLimits(int Value = KvSizes.DefaultLimit, int Transaction = KvSizes.DefaultLimit)
 {
     /// <summary>As in Consul, raising the limit of values raises that of transactions, with which Vault writes its values.</summary>
     public int TransactionBody => Math.Max(Value, Transaction);

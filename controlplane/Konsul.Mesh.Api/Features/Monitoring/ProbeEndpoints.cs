@@ -6,7 +6,7 @@ using Konsul.Mesh.Telemetry.Metrics;
 namespace Konsul.Mesh.Api.Features.Monitoring;
 
 /// <summary>Health probes and Prometheus metrics. No token is required.</summary>
-internal sealed class ProbeEndpoints(MetricRegistry registry, Readiness readiness, Drain drain, Func<bool> hasLeader) : IEndpoints
+public sealed class ProbeEndpoints(MetricRegistry registry, Readiness readiness, Drain drain, Func<bool> hasLeader) : IEndpoints
 {
     private readonly MetricsHandler _metrics = new(registry);
     private readonly ReadinessHandler _ready = new(readiness, () => drain.IsDraining);

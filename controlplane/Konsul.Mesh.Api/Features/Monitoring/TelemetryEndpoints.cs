@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Api.Features.Monitoring;
 
 /// <summary><c>/v1/agent/metrics</c>, as JSON or for Prometheus, once or as a stream, and <c>/v1/agent/monitor</c>, the log as it is written.</summary>
-internal sealed class TelemetryEndpoints(MetricRegistry registry, LoggingSetup logging, string ownNode, TimeProvider time, CancellationToken draining) : IEndpoints
+public sealed class TelemetryEndpoints(MetricRegistry registry, LoggingSetup logging, string ownNode, TimeProvider time, CancellationToken draining) : IEndpoints
 {
     /// <summary>Matches Consul's metrics interval.</summary>
     private static readonly TimeSpan StreamEvery = TimeSpan.FromSeconds(10);

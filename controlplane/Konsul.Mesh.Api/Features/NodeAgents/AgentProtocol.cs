@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Api.Features.NodeAgents;
 [JsonSerializable(typeof(TokenGrants))]
 [JsonSerializable(typeof(SyncRequest))]
 [JsonSerializable(typeof(SyncResponse))]
-internal sealed partial class AgentProtocol : JsonSerializerContext
+public sealed partial class AgentProtocol : JsonSerializerContext
 {
     public const string ClusterPath = "/v1/internal/agent/cluster";
     public const string TokenPath = "/v1/internal/agent/token";

@@ -4,7 +4,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>Recognizes the catalog nodes of node agents.</summary>
-internal static class AgentNodes
+public static class AgentNodes
 {
     /// <summary>Node metadata with the agent's mode.</summary>
     public const string MetaKey = "konsul-agent";

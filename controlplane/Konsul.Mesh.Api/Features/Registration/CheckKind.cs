@@ -3,7 +3,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>The values of <see cref="HealthCheck.Type"/>.</summary>
-internal static class CheckKind
+public static class CheckKind
 {
     public const string Http = "http";
     public const string Tcp = "tcp";

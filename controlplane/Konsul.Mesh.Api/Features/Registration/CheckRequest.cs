@@ -6,7 +6,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>A check as a client writes it, in a service's registration, alone, or in the catalog.</summary>
-internal sealed class CheckRequest
+public sealed class CheckRequest
 {
     public string Id { get; private set; } = "";
 

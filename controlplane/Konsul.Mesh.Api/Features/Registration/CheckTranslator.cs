@@ -7,7 +7,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>Converts check requests to catalog checks, with Consul's default IDs, names and validation.</summary>
-internal static class CheckTranslator
+public static class CheckTranslator
 {
     /// <summary>
     /// Shorter intervals are raised to this, so that one registration cannot keep the server busy. Consul's minimum is 1 s.

@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Api.Features.Registration;
 /// Syncs the configuration files' registrations to the catalog. Their IDs are saved in the data directory, so removed definitions are
 /// deregistered even across a restart, and other registrations are left alone.
 /// </summary>
-internal sealed class DeclaredRegistration(
+public sealed class DeclaredRegistration(
     ReplicatedState state, Func<StaticDefinitions> declared, string dataDirectory, ILogger<DeclaredRegistration> log) : IDisposable
 {
     private const string Service = "service ";

@@ -4,7 +4,7 @@ using Konsul.Mesh.Api.Json;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>A caller's overrides for a discovery chain.</summary>
-internal sealed class DiscoveryChainRequest
+public sealed class DiscoveryChainRequest
 {
     public string Protocol { get; private set; } = "";
 

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Api.Features.Registration;
 /// <summary>Cluster state from the agent configuration. It is written only where the cluster has none, so API changes are kept.</summary>
 /// <param name="Entries">From <c>config_entries.bootstrap</c>.</param>
 /// <param name="Autopilot">From the <c>autopilot</c> block.</param>
-internal sealed record InitialState(ImmutableArray<ConfigEntry> Entries, AutopilotConfig? Autopilot)
+public sealed record InitialState(ImmutableArray<ConfigEntry> Entries, AutopilotConfig? Autopilot)
 {
     public static InitialState Empty { get; } = new([], null);
 

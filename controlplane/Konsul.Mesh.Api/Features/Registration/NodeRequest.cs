@@ -4,7 +4,7 @@ using Konsul.Mesh.Api.Json;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>A node inside of a transaction.</summary>
-internal sealed class NodeRequest
+public sealed class NodeRequest
 {
     public string Id { get; private set; } = "";
 

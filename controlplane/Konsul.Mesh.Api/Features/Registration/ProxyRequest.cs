@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Api.Features.Registration;
 /// <summary>
 /// The <c>Proxy</c> part of a registration. <c>Config</c> is opaque and stored whole; only its <c>protocol</c> is interpreted.
 /// </summary>
-internal sealed class ProxyRequest
+public sealed class ProxyRequest
 {
     private const int DefaultConnectTimeoutMs = 5000;
 

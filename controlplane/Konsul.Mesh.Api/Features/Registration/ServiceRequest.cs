@@ -6,7 +6,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>A service as a client writes it: to the agent, inside <c>Connect.SidecarService</c>, or to the catalog (which calls the name "Service").</summary>
-internal sealed class ServiceRequest
+public sealed class ServiceRequest
 {
     public string Id { get; private set; } = "";
 

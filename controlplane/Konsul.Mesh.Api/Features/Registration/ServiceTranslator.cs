@@ -10,7 +10,7 @@ using Konsul.Mesh.Model.ConfigEntries;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>Converts a service request to a catalog instance. Every error names the field.</summary>
-internal static class ServiceTranslator
+public static class ServiceTranslator
 {
     private const int MaxMetaKeys = 64;
     private const int MaxMetaKeyLength = 128;

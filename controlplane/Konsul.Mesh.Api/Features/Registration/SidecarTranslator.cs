@@ -8,7 +8,7 @@ using Konsul.Mesh.State.Catalog;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>Expands <c>Connect.SidecarService</c> into a registration that inherits from the service, with default checks.</summary>
-internal static class SidecarTranslator
+public static class SidecarTranslator
 {
     private static readonly TimeSpan TcpInterval = TimeSpan.FromSeconds(10);
 

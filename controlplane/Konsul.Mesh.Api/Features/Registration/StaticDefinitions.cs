@@ -5,7 +5,7 @@ using Konsul.Mesh.State.Catalog;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>The services and checks defined in the agent configuration files, validated but not yet bound to a node.</summary>
-internal sealed record StaticDefinitions(ImmutableArray<ServiceInstance> Services, ImmutableArray<HealthCheck> Checks)
+public sealed record StaticDefinitions(ImmutableArray<ServiceInstance> Services, ImmutableArray<HealthCheck> Checks)
 {
     public static StaticDefinitions Empty { get; } = new([], []);
 

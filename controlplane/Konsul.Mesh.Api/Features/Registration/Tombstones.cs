@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Api.Features.Registration;
 /// Records the deliberate deregistration of a self-registered instance, so that anti-entropy does not undo it. An entry that is missing
 /// without a tombstone was reaped or lost in a restore. Tombstones are expiring keys, which every server version can replicate.
 /// </summary>
-internal static class Tombstones
+public static class Tombstones
 {
     /// <summary>Needed only until the proxy's next heartbeat; the proxy then remembers it.</summary>
     private static readonly TimeSpan Ttl = TimeSpan.FromHours(72);

@@ -4,7 +4,7 @@ using Konsul.Mesh.State.Catalog;
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>Recognizes and indexes the checks of self-registered workloads. Thread-safe.</summary>
-internal sealed class WorkloadChecks
+public sealed class WorkloadChecks
 {
     /// <summary>
     /// The stored TTL of a check whose heartbeats the leader monitors. It is long so that a 0.1.0 server, which sees an ordinary

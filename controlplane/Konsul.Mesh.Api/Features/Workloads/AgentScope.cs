@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Api.Features.Workloads;
 /// that the request names (of all hosts if it names none). Where an id is on several nodes, the named node wins, then the server's own. A
 /// sidecar's agent API covers only the sidecar's node, and by id what had to be registered on the server's.
 /// </summary>
-internal sealed class AgentScope(ReplicatedState state, WorkloadChecks workloads)
+public sealed class AgentScope(ReplicatedState state, WorkloadChecks workloads)
 {
     public IEnumerable<ServiceInstance> Services(ApiContext context)
     {

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Api.Features.Workloads;
 /// Limits the rate of read barriers, each of which is a round trip between the servers. Beyond a few per second, callers wait briefly and
 /// share one. A caller's barrier always starts after its call, so its reads stay linearizable. Thread-safe.
 /// </summary>
-internal sealed class BarrierBatcher(Func<CancellationToken, Task> barrier, TimeProvider time)
+public sealed class BarrierBatcher(Func<CancellationToken, Task> barrier, TimeProvider time)
 {
     public const int ImmediatePerSecond = 10;
     public static readonly TimeSpan Window = TimeSpan.FromMilliseconds(50);

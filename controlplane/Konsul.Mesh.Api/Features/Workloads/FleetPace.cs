@@ -4,7 +4,7 @@ using Konsul.Mesh.State.Catalog;
 namespace Konsul.Mesh.Api.Features.Workloads;
 
 /// <summary>The timing that follows from the number of registered proxies, which every server knows after a restart. Thread-safe.</summary>
-internal sealed class FleetPace(Func<CatalogView> catalog, TimeProvider time)
+public sealed class FleetPace(Func<CatalogView> catalog, TimeProvider time)
 {
     /// <summary>Up to this many proxies, nothing is slowed, refused or shed.</summary>
     public const int SmallFleet = 500;

@@ -3,7 +3,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Features.Workloads;
 
 /// <summary>The heartbeats that this server received lately. The leader collects them; they never enter the log. Thread-safe.</summary>
-internal sealed class Heartbeats(PresenceSet presence, FleetPace pace)
+public sealed class Heartbeats(PresenceSet presence, FleetPace pace)
 {
     private static readonly TimeSpan AgentInterval = TimeSpan.FromSeconds(2);
 

@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Api.Features.Workloads;
 
 /// <summary>Keys that are present while they are held or leased, with a bounded log of changes. Thread-safe.</summary>
-internal sealed class PresenceSet(TimeProvider time)
+public sealed class PresenceSet(TimeProvider time)
 {
     public const int MaxChanges = 8192;
 

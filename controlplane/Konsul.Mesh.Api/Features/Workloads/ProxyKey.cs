@@ -1,4 +1,4 @@
 namespace Konsul.Mesh.Api.Features.Workloads;
 
 /// <summary>A sidecar's or gateway's registration.</summary>
-internal readonly record struct ProxyKey(string Node, string Id);
+public readonly record struct ProxyKey(string Node, string Id);

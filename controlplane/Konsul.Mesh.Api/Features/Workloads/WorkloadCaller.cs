@@ -6,7 +6,7 @@ using Konsul.Mesh.Model.Catalog;
 namespace Konsul.Mesh.Api.Features.Workloads;
 
 /// <summary>A proxy that maintains its own registration, as its request headers describe it.</summary>
-internal sealed record WorkloadCaller(string Node, RegistrationVersion Version)
+public sealed record WorkloadCaller(string Node, RegistrationVersion Version)
 {
     /// <summary>Null for any other client of the agent API.</summary>
     public static WorkloadCaller? Of(ApiContext context)

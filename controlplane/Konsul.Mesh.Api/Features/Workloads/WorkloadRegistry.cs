@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Api.Features.Workloads;
 /// The server side of anti-entropy (docs/guides/registration.md). Any server takes a workload's registration and heartbeats, and writes to the
 /// log only what changed. Every call passes a read barrier, so a server without a leader fails it and the proxy moves to another.
 /// </summary>
-internal sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeats, string datacenter, TimeProvider time)
+public sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeats, string datacenter, TimeProvider time)
 {
     private readonly BarrierBatcher _heartbeatBarrier = new(state.BarrierAsync, time);
 

@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Api.Http.Blocking;
 /// the last applied one predates a data reset: the query returns immediately, and the client restarts when it sees the lower index. If the
 /// caller's token changes, the query returns immediately with a refiltered result or a 403.
 /// </summary>
-internal sealed class BlockingQueries
+public sealed class BlockingQueries
 {
     /// <summary>Waits end up to this fraction later than asked, so that clients that started together do not return together.</summary>
     private const int JitterFraction = 16;

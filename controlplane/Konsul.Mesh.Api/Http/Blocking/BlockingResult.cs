@@ -5,4 +5,4 @@ namespace Konsul.Mesh.Api.Http.Blocking;
 /// <param name="Missing">
 /// The item does not exist. A blocked query keeps waiting while it is missing, because the index is then the whole table's.
 /// </param>
-internal readonly record struct BlockingResult<T>(ulong Index, T Value, bool Missing = false);
+public readonly record struct BlockingResult<T>(ulong Index, T Value, bool Missing = false);

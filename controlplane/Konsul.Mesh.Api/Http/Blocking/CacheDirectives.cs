@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Api.Http.Blocking;
 /// <param name="NoCache">Ask the leader.</param>
 /// <param name="MaxAge">Ask the leader if the state is older.</param>
 /// <param name="StaleIfError">How old the state may be when the leader is unreachable.</param>
-internal readonly record struct CacheDirectives(bool NoCache, TimeSpan? MaxAge, TimeSpan? StaleIfError)
+public readonly record struct CacheDirectives(bool NoCache, TimeSpan? MaxAge, TimeSpan? StaleIfError)
 {
     public static CacheDirectives Parse(string header)
     {

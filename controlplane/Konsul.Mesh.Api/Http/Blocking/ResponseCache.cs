@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Api.Http.Blocking;
 /// <summary>
 /// Caches serialized responses by query and index, so that many watchers of one service share a single serialization per change.
 /// </summary>
-internal sealed class ResponseCache
+public sealed class ResponseCache
 {
     private const int MaxEntries = 4096;
 
@@ -73,7 +73,7 @@ internal sealed class ResponseCache
         Interlocked.Exchange(ref _bytes, 0);
     }
 
-    internal sealed class Slot
+    public sealed class Slot
     {
         public bool IsOneNamespace { get; init; }
 

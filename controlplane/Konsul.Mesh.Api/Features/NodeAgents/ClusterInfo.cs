@@ -1,0 +1,3 @@
+namespace Konsul.Mesh.Api.Features.NodeAgents;
+
+public sealed record ClusterInfo(string Datacenter, string PrimaryDatacenter, bool AclEnabled, bool DefaultAllow);

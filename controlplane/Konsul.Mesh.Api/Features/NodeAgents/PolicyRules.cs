@@ -1,0 +1,3 @@
+namespace Konsul.Mesh.Api.Features.NodeAgents;
+
+public sealed record PolicyRules(string Id, string Rules);

@@ -1,0 +1,3 @@
+namespace Konsul.Mesh.Api.Http;
+
+public delegate Task ApiHandler(ApiContext context);
