@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -23,7 +24,7 @@ internal sealed class BenchCluster : IIdentitySource
     {
         var identity = new IdentityState(this);
         var metrics = new MeshMetrics(new MetricRegistry(TimeProvider.System));
-        var dialer = new MeshDialer(SocketTransport.Create(null, NullLogger.Instance), TimeSpan.FromSeconds(1), TimeProvider.System);
+        var dialer = new MeshDialer(SocketTransport.Create(null, new BufferBudget(), NullLogger.Instance), TimeSpan.FromSeconds(1), TimeProvider.System);
         _config = new Cluster
         {
             Name = "api.default.dc1",

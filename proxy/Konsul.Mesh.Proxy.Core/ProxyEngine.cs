@@ -116,13 +116,13 @@ public sealed partial class ProxyEngine : IAsyncDisposable
             ? new ResponseCache(options.ResponseCacheBytes, metrics.ResponseCache, clock)
             : null;
         _tracer = options.Tracing is { } tracing ? new Tracer(tracing, metrics.Traces, clock, loggers.CreateLogger<Tracer>()) : null;
-        _memory = new MemoryLimiter(options.MaxMemoryBytes, ProcessMemory.Instance, BlockPool.Instance);
+        _memory = new MemoryLimiter(options.MaxMemoryBytes, options.ProcessMemory, options.Buffers.Pool);
         var shares = new ConnectionShares();
         var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = clock };
-        _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, log);
+        _sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, options.Buffers, log);
 
         var (drain, pending, reporter) = (new DrainState(options.Buffers), new PendingConnections(), _reporter);
-        var tcp = new TcpProxy(_identity, _rateLimiter, reporter, options.MaxAttempts, clock, log);
+        var tcp = new TcpProxy(_identity, _rateLimiter, reporter, options.Buffers, options.MaxAttempts, clock, log);
         _gateways = new GatewayMonitor(GatewaysInUse, clock, rng, log);
         var origination = new TlsOrigination(_files);
         var dialer = _dialer = new MeshDialer(_sockets, options.PeerAckTimeout, clock, origination, _gateways)

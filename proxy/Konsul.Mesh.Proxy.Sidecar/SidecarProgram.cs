@@ -3,19 +3,23 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Proxy.Sidecar.Health;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Sidecar;
 
 /// <summary>The entry point of konsul-proxy.</summary>
 internal static class SidecarProgram
 {
-    public static Task<int> RunAsync(ProcessEnvironment environment) =>
+    /// <param name="buffers">The one budget of the process.</param>
+    /// <param name="memory">Measures the process and collects its garbage.</param>
+    public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory) =>
         ProgramRunner.RunAsync(
             ProxySchema.Create(),
             environment,
             values => values.Verb == WaitOptions.Verb ? null : SidecarOptions.From(values),
-            (context, options) =>
-                options is null ? WaitCommand.RunAsync(WaitOptions.From(context.Values), context.Time) : ServeAsync(context, options),
+            (context, options) => options is null
+                ? WaitCommand.RunAsync(WaitOptions.From(context.Values), context.Time)
+                : ServeAsync(context, options, buffers, memory),
             instanceId: options => options is null ? null : InstanceIdOf(options));
 
     /// <summary>
@@ -32,9 +36,10 @@ internal static class SidecarProgram
         return ServiceIds.ProxyId(service, ServiceIds.Of(options, service.Address ?? Environment.MachineName));
     }
 
-    private static async Task<int> ServeAsync(ProgramContext context, SidecarOptions options)
+    private static async Task<int> ServeAsync(ProgramContext context, SidecarOptions options, BufferBudget buffers, IProcessMemory memory)
     {
-        await using var sidecar = new SidecarHost(context, options with { InstanceId = context.Logging.InstanceId! });
+        var limits = options.Limits with { Buffers = buffers, ProcessMemory = memory };
+        await using var sidecar = new SidecarHost(context, options with { InstanceId = context.Logging.InstanceId!, Limits = limits });
         return await sidecar.RunAsync();
     }
 }

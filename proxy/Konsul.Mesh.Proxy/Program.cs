@@ -4,6 +4,8 @@ using Konsul.Mesh.Proxy;
 using Konsul.Mesh.Transport.Buffers;
 
 HomeDirectory.EnsureSet();
-BufferMonitor.StartForProcess();
-using var trimmer = new IdleTrimmer(ProcessMemory.Instance, TimeProvider.System).Start();
-return await ProxyProgram.RunAsync(ProcessEnvironment.FromProcess(args));
+var buffers = new BufferBudget();
+var memory = new ProcessMemory(buffers);
+BufferMonitor.StartForProcess(buffers, memory);
+using var trimmer = new IdleTrimmer(memory, TimeProvider.System).Start();
+return await ProxyProgram.RunAsync(ProcessEnvironment.FromProcess(args), buffers, memory);

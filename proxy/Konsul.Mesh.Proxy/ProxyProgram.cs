@@ -1,11 +1,12 @@
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Proxy.NodeAgent;
 using Konsul.Mesh.Proxy.Sidecar;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy;
 
 internal static class ProxyProgram
 {
-    public static Task<int> RunAsync(ProcessEnvironment environment) =>
-        AgentProgram.IsWanted(environment) ? AgentProgram.RunAsync(environment) : SidecarProgram.RunAsync(environment);
+    public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory) =>
+        AgentProgram.IsWanted(environment) ? AgentProgram.RunAsync(environment) : SidecarProgram.RunAsync(environment, buffers, memory);
 }

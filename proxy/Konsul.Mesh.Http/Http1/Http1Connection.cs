@@ -14,14 +14,14 @@ namespace Konsul.Mesh.Http.Http1;
 /// </summary>
 /// <param name="stream">Plain to the app, or TLS to a peer; owned.</param>
 /// <param name="maxHeadBytes">The size limit of a response head.</param>
-public sealed class Http1Connection(Stream stream, int maxHeadBytes)
+public sealed class Http1Connection(Stream stream, int maxHeadBytes, BlockPool pool)
 {
     /// <summary>Null where there is TLS.</summary>
     private readonly SocketStream? _socket = stream as SocketStream;
 
     /// <summary>Set for a kmux stream.</summary>
     private readonly MuxStream? _muxStream = stream as MuxStream;
-    private readonly LazyBlock _block = BlockPool.Instance.RentLazily();
+    private readonly LazyBlock _block = pool.RentLazily();
     private ResponseHead? _head;
     private int _start;
     private int _end;

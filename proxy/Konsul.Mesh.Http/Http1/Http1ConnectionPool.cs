@@ -68,13 +68,13 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     public Http1Exchange? TryBegin(bool onlyOnce, CancellationToken cancellation) =>
         _permits is not null ? null
         : _idle.TryTake(onlyOnce ? SafeReuseWindow : _options.IdleTimeout, Home, out var connection) ? Begin(connection, cancellation)
-        : TryOpen?.Invoke() is { } stream ? Begin(new Http1Connection(stream, _options.MaxResponseHeadBytes), cancellation)
+        : TryOpen?.Invoke() is { } stream ? Begin(CreateConnection(stream), cancellation)
         : null;
 
     /// <summary>Begins a raw exchange on a new connection. The pool must have no connection limit.</summary>
     /// <exception cref="IOException">The connection failed.</exception>
     public async ValueTask<Http1Exchange> DialAsync(CancellationToken dialing, CancellationToken cancellation) => _permits is null
-        ? Begin(new Http1Connection(await _dial(dialing), _options.MaxResponseHeadBytes), cancellation)
+        ? Begin(CreateConnection(await _dial(dialing)), cancellation)
         : throw new InvalidOperationException("A raw exchange does not count against the connection limit.");
 
     public void Return(Http1Connection connection)
@@ -181,7 +181,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
         try
         {
-            return new Http1Connection(await _dial(cancellation), _options.MaxResponseHeadBytes) { Pin = pin };
+            return CreateConnection(await _dial(cancellation), pin);
         }
         catch (IOException e)
         {
@@ -194,4 +194,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
             throw;
         }
     }
+
+    private Http1Connection CreateConnection(Stream stream, ConnectionPin? pin = null) =>
+        new(stream, _options.MaxResponseHeadBytes, _options.Buffers.Pool) { Pin = pin };
 }

@@ -34,15 +34,15 @@ internal sealed class Http2ClientConnection : Http2Connection
 
     /// <param name="stream">Owned.</param>
     /// <param name="maxHeadBytes">The size limit of a response head, and of its trailers.</param>
-    public Http2ClientConnection(Stream stream, int maxHeadBytes, TimeProvider time)
-        : base(stream, time, maxHeadBytes, StreamWindow, ConnectionWindow, BufferBudget.Shared)
+    public Http2ClientConnection(Stream stream, int maxHeadBytes, BufferBudget buffers, TimeProvider time)
+        : base(stream, time, maxHeadBytes, StreamWindow, ConnectionWindow, buffers)
     {
         // A client gains nothing from failing its other requests over a late frame.
         LastResetId = int.MaxValue;
         WindowGrowthBudget = MaxWindowGrowth;
 
         // Unlike a server's, it may be below the protocol's default: the SETTINGS precede every stream.
-        InitialStreamWindow = BufferBudget.Shared.InitialWindow(StreamWindow, divisor: 4096, minimum: BlockPool.LargeBlock);
+        InitialStreamWindow = buffers.InitialWindow(StreamWindow, divisor: 4096, minimum: BlockPool.LargeBlock);
         PutPreface(Preface, (Http2Setting.EnablePush, 0), (Http2Setting.InitialWindowSize, InitialStreamWindow));
     }
 

@@ -92,7 +92,7 @@ public abstract partial class Http2Connection
             {
                 await new LoopSwitch(_loop);
                 _ = await _stream.ReadAsync(Memory<byte>.Empty);
-                buffer = IsPublic ? BlockPool.Instance.Rent(2 * FrameHeader.MaxLength) : MemoryPool<byte>.Shared.Rent(ReadSize);
+                buffer = IsPublic ? _buffers.Pool.Rent(2 * FrameHeader.MaxLength) : MemoryPool<byte>.Shared.Rent(ReadSize);
             }
 
             var (memory, interruption) = (buffer.Memory, _readInterruption);

@@ -267,7 +267,7 @@ public abstract partial class Http2Connection
             Wake(stream);
         }
 
-        stream.Received.Append(data[direct..]);
+        stream.Received.Append(data[direct..], _buffers.Pool);
         if (frame.Has(FrameHeader.EndStream))
         {
             ReceiveEndStream(stream);

@@ -216,7 +216,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
     private async Task<Http2ClientConnection> ConnectAsync()
     {
         var stream = await _dial(CancellationToken.None);
-        var connection = new Http2ClientConnection(stream, _options.MaxResponseHeadBytes, _time)
+        var connection = new Http2ClientConnection(stream, _options.MaxResponseHeadBytes, _options.Buffers, _time)
         {
             IdleTimeout = IdleTimeout,
             Lifetime = Lifetime,

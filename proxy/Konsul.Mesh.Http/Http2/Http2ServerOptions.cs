@@ -42,5 +42,5 @@ public sealed record Http2ServerOptions
     public int MaxDiscardedHeaders { get; init; } = int.MaxValue;
 
     /// <summary>Limits the stream windows further when the process has a memory limit.</summary>
-    public BufferBudget Buffers { get; init; } = BufferBudget.Shared;
+    public required BufferBudget Buffers { get; init; }
 }

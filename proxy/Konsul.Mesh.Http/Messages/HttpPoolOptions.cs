@@ -1,6 +1,8 @@
+using Konsul.Mesh.Transport.Buffers;
+
 namespace Konsul.Mesh.Http.Messages;
 
-/// <summary>Limits and timeouts of a connection pool. The HTTP/2 pool uses only the last two.</summary>
+/// <summary>Limits and timeouts of a connection pool. The HTTP/2 pool uses only the last three.</summary>
 public sealed record HttpPoolOptions
 {
     /// <summary>Connections in use at once; further requests queue. <see cref="int.MaxValue"/> means unlimited.</summary>
@@ -15,4 +17,7 @@ public sealed record HttpPoolOptions
 
     /// <summary>Maximum size of a response head, and of its trailers.</summary>
     public required int MaxResponseHeadBytes { get; init; }
+
+    /// <summary>Is charged for what the connections receive.</summary>
+    public required BufferBudget Buffers { get; init; }
 }

@@ -78,7 +78,7 @@ internal sealed class PeerLink
         });
 
         MuxLinks Links(int slots, SslApplicationProtocol protocol, SslApplicationProtocol fallback) =>
-            new(slots, protocol, c => DialAsync(fallback, c, options.UseKmux ? protocol : null), sockets, options.EventLoops, time);
+            new(slots, protocol, c => DialAsync(fallback, c, options.UseKmux ? protocol : null), sockets, options.Links, options.EventLoops, time);
     }
 
     public PeerCredentials Credentials { get; }

@@ -1,10 +1,11 @@
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Proxy.Core.Configuration;
 
-/// <summary>Process-level settings, independent of snapshots. The defaults suit a sidecar.</summary>
+/// <summary>The settings of one engine that are independent of snapshots. The defaults suit a sidecar.</summary>
 public sealed record ProxyEngineOptions
 {
     /// <summary>Selects this proxy's subset of a large service. Unique per proxy and stable across restarts. Default empty.</summary>
@@ -31,11 +32,21 @@ public sealed record ProxyEngineOptions
     /// <summary>Open connections per listener; more are closed at once. Default 16384.</summary>
     public int MaxConnectionsPerListener { get; init; } = 16384;
 
-    /// <summary>Private memory of the process, bytes, above which new connections are closed at once. Default unlimited.</summary>
+    /// <summary>
+    /// Private memory of the process, bytes, above which new connections are closed at once. Needs a <see cref="ProcessMemory"/> that
+    /// measures it. Default unlimited.
+    /// </summary>
     public long MaxMemoryBytes { get; init; } = long.MaxValue;
 
-    /// <summary>Admits requests and connections. Default: the budget of the process.</summary>
-    public BufferBudget Buffers { get; init; } = BufferBudget.Shared;
+    /// <summary>Measures the process, and collects its garbage after a peak. By default the engine does neither.</summary>
+    public IProcessMemory ProcessMemory { get; init; } = new HostOwnedMemory();
+
+    /// <summary>Lends all buffers, and admits requests and connections. Default: a new budget without a limit.</summary>
+    public BufferBudget Buffers
+    {
+        get => Links.Limits.Buffers;
+        init => Links = new MuxOptions(value);
+    }
 
     /// <summary>Connections that wait in the kernel for accept. Default 4096.</summary>
     public int ListenBacklog { get; init; } = 4096;
@@ -182,6 +193,9 @@ public sealed record ProxyEngineOptions
 
     public PeakEwmaOptions Balancing { get; init; } = new();
 
+    /// <summary>The budgets that all kmux links share. They are derived from <see cref="Buffers"/>.</summary>
+    internal MuxOptions Links { get; private init; } = new(new BufferBudget());
+
     internal HostNetwork Network { get; init; } = new();
 
     internal HttpPoolOptions ToPoolOptions() => new()
@@ -191,5 +205,6 @@ public sealed record ProxyEngineOptions
         IdleTimeout = LocalIdleTimeout,
         ContinueTimeout = LocalContinueTimeout,
         MaxResponseHeadBytes = MaxResponseHeadBytes,
+        Buffers = Buffers,
     };
 }

@@ -34,7 +34,7 @@ internal sealed class InboundHandler(
 {
     private readonly InboundTraffic _traffic = new(metrics);
     private readonly RenewalServer _renewals = new(identity, options.HandshakeTimeout, time);
-    private readonly MuxLimits _linkLimits = new()
+    private readonly MuxLimits _linkLimits = options.Links.Limits with
     {
         MaxStreams = Math.Clamp(options.MaxStreamsPerConnection, MuxLimits.MinStreams, ushort.MaxValue),
         MaxCanceled = options.MaxCanceledRequests,
@@ -93,7 +93,8 @@ internal sealed class InboundHandler(
     private async Task ServeHttpLinkAsync(Peer peer, Stream tls)
     {
         ConnectionState? state = null;
-        using var link = new MuxHttpServer(http, peer.Client, tls, NextId(), _linkLimits, time, s => Renew(state!, s));
+        var links = options.Links with { Limits = _linkLimits };
+        using var link = new MuxHttpServer(http, peer.Client, tls, NextId(), links, time, s => Renew(state!, s));
         state = StateOf(peer, isHttp: true, link.Dispose, isLink: true);
         using var registration = authorizer.Register(state, peer.Session);
         Count(state);
@@ -103,8 +104,8 @@ internal sealed class InboundHandler(
     private async Task ServeTcpLinkAsync(Peer peer, Stream tls)
     {
         ConnectionState? state = null;
-        var limits = _linkLimits with { MaxStreams = MuxLimits.MinStreams };
-        using var link = new MuxTcpServer(http, peer.Listener, tls, limits, time, s => Renew(state!, s))
+        var links = options.Links with { Limits = _linkLimits with { MaxStreams = MuxLimits.MinStreams } };
+        using var link = new MuxTcpServer(http, peer.Listener, tls, links, time, s => Renew(state!, s))
         {
             ExpectsReply = peer.ExpectsReply,
             Client = peer.KeyFor(TlsRules.KmuxTcp),
@@ -270,7 +271,8 @@ internal sealed class InboundHandler(
             traffic.Flag = ResponseFlag.None;
             await ConnectReply.SendAsync(replyTo, ConnectReply.Connected);
             var pace = rateLimiter.PaceOf(state);
-            var relay = sniffer?.RelayAsync(local, traffic, pace) ?? TcpRelay.BetweenAsync(connection, local, traffic, default, pace);
+            var relay = sniffer?.RelayAsync(local, options.Buffers, traffic, pace)
+                ?? TcpRelay.BetweenAsync(connection, local, options.Buffers, traffic, default, pace);
             await relay;
         }
         catch (DialException)

@@ -46,7 +46,7 @@ internal sealed class InboundTls(
         RoutedCluster? outside = null;
         string? sni = null;
         IDisposable? context = null;
-        var tls = new TlsStream(client);
+        var tls = new TlsStream(client, client.Budget);
         try
         {
             if (listener.Model.SniRoutes is { } services)

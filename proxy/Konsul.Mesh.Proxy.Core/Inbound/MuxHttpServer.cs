@@ -25,10 +25,10 @@ internal sealed class MuxHttpServer : IDisposable
     /// <param name="id">For Kestrel's logs.</param>
     /// <param name="renew">Serves a certificate renewal stream.</param>
     public MuxHttpServer(
-        KestrelHost http, SocketStream socket, Stream tls, string id, MuxLimits limits, TimeProvider time, Action<MuxStream> renew)
+        KestrelHost http, SocketStream socket, Stream tls, string id, MuxOptions link, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _socket, _id, _time) = (http, socket, id, time);
-        _link = new MuxConnection(tls, MuxOptions.Default with { Limits = limits }, time, Accept) { AcceptRenewal = renew };
+        _link = new MuxConnection(tls, link, time, Accept) { AcceptRenewal = renew };
     }
 
     /// <summary>Aborts the link.</summary>

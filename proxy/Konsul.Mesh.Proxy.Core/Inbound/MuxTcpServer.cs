@@ -17,10 +17,10 @@ internal sealed class MuxTcpServer : IDisposable
     /// <param name="listener">Counts the streams.</param>
     /// <param name="tls">The decrypted connection; owned.</param>
     /// <param name="renew">Serves a certificate renewal stream.</param>
-    public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, MuxLimits limits, TimeProvider time, Action<MuxStream> renew)
+    public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, MuxOptions link, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _listener) = (http, listener);
-        _link = new MuxConnection(tls, MuxOptions.Default with { Limits = limits }, time, stream => _ = ServeAsync(stream))
+        _link = new MuxConnection(tls, link, time, stream => _ = ServeAsync(stream))
         {
             Kind = MuxStream.Tcp,
             AcceptRenewal = renew,

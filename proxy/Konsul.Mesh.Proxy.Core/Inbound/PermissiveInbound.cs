@@ -45,7 +45,7 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
         {
             await using var local = await app.ConnectAsync(address, destination.Port, default);
             traffic.Flag = ResponseFlag.None;
-            await TcpRelay.BetweenAsync(peer, local, traffic, default);
+            await TcpRelay.BetweenAsync(peer, local, peer.Budget, traffic, default);
         }
         finally
         {

@@ -41,6 +41,7 @@ internal sealed class ListenerState
     private readonly BoundMetrics _bounds;
     private readonly MemoryLimiter _memory;
     private readonly BufferBudget _buffers;
+    private readonly LinkLimiter _links;
 
     /// <summary>Takes a listening socket. Clients wait in its backlog until <see cref="Start"/>.</summary>
     public ListenerState(
@@ -58,6 +59,7 @@ internal sealed class ListenerState
         _bounds = bounds;
         _memory = memory;
         _buffers = options.Buffers;
+        _links = options.Links.Links;
         Gate = new MemoryGate(options.Buffers, shares, bounds, time);
         _log = log;
         _model = model;
@@ -223,7 +225,7 @@ internal sealed class ListenerState
 
             var number = Interlocked.Increment(ref _accepted);
             var share = await Gate.EnterAsync(this, handler, connection, accepting.Token);
-            var hasMemory = share is not null && !(Model.AcceptsPeers && LinkLimiter.Shared.IsFull);
+            var hasMemory = share is not null && !(Model.AcceptsPeers && _links.IsFull);
             if (!TryEnter(hasMemory, descriptors.Admits(connection.Handle)))
             {
                 share?.Dispose();

@@ -4,7 +4,7 @@ using Konsul.Mesh.Transport.Buffers;
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>A request body that records what is read from it, up to a limit.</summary>
-internal sealed class MirroredBody(Stream body, int limit) : ReadOnlyStream
+internal sealed class MirroredBody(Stream body, int limit, BufferBudget budget) : ReadOnlyStream
 {
     private readonly MemoryStream _kept = new();
     private bool _overrun;
@@ -19,7 +19,7 @@ internal sealed class MirroredBody(Stream body, int limit) : ReadOnlyStream
     {
         var count = await body.ReadAsync(buffer, cancellationToken);
         _ended |= count == 0 && buffer.Length > 0;
-        _overrun |= _kept.Length + count > limit || !BufferBudget.Shared.AllowsCopy(_kept.Length + count);
+        _overrun |= _kept.Length + count > limit || !budget.AllowsCopy(_kept.Length + count);
         if (!_overrun)
         {
             _kept.Write(buffer.Span[..count]);

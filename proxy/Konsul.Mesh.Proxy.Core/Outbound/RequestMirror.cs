@@ -30,7 +30,8 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         MirroredBody? body = null;
         if (context.Body.Exists)
         {
-            context.Http.Request.Body = body = new MirroredBody(context.Http.Request.Body, mirror.Rules.MaxBodyBytes);
+            body = new MirroredBody(context.Http.Request.Body, mirror.Rules.MaxBodyBytes, context.Services.Options.Buffers);
+            context.Http.Request.Body = body;
         }
 
         return new MirroredRequest(this, mirror, body);

@@ -30,8 +30,6 @@ public sealed class BlockPool(BufferBudget? budget = null) : MemoryPool<byte>
     private readonly BlockFreeList[] _freeLists =
         [.. Enumerable.Range(0, Stripes * Sizes).Select(i => new BlockFreeList(SmallestBlock << (i % Sizes), budget))];
 
-    public static BlockPool Instance { get; } = new(BufferBudget.Shared);
-
     /// <summary>The number of rented blocks.</summary>
     public int Lent => _freeLists.Sum(s => s.Lent);
 
@@ -42,6 +40,9 @@ public sealed class BlockPool(BufferBudget? budget = null) : MemoryPool<byte>
     public long UnneededBytes => _freeLists.Sum(s => s.UnneededBytes);
 
     public override int MaxBufferSize => Array.MaxLength;
+
+    /// <inheritdoc cref="BufferBudget.ChunkSize"/>
+    internal int ChunkSize => budget?.ChunkSize ?? BulkBlock;
 
     internal long LentBytes => _freeLists.Sum(s => (long)s.Lent * s.Size);
 
@@ -89,7 +90,7 @@ public sealed class BlockPool(BufferBudget? budget = null) : MemoryPool<byte>
 
     protected override void Dispose(bool disposing)
     {
-        // One instance for the life of the process.
+        // The blocks are managed memory, and connections may outlive whoever disposes the pool.
     }
 
     private BlockFreeList FreeList(int order) => _freeLists[((EventLoop.Current?.Index ?? 0) % Stripes * Sizes) + order];

@@ -3,7 +3,7 @@ using System.Numerics;
 namespace Konsul.Mesh.Transport.Buffers;
 
 /// <summary>
-/// The memory that a process may spend on data in transit: pooled blocks, kernel socket buffers, and flow-control credit that peers have
+/// The memory that an engine may spend on data in transit: pooled blocks, kernel socket buffers, and flow-control credit that peers have
 /// not used yet. See docs/internals/memory.md. Thread-safe. Without a memory limit it restricts nothing.
 /// </summary>
 public sealed class BufferBudget
@@ -33,10 +33,14 @@ public sealed class BufferBudget
     private int _sockets;
     private int _tlsSessions;
 
-    public BufferBudget() => Admission = new AdmissionQueue(this);
+    public BufferBudget()
+    {
+        Admission = new AdmissionQueue(this);
+        Pool = new BlockPool(this);
+    }
 
-    /// <summary>The budget of this process.</summary>
-    public static BufferBudget Shared { get; } = new();
+    /// <summary>Lends the blocks that are charged to this budget.</summary>
+    public BlockPool Pool { get; }
 
     public AdmissionQueue Admission { get; }
 

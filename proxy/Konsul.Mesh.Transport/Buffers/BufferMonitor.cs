@@ -17,15 +17,15 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
     private long _leastSinceRelease;
     private long _allocated;
 
-    /// <summary>Limits <see cref="BufferBudget.Shared"/> for the life of the process, if its cgroup has a memory limit.</summary>
-    public static void StartForProcess()
+    /// <summary>Limits the budget for the life of the process, if its cgroup has a memory limit. Only a program may call this.</summary>
+    public static void StartForProcess(BufferBudget budget, ProcessMemory memory)
     {
         if (CgroupMemory.ReadLimit("/") is { } limit)
         {
             ProcessMemory.LiftHeapLimit(limit);
-            var monitor = new BufferMonitor(limit, BufferBudget.Shared, ProcessMemory.Instance, BlockPool.Instance);
+            var monitor = new BufferMonitor(limit, budget, memory, budget.Pool);
             monitor.Sample(TimeSpan.Zero);
-            BufferBudget.Shared.Refresh = monitor.ResizeIfAllocated;
+            budget.Refresh = monitor.ResizeIfAllocated;
 
             // The thread pool is busiest when samples matter most.
             new Thread(monitor.Run) { IsBackground = true, Name = "Buffer monitor" }.Start();

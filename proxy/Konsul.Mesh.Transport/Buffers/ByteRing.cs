@@ -35,13 +35,13 @@ public sealed class ByteRing : BufferHolder
         UpdateBudget();
     }
 
-    public void Append(ReadOnlySpan<byte> bytes)
+    public void Append(ReadOnlySpan<byte> bytes, BlockPool pool)
     {
         while (!bytes.IsEmpty)
         {
             if (_tail is null || _end == _tail.Bytes.Length)
             {
-                var next = BlockPool.Instance.RentBlock(Math.Min(Count + bytes.Length, BlockPool.LargeBlock));
+                var next = pool.RentBlock(Math.Min(Count + bytes.Length, BlockPool.LargeBlock));
                 _tail?.Next = next;
                 (_head, _tail, _end) = (_head ?? next, next, 0);
             }

@@ -7,7 +7,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Konsul.Mesh.Transport.Buffers;
 
 /// <summary>RssAnon on Linux (proc_pid_statm(5)), which has OpenSSL's memory as well as the collector's; elsewhere the working set.</summary>
-public sealed unsafe class ProcessMemory : IProcessMemory
+/// <remarks>It forces collections, so only a program may create it, and only one.</remarks>
+/// <param name="budget">The buffers of the whole process.</param>
+public sealed unsafe class ProcessMemory(BufferBudget budget) : IProcessMemory
 {
     private const string StatisticsPath = "/proc/self/statm";
     private const string StatusPath = "/proc/self/status";
@@ -16,12 +18,6 @@ public sealed unsafe class ProcessMemory : IProcessMemory
     private readonly SafeFileHandle? _statistics = File.Exists(StatisticsPath) ? File.OpenHandle(StatisticsPath) : null;
 
     private readonly SafeFileHandle? _status = File.Exists(StatusPath) ? File.OpenHandle(StatusPath) : null;
-
-    private ProcessMemory()
-    {
-    }
-
-    public static ProcessMemory Instance { get; } = new();
 
     public long PrivateBytes()
     {
@@ -49,7 +45,7 @@ public sealed unsafe class ProcessMemory : IProcessMemory
         // Collect twice: memory released by finalizers, as for certificates and TLS, is freed only by the second pass.
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: true, compacting: false);
         GC.WaitForPendingFinalizers();
-        if (HasRoomToCompact(BufferBudget.Shared))
+        if (HasRoomToCompact())
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         }
@@ -75,7 +71,7 @@ public sealed unsafe class ProcessMemory : IProcessMemory
     }
 
     /// <summary>Compaction moves most objects within the pages that they have, and a part of them to fresh ones.</summary>
-    private bool HasRoomToCompact(BufferBudget budget)
+    private bool HasRoomToCompact()
     {
         const int PinnedGeneration = 4;
         var movable = 0L;
@@ -84,7 +80,7 @@ public sealed unsafe class ProcessMemory : IProcessMemory
             movable += generation.SizeAfterBytes - generation.FragmentationAfterBytes;
         }
 
-        var inKernel = budget.Held - BlockPool.Instance.LentBytes + budget.KernelOverhead;
+        var inKernel = budget.Held - budget.Pool.LentBytes + budget.KernelOverhead;
         var needed = Math.Min(movable / 2, budget.MemoryLimit / 12);
         return !budget.IsLimited || PrivateBytes() + SharedBytes() + inKernel + needed < budget.MemoryLimit;
     }

@@ -11,7 +11,8 @@ namespace Konsul.Mesh.Transport.Connections;
 /// Coalesces the output of a multiplexed connection. A flush only queues data, which is written at the end of the loop's turn, or by a
 /// thread pool work item without a loop. Many small responses thus share one TLS record and system call. Writers wait above 64 KiB.
 /// </summary>
-internal sealed class GatheringPipeWriter(Stream stream, EventLoop? loop) : PipeWriter, IValueTaskSource<FlushResult>, IThreadPoolWorkItem
+internal sealed class GatheringPipeWriter(Stream stream, EventLoop? loop, BlockPool pool)
+    : PipeWriter, IValueTaskSource<FlushResult>, IThreadPoolWorkItem
 {
     private const int PauseAt = 64 * 1024;
     private const int ResumeAt = PauseAt / 2;
@@ -47,7 +48,7 @@ internal sealed class GatheringPipeWriter(Stream stream, EventLoop? loop) : Pipe
         {
             if (_tail is null || _tail.Free.Length < Math.Max(sizeHint, 1))
             {
-                var next = new WriteSegment(BlockPool.Instance.Rent(Math.Max(sizeHint, BlockPool.LargeBlock)));
+                var next = new WriteSegment(pool.Rent(Math.Max(sizeHint, BlockPool.LargeBlock)));
                 if (_tail is null)
                 {
                     _head = next;

@@ -55,7 +55,7 @@ internal sealed class ReadChain(BlockPool pool)
         if (_tail is not { Free.Length: >= MinFree })
         {
             var wanted = Math.Max(Expected, _bulk ? BlockPool.LargeBlock : BlockPool.SmallBlock);
-            Append(pool.RentBlock((int)Math.Min(wanted, BufferBudget.Shared.ChunkSize)));
+            Append(pool.RentBlock((int)Math.Min(wanted, pool.ChunkSize)));
         }
     }
 

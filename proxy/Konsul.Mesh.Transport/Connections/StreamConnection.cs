@@ -77,12 +77,12 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         }
 
         var waitsWithoutBlock = onLoop is not null || socket is null;
-        _input = new PrefetchPipeReader(input ?? stream, waitsWithoutBlock, BlockPool.Instance, OnInputEnded)
+        _input = new PrefetchPipeReader(input ?? stream, waitsWithoutBlock, Pool, OnInputEnded)
         {
             Movable = shared || input is not null ? null : onLoop,
             HalfClose = shared ? null : new HalfClose(time),
         };
-        _gathering = shared ? new GatheringPipeWriter(input ?? stream, onLoop?.Loop) : null;
+        _gathering = shared ? new GatheringPipeWriter(input ?? stream, onLoop?.Loop, Pool) : null;
         Transport = this;
     }
 
@@ -104,7 +104,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     public PipeReader Input => _input;
 
-    public PipeWriter Output => (PipeWriter?)_gathering ?? (_output ??= new WriteBehindPipeWriter(_stream, BlockPool.Instance, Abort));
+    public PipeWriter Output => (PipeWriter?)_gathering ?? (_output ??= new WriteBehindPipeWriter(_stream, Pool, Abort));
 
     /// <summary>Whether Kestrel's last response is still being written to <see cref="Stream"/>, which rules out other writes.</summary>
     public bool IsWriting => _output is { IsSending: true };
@@ -112,7 +112,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <summary>Completes when Kestrel's pending output has been written.</summary>
     public Task Written => _output?.Sent ?? Task.CompletedTask;
 
-    public MemoryPool<byte> MemoryPool => BlockPool.Instance;
+    public BlockPool Pool => _carrier.Budget.Pool;
+
+    MemoryPool<byte> IMemoryPoolFeature.MemoryPool => Pool;
 
     /// <summary>The connection's current event loop; null if it has none.</summary>
     public EventLoop? Loop => (_socket as LoopStream)?.Loop ?? (_stream as MuxStream)?.Loop;

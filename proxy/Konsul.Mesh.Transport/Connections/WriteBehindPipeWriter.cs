@@ -38,7 +38,7 @@ internal sealed class WriteBehindPipeWriter(Stream stream, BlockPool pool, Actio
     {
         if (_room.Length < Math.Max(1, sizeHint))
         {
-            var size = Math.Min(_filling.Count == 0 ? BlockPool.LargeBlock : BlockPool.BulkBlock, BufferBudget.Shared.ChunkSize);
+            var size = Math.Min(_filling.Count == 0 ? BlockPool.LargeBlock : BlockPool.BulkBlock, pool.ChunkSize);
             var block = pool.Rent(Math.Max(sizeHint, size));
             _filling.Add((block, 0));
             _room = block.Memory;

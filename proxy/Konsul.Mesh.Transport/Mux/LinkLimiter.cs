@@ -3,7 +3,7 @@ using Konsul.Mesh.Transport.Buffers;
 namespace Konsul.Mesh.Transport.Mux;
 
 /// <summary>
-/// Keeps the links of a process, about 50 KiB each, within its memory limit. Once they crowd out its buffers, each new link drains the
+/// Keeps the links of an engine, about 50 KiB each, within its memory limit. Once they crowd out its buffers, each new link drains the
 /// least recently used one, which fails no call. Thread-safe.
 /// </summary>
 public sealed class LinkLimiter(BufferBudget budget)
@@ -16,9 +16,6 @@ public sealed class LinkLimiter(BufferBudget budget)
 
     private readonly Lock _lock = new();
     private readonly HashSet<MuxConnection> _links = [];
-
-    /// <summary>The limiter of this process.</summary>
-    public static LinkLimiter Shared { get; } = new(BufferBudget.Shared);
 
     /// <summary>Whether so many links cannot be drained that further peers must be refused.</summary>
     public bool IsFull => budget.Size < budget.MemoryLimit / 12 && _links.Count > budget.MemoryLimit / (192 * 1024);

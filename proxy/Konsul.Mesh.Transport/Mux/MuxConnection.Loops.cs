@@ -40,7 +40,7 @@ public sealed partial class MuxConnection
                 }
 
                 await waiting;
-                block ??= BlockPool.Instance.Rent(BlockPool.BulkBlock);
+                block ??= _options.Limits.Buffers.Pool.Rent(BlockPool.BulkBlock);
                 var read = await _stream.ReadAsync(block.Memory[count..]);
                 (count, isEnd) = (count + read, read == 0);
             }

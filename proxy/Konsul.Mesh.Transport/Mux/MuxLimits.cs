@@ -26,6 +26,6 @@ public sealed record MuxLimits
     /// <summary>The sum of all window extensions, in bytes. One stream gets at most half. Default 32 MiB.</summary>
     public int ExtendedCredit { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>Limits all windows further when the process has a memory limit.</summary>
-    public BufferBudget Buffers { get; init; } = BufferBudget.Shared;
+    /// <summary>Lends the buffers, and limits all windows further under a memory limit. Default: a new one without a limit.</summary>
+    public BufferBudget Buffers { get; init; } = new();
 }

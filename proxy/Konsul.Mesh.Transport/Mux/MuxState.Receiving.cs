@@ -201,14 +201,14 @@ internal sealed partial class MuxState
 
         if (!stream.IsReading || stream.Received.Count > 0)
         {
-            stream.Received.Append(data);
+            stream.Received.Append(data, _limits.Buffers.Pool);
             return;
         }
 
         var count = Math.Min(data.Length, stream.ReadInto.Length - stream.ReadCount);
         data[..count].CopyTo(stream.ReadInto.Span[stream.ReadCount..]);
         stream.ReadCount += count;
-        stream.Received.Append(data[count..]);
+        stream.Received.Append(data[count..], _limits.Buffers.Pool);
         Done(stream);
         Consume(stream, count);
     }

@@ -1,15 +1,12 @@
 namespace Konsul.Mesh.Transport.Mux;
 
 /// <summary>
-/// The memory that all links of a process may commit to stream windows beyond <see cref="MuxLimits.MaxCredit"/>. Thread-safe.
+/// The memory that all links of an engine may commit to stream windows beyond <see cref="MuxLimits.MaxCredit"/>. Thread-safe.
 /// </summary>
 /// <param name="size">Bytes.</param>
 public sealed class WindowBudget(int size)
 {
     private int _used;
-
-    /// <summary>The budget of this process: 64 MiB.</summary>
-    public static WindowBudget Shared { get; } = new(64 * 1024 * 1024);
 
     public int Free => size - Volatile.Read(ref _used);
 

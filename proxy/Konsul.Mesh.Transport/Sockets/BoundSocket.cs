@@ -12,7 +12,7 @@ public static partial class BoundSocket
     private const int Duplicate = 1030;
 
     /// <param name="bound">No asynchronous operation may have used it. The caller disposes it after the connection.</param>
-    /// <param name="beside">If this connection is on an event loop, the new one joins it there.</param>
+    /// <param name="beside">The new connection shares its budget, and its event loop if it has one.</param>
     /// <exception cref="SocketException">The connection was refused or failed.</exception>
     public static async ValueTask<SocketStream> ConnectAsync(
         Socket bound, IPEndPoint to, SocketStream beside, CancellationToken cancellation)
@@ -21,7 +21,7 @@ public static partial class BoundSocket
         if (beside is not LoopStream { Loop: var loop })
         {
             await bound.ConnectAsync(to, cancellation);
-            return SocketStream.Wrap(bound);
+            return SocketStream.Wrap(bound, beside.Budget);
         }
 
         // A Socket cannot give up its descriptor.
@@ -30,7 +30,7 @@ public static partial class BoundSocket
         var error = Marshal.GetLastPInvokeError();
         bound.Dispose();
         return descriptor >= 0
-            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), sendsFirst: false, cancellation)
+            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), beside.Budget, sendsFirst: false, cancellation)
             : throw new SocketException((int)SocketErrors.Of(error));
     }
 

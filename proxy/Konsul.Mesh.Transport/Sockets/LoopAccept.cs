@@ -12,6 +12,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     /// <summary>The maximum consecutive accepts before yielding to the loop's open connections.</summary>
     private const int Burst = 16;
     private readonly EventLoop _loop;
+    private readonly BufferBudget _budget;
     private readonly Socket _listening;
     private readonly EndPoint _local;
     private readonly SocketAddress _peer;
@@ -21,14 +22,15 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     private bool _hasJustAccepted;
 
     /// <param name="listening">Owned.</param>
-    public LoopAccept(EventLoop loop, Socket listening)
+    public LoopAccept(EventLoop loop, Socket listening, BufferBudget budget)
     {
         _loop = loop;
+        _budget = budget;
         _listening = listening;
         _local = listening.LocalEndPoint!;
         _peer = new SocketAddress(_local.AddressFamily, Libc.MaxAddressSize);
         Libc.SetNonBlocking(listening.SafeHandle);
-        SocketBuffers.LimitListener(listening, BufferBudget.Shared);
+        SocketBuffers.LimitListener(listening, budget);
         _key = loop.Register(listening.SafeHandle, this, Readiness.Input);
     }
 
@@ -43,7 +45,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
         }
 
         _taken++;
-        return descriptor >= 0 ? new LoopStream(_loop, descriptor, _local.Create(_peer)) : throw FailureOf(descriptor);
+        return descriptor >= 0 ? new LoopStream(_loop, descriptor, _local.Create(_peer), _budget) : throw FailureOf(descriptor);
     }
 
     public void OnReady(Readiness readiness) => Changed();

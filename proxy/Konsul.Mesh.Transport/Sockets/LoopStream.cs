@@ -35,11 +35,12 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     /// <param name="loop">Closes the stream if it has stopped.</param>
     /// <param name="descriptor">Non-blocking; owned.</param>
     /// <param name="remote">The peer's address.</param>
-    internal LoopStream(EventLoop loop, int descriptor, EndPoint remote)
+    internal LoopStream(EventLoop loop, int descriptor, EndPoint remote, BufferBudget budget)
+        : base(budget)
     {
         (_loop, _handle, RemoteEndPoint) = (loop, new SocketHandle(descriptor), remote);
         (_receive, _send) = (new LoopReceive(this), new LoopSend(this));
-        Buffers = BufferBudget.Shared.IsLimited ? new SocketBuffers(this, BufferBudget.Shared) : null;
+        Buffers = budget.IsLimited ? new SocketBuffers(this, budget) : null;
         if (!loop.TryRegister(this, out _key))
         {
             Dispose();
@@ -170,21 +171,22 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     /// <exception cref="SocketException">The connection was refused or failed.</exception>
     /// <exception cref="OperationCanceledException">The attempt was canceled.</exception>
     public static ValueTask<SocketStream> ConnectAsync(
-        EventLoop loop, EndPoint to, CancellationToken cancellation, bool sendsFirst = false)
+        EventLoop loop, EndPoint to, BufferBudget budget, CancellationToken cancellation, bool sendsFirst = false)
     {
         ArgumentNullException.ThrowIfNull(to);
         var address = to.Serialize();
         var descriptor = Libc.NewSocket(MemoryMarshal.Read<ushort>(address.Buffer.Span));
         return descriptor >= 0
-            ? ConnectAsync(loop, descriptor, to, address, sendsFirst, cancellation)
+            ? ConnectAsync(loop, descriptor, to, address, budget, sendsFirst, cancellation)
             : ValueTask.FromException<SocketStream>(new SocketException((int)SocketErrors.Of(-descriptor)));
     }
 
     /// <summary>The same with a non-blocking descriptor, which it takes over.</summary>
     internal static async ValueTask<SocketStream> ConnectAsync(
-        EventLoop loop, int descriptor, EndPoint to, SocketAddress address, bool sendsFirst, CancellationToken cancellation)
+        EventLoop loop, int descriptor, EndPoint to, SocketAddress address, BufferBudget budget, bool sendsFirst,
+        CancellationToken cancellation)
     {
-        var stream = new LoopStream(loop, descriptor, to);
+        var stream = new LoopStream(loop, descriptor, to, budget);
         try
         {
             if (sendsFirst)

@@ -1,12 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>A connection on the runtime's socket engine.</summary>
 /// <param name="socket">Owned.</param>
-internal sealed class RuntimeStream(Socket socket) : SocketStream
+internal sealed class RuntimeStream(Socket socket, BufferBudget budget) : SocketStream(budget)
 {
     private readonly NetworkStream _stream = new(socket, ownsSocket: true);
 

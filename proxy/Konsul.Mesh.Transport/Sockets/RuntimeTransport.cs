@@ -1,17 +1,18 @@
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Connections on the runtime's socket engine, with continuations on the thread pool.</summary>
-internal sealed class RuntimeTransport : SocketTransport
+internal sealed class RuntimeTransport(BufferBudget budget) : SocketTransport(budget)
 {
     public override async ValueTask<SocketStream> ConnectAsync(EndPoint to, CancellationToken cancellation)
     {
         if (to is DnsEndPoint name)
         {
-            return SocketStream.Wrap(await HappyEyeballs.ConnectAsync(name.Host, name.Port, cancellation));
+            return SocketStream.Wrap(await HappyEyeballs.ConnectAsync(name.Host, name.Port, cancellation), Budget);
         }
 
         var socket = to is UnixDomainSocketEndPoint
@@ -20,7 +21,7 @@ internal sealed class RuntimeTransport : SocketTransport
         try
         {
             await socket.ConnectAsync(to, cancellation);
-            return SocketStream.Wrap(socket);
+            return SocketStream.Wrap(socket, Budget);
         }
         catch
         {
@@ -29,14 +30,14 @@ internal sealed class RuntimeTransport : SocketTransport
         }
     }
 
-    public override ISocketAcceptor AcceptFrom(Socket listening) => new Acceptor(listening);
+    public override ISocketAcceptor AcceptFrom(Socket listening) => new Acceptor(listening, Budget);
 
     public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    private sealed class Acceptor(Socket listening) : ISocketAcceptor
+    private sealed class Acceptor(Socket listening, BufferBudget budget) : ISocketAcceptor
     {
         public async ValueTask<SocketStream> AcceptAsync(CancellationToken cancellation) =>
-            SocketStream.Wrap(await listening.AcceptAsync(cancellation));
+            SocketStream.Wrap(await listening.AcceptAsync(cancellation), budget);
 
         public void Dispose() => listening.Dispose();
     }

@@ -108,11 +108,11 @@ public sealed class SocketRelayReader : IRelayReader
         public SplicePipe? Pipe { get; private set; }
 
         /// <summary>Splicing takes more system calls and cannot be batched, so it pays only for large chunks.</summary>
-        private bool Splices => maySplice && _splicesLeft > 0 && !BufferBudget.Shared.IsConstrained;
+        private bool Splices => maySplice && _splicesLeft > 0 && !source.Budget.IsConstrained;
 
         private int Size => Math.Min(
             _lastCount >= BlockPool.LargeBlock ? IRelayReader.MaxCopiedChunk : BlockPool.LargeBlock,
-            _block?.Memory.Length ?? BufferBudget.Shared.ChunkSize);
+            _block?.Memory.Length ?? source.Budget.ChunkSize);
 
         public ValueTask<int> ReceiveAsync(CancellationToken cancellation) =>
             !TryFinish(cancellation, out var count) ? new ValueTask<int>(this, Token)
@@ -136,7 +136,7 @@ public sealed class SocketRelayReader : IRelayReader
 
         protected override int Attempt()
         {
-            if (Splices && (Pipe = SplicePipe.TryRent()) is { } pipe)
+            if (Splices && (Pipe = SplicePipe.TryRent(source.Budget)) is { } pipe)
             {
                 // A short splice may only mean that the pipe has no free slot, so it does not show that the socket is empty.
                 var count = pipe.Fill(source.Handle);
@@ -188,7 +188,7 @@ public sealed class SocketRelayReader : IRelayReader
             return _lastCount = count;
         }
 
-        private Memory<byte> Buffer() => (_block ??= BlockPool.Instance.Rent(Size)).Memory[..Size];
+        private Memory<byte> Buffer() => (_block ??= source.Budget.Pool.Rent(Size)).Memory[..Size];
     }
 
     private sealed class SpliceOut(LoopStream destination) : LoopOperation

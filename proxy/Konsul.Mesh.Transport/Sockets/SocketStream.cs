@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Streams;
 
@@ -13,8 +14,11 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// <remarks>
 /// On event loops there is no <see cref="Socket"/> behind it: wrapping a descriptor in one takes eight system calls.
 /// </remarks>
-public abstract class SocketStream : DuplexStream
+public abstract class SocketStream(BufferBudget budget) : DuplexStream
 {
+    /// <summary>Is charged for this connection's buffers, including those of the protocols on top of it.</summary>
+    public BufferBudget Budget { get; } = budget;
+
     /// <summary>For socket options and system calls that this class does not offer.</summary>
     public abstract SafeHandle Handle { get; }
 
@@ -30,7 +34,7 @@ public abstract class SocketStream : DuplexStream
     public bool IsDataAvailable => Peek(stackalloc byte[1]) > 0;
 
     /// <summary>Takes ownership of a connected socket, which the runtime's engine keeps serving.</summary>
-    public static SocketStream Wrap(Socket connected) => new RuntimeStream(connected);
+    public static SocketStream Wrap(Socket connected, BufferBudget budget) => new RuntimeStream(connected, budget);
 
     /// <summary>Copies received bytes without consuming them or waiting. No read may be pending.</summary>
     /// <returns>0 at the end of the stream; -1 if nothing has arrived.</returns>

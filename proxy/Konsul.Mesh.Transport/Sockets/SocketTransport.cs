@@ -1,17 +1,21 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>The socket I/O backend: event loops, or the runtime's engine where they are unavailable.</summary>
-public abstract class SocketTransport : IAsyncDisposable
+public abstract class SocketTransport(BufferBudget budget) : IAsyncDisposable
 {
+    /// <summary>The <see cref="SocketStream.Budget"/> of every connection.</summary>
+    public BufferBudget Budget { get; } = budget;
+
     /// <param name="options">Null for the runtime's engine, which is also used where there is no epoll.</param>
     /// <param name="log">Receives loop stall reports.</param>
-    public static SocketTransport Create(EventLoopOptions? options, ILogger log) =>
-        options is not null && EventLoops.AreSupported ? new LoopTransport(options, log) : new RuntimeTransport();
+    public static SocketTransport Create(EventLoopOptions? options, BufferBudget budget, ILogger log) =>
+        options is not null && EventLoops.AreSupported ? new LoopTransport(options, budget, log) : new RuntimeTransport(budget);
 
     /// <summary>Opens a connection. A name is resolved on the thread pool, and its addresses are tried in turn.</summary>
     /// <exception cref="SocketException">The connection was refused or failed.</exception>

@@ -27,6 +27,9 @@ internal sealed partial class SplicePipe
     private readonly int _readEnd;
     private readonly int _writeEnd;
 
+    /// <summary>The renter's; null while the pipe is idle.</summary>
+    private BufferBudget? _budget;
+
     private SplicePipe(int readEnd, int writeEnd) => (_readEnd, _writeEnd) = (readEnd, writeEnd);
 
     /// <summary>The bytes in it.</summary>
@@ -35,16 +38,23 @@ internal sealed partial class SplicePipe
         get;
         private set
         {
-            BufferBudget.Shared.AddHeld(value - field);
+            _budget?.AddHeld(value - field);
             field = value;
         }
     }
 
-    public static SplicePipe? TryRent()
+    /// <param name="budget">Is charged for the bytes in the pipe.</param>
+    public static SplicePipe? TryRent(BufferBudget budget)
     {
         lock (Idle)
         {
-            return Idle.TryPop(out var pipe) ? pipe : _open < _limit ? TryCreate() : null;
+            if (!Idle.TryPop(out var pipe) && _open < _limit)
+            {
+                pipe = TryCreate();
+            }
+
+            pipe?._budget = budget;
+            return pipe;
         }
     }
 
@@ -55,6 +65,7 @@ internal sealed partial class SplicePipe
         {
             if (Count == 0 && Idle.Count < Math.Min(MaxIdle, _limit))
             {
+                _budget = null;
                 Idle.Push(this);
                 return;
             }

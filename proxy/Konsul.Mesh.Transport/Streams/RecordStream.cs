@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Transport.Streams;
 /// most 16 KiB at a time. Holds a buffer only while it contains data.
 /// </summary>
 /// <param name="inner">Owned.</param>
-internal sealed class RecordStream(Stream inner) : DuplexStream
+internal sealed class RecordStream(Stream inner, BufferBudget budget) : DuplexStream
 {
     private const int Size = BlockPool.LargestBlock;
     private const int HeaderLength = 5;
@@ -67,7 +67,7 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
             return FlushAndWriteAsync(buffer, cancellationToken);
         }
 
-        _written ??= BlockPool.Instance.RentBlock(Math.Max(_writeSize, buffer.Length));
+        _written ??= budget.Pool.RentBlock(Math.Max(_writeSize, buffer.Length));
         buffer.Span.CopyTo(_written.Bytes.AsSpan(_count));
         _count += buffer.Length;
         return ValueTask.CompletedTask;
@@ -136,7 +136,7 @@ internal sealed class RecordStream(Stream inner) : DuplexStream
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<int> ReadAheadAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
-        var read = BlockPool.Instance.RentBlock(Math.Min(_readSize, 2 * BufferBudget.Shared.CopySize));
+        var read = budget.Pool.RentBlock(Math.Min(_readSize, 2 * budget.CopySize));
         var count = await inner.ReadAsync(read.Memory, cancellation);
         if (count == 0)
         {

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Authentication.ExtendedProtection;
 using System.Security.Cryptography;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Streams;
 
@@ -25,8 +26,8 @@ public class TlsStream : SslStream
     private bool _isDrained;
 
     /// <param name="inner">Owned.</param>
-    public TlsStream(Stream inner)
-        : this(inner, new RecordStream(inner)) => (inner as ITlsCarrier)?.OnSecured();
+    public TlsStream(Stream inner, BufferBudget budget)
+        : this(inner, new RecordStream(inner, budget)) => (inner as ITlsCarrier)?.OnSecured();
 
     private TlsStream(Stream inner, RecordStream records)
         : base(records, leaveInnerStreamOpen: false) => (Transport, _records) = (inner, records);

@@ -56,7 +56,7 @@ internal sealed class Sidecar : IAsyncDisposable
         LocalConnectTimeout = Long,
         LocalIdleTimeout = Long,
         UseKmux = UsesKmux,
-        Buffers = Environment.GetEnvironmentVariable("KONSUL_CONSTRAINED") is null ? BufferBudget.Shared : ConstrainedBudget(),
+        Buffers = Environment.GetEnvironmentVariable("KONSUL_CONSTRAINED") is null ? new BufferBudget() : ConstrainedBudget(),
         FastestLane = Enum.Parse<Lane>(Environment.GetEnvironmentVariable("KONSUL_FASTEST_LANE") ?? nameof(Lane.Fast), ignoreCase: true),
     };
 

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Tests;
 
@@ -19,7 +20,7 @@ internal sealed class RunningProxy : IAsyncDisposable
         var environment = new ProcessEnvironment(
             [.. arguments, "--ports-file", _portsFile], new Dictionary<string, string> { ["KONSUL_DRAIN_TIMEOUT"] = "6s" },
             Stream.Synchronized(_out), Stream.Synchronized(_error));
-        Exit = ProxyProgram.RunAsync(environment);
+        Exit = ProxyProgram.RunAsync(environment, new BufferBudget(), new HostOwnedMemory());
     }
 
     public Task<int> Exit { get; }

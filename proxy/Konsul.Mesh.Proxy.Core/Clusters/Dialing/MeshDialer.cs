@@ -89,7 +89,7 @@ internal sealed class MeshDialer(
         {
             var connecting = target.Outside is { IsRemoteOnly: true } ? ConnectRemoteAsync(target, either.Token)
                 : sendsFirst && target.Address is IPEndPoint && EventLoop.Current is { } loop
-                ? LoopStream.ConnectAsync(loop, target.Address, either.Token, sendsFirst)
+                ? LoopStream.ConnectAsync(loop, target.Address, sockets.Budget, either.Token, sendsFirst)
                 : sockets.ConnectAsync(target.Address, either.Token);
             plain = await connecting;
             if (target.Peering.Length > 0 && plain.RemoteEndPoint is IPEndPoint remote && IsOwnListener(remote))

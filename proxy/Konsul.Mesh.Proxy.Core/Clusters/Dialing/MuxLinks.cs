@@ -16,6 +16,7 @@ internal sealed class MuxLinks : IDisposable
     private readonly Lock _lock = new();
     private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
     private readonly SocketTransport _sockets;
+    private readonly MuxOptions _options;
     private readonly int _eventLoops;
     private readonly TimeProvider _time;
     private readonly Slot[] _slots;
@@ -28,9 +29,10 @@ internal sealed class MuxLinks : IDisposable
     /// <summary><paramref name="dial"/> opens a connection that offers <paramref name="protocol"/> and a fallback through ALPN.</summary>
     public MuxLinks(
         int slots, SslApplicationProtocol protocol, Func<CancellationToken, ValueTask<Stream>> dial,
-        SocketTransport sockets, int eventLoops, TimeProvider time)
+        SocketTransport sockets, MuxOptions options, int eventLoops, TimeProvider time)
     {
         (_protocol, _dial, _sockets, _eventLoops, _time) = (protocol, dial, sockets, eventLoops, time);
+        _options = options;
         _slots = [.. Enumerable.Range(0, Math.Max(1, slots)).Select(i => new Slot(i))];
     }
 
@@ -185,7 +187,7 @@ internal sealed class MuxLinks : IDisposable
         }
 
         var kind = _protocol == TlsRules.Kmux ? MuxStream.Http : MuxStream.Tcp;
-        var link = new MuxConnection(stream, MuxOptions.Default, _time) { Leaving = Leaving, Kind = kind };
+        var link = new MuxConnection(stream, _options, _time) { Leaving = Leaving, Kind = kind };
         (stream as PeerStream)?.Link = link;
         Use(slot, link);
         return true;

@@ -2,13 +2,14 @@ using System.Net.Security;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Transport.Mux;
+using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 
 /// <summary>An mTLS connection that this proxy opened to a peer.</summary>
-internal sealed class PeerStream(Stream transport, PeerTarget target, WorkloadIdentity identity, Action<PeerStream> closed)
-    : TlsStream(transport)
+internal sealed class PeerStream(SocketStream transport, PeerTarget target, WorkloadIdentity identity, Action<PeerStream> closed)
+    : TlsStream(transport, transport.Budget)
 {
     public PeerTarget Target => target;
 

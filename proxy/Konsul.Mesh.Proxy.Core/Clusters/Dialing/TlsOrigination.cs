@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
@@ -14,12 +15,13 @@ namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 internal sealed class TlsOrigination(FileSecrets files)
 {
     /// <exception cref="DialException">The service's certificate is invalid, or it does not speak TLS.</exception>
-    public async Task<Stream> SecureAsync(Stream plain, PeerTarget target, SslApplicationProtocol protocol, CancellationToken cancellation)
+    public async Task<Stream> SecureAsync(
+        SocketStream plain, PeerTarget target, SslApplicationProtocol protocol, CancellationToken cancellation)
     {
         var rules = target.Outside!;
         var name = rules.Sni.Length > 0 ? rules.Sni : target.Host;
         var refusal = "";
-        var tls = new TlsStream(plain);
+        var tls = new TlsStream(plain, plain.Budget);
         try
         {
             await tls.AuthenticateAsClientAsync(

@@ -209,7 +209,7 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 
     private ReadOnlyMemory<byte> CopyHead(in ReadOnlySequence<byte> bytes)
     {
-        _head = BlockPool.Instance.Rent((int)bytes.Length);
+        _head = _client.Pool.Rent((int)bytes.Length);
         bytes.CopyTo(_head.Memory.Span);
         return _head.Memory[..(int)bytes.Length];
     }

@@ -28,7 +28,7 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
     public ref readonly PlainRequest Plain => ref _plain;
 
     /// <summary>The request head on its way upstream, and later the response on its way to the client.</summary>
-    public MessageBuffer Message { get; } = new();
+    public MessageBuffer Message { get; } = new(services.Options.Buffers);
 
     /// <summary>The head that the client was sent; null while there is no access log.</summary>
     public byte[]? ResponseHead { get; set; }
@@ -142,7 +142,7 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
     {
         if (_isEdited)
         {
-            (_edited ??= new MessageBuffer()).Append(Message.Written.Span);
+            (_edited ??= new MessageBuffer(Services.Options.Buffers)).Append(Message.Written.Span);
             _isEdited = false;
         }
     }

@@ -127,7 +127,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         ref readonly var plain = ref request.Plain;
         Upload = Upload?.Retry() ?? new RequestUpload(
             client.BeginBody(), plain.Head.Length, plain.Head.AnnouncesTrailers ? request.Header("Trailer").ToString() : null,
-            new ReplayBuffer(request.Services.Options.RetryBufferBytes), request.Idle);
+            new ReplayBuffer(request.Services.Options.RetryBufferBytes, request.Services.Options.Buffers), request.Idle);
         Upload.Start(exchange, message);
         return default;
     }
@@ -216,7 +216,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
         async Task<HedgedResponse> SendOnLoopAsync(PeerLink link, CancellationToken lost)
         {
             await new LoopSwitch(loop);
-            var (message, exchange) = (new MessageBuffer(), default(IUpstreamExchange));
+            var (message, exchange) = (new MessageBuffer(request.Services.Options.Buffers), default(IUpstreamExchange));
             try
             {
                 exchange = await ConnectAsync(pool: null, link, message, isFresh: false, lost);

@@ -83,7 +83,7 @@ internal sealed class Http1RequestBody(StreamConnection connection) : IRequestBo
         while (!HasEnded)
         {
             await WaitAsync();
-            using var scratch = BlockPool.Instance.Rent(BlockPool.SmallBlock);
+            using var scratch = connection.Pool.Rent(BlockPool.SmallBlock);
             Read(scratch.Memory);
         }
     }

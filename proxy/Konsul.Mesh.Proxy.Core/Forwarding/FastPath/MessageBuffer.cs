@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 /// The part of a message that goes to the next hop in one write: its head in HTTP/1.1 text form, body bytes and trailers, each optional.
 /// It holds a pooled block only between the first append and <see cref="Clear"/>. The head can be edited until <see cref="EndHead"/>.
 /// </summary>
-internal sealed class MessageBuffer : IHeaderEditor
+internal sealed class MessageBuffer(BufferBudget budget) : IHeaderEditor
 {
     /// <summary>Four hexadecimal digits and a line end.</summary>
     private const int SizeLine = 6;
@@ -46,7 +46,7 @@ internal sealed class MessageBuffer : IHeaderEditor
     public ReadOnlyMemory<byte> Trailers => _trailersAt < 0 ? default : _memory[_trailersAt..Count];
 
     /// <summary>Fixed from its first use until <see cref="Clear"/>.</summary>
-    private int ChunkSize => _chunkSize > 0 ? _chunkSize : _chunkSize = BufferBudget.Shared.ChunkSize;
+    private int ChunkSize => _chunkSize > 0 ? _chunkSize : _chunkSize = budget.ChunkSize;
 
     /// <summary>The bit position of a field name in <see cref="Names"/>, ignoring case.</summary>
     public static int SlotOf(int length, int first, int last) => (length + (3 * (first | 0x20)) + (7 * (last | 0x20))) & 63;
@@ -56,7 +56,7 @@ internal sealed class MessageBuffer : IHeaderEditor
     {
         if (_memory.Length - Count < size)
         {
-            var larger = BlockPool.Instance.Rent(Count + size);
+            var larger = budget.Pool.Rent(Count + size);
             Written.CopyTo(larger.Memory);
             _block?.Dispose();
             (_block, _memory) = (larger, larger.Memory);

@@ -18,7 +18,7 @@ internal sealed class RequestUpload(
     IRequestBodyReader body, long contentLength, string? announcedTrailers, ReplayBuffer replay, IdleTimer idle)
 {
     private readonly Lock _lock = new();
-    private readonly MessageBuffer _message = new();
+    private readonly MessageBuffer _message = new(replay.Budget);
     private TaskCompletionSource? _finishing;
 
     /// <summary>The previous attempt's upload, which may still be waiting for the client.</summary>

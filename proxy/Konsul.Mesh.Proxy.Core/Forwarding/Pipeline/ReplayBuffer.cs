@@ -4,9 +4,11 @@ using Konsul.Mesh.Transport.Buffers;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 /// <summary>A copy of the start of a request body for retries, up to <paramref name="limit"/> bytes. Not thread-safe.</summary>
-internal sealed class ReplayBuffer(int limit)
+internal sealed class ReplayBuffer(int limit, BufferBudget budget)
 {
     private IMemoryOwner<byte>? _block;
+
+    public BufferBudget Budget => budget;
 
     public int Count { get; private set; }
 
@@ -22,7 +24,7 @@ internal sealed class ReplayBuffer(int limit)
             return;
         }
 
-        if (bytes.Length > limit - Count || !BufferBudget.Shared.AllowsCopy(Count + bytes.Length))
+        if (bytes.Length > limit - Count || !budget.AllowsCopy(Count + bytes.Length))
         {
             Release();
             return;
@@ -30,7 +32,7 @@ internal sealed class ReplayBuffer(int limit)
 
         if (_block is null || _block.Memory.Length - Count < bytes.Length)
         {
-            var larger = BlockPool.Instance.Rent(Math.Max(Count + bytes.Length, Math.Min(limit, 2 * Count)));
+            var larger = budget.Pool.Rent(Math.Max(Count + bytes.Length, Math.Min(limit, 2 * Count)));
             Bytes.CopyTo(larger.Memory.Span);
             _block?.Dispose();
             _block = larger;

@@ -1,7 +1,6 @@
 using System.Text;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Egress;
-using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -40,7 +39,7 @@ internal readonly record struct ClientPreface(bool IsComplete, string? Host = nu
     /// <summary>Parses what has arrived, and leaves it in the socket.</summary>
     public static ClientPreface Peek(SocketStream client)
     {
-        using var block = BlockPool.Instance.Rent(ClientHello.MaxLength);
+        using var block = client.Budget.Pool.Rent(ClientHello.MaxLength);
         var buffer = block.Memory.Span[..ClientHello.MaxLength];
         var count = client.Peek(buffer);
         return count == 0 ? new(true) : Parse(buffer[..Math.Max(count, 0)]);

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
@@ -46,7 +47,8 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
     }
 
     /// <summary>As <see cref="TcpRelay.BetweenAsync"/>, but returns with the client still open once <see cref="IsHttp"/> is set.</summary>
-    public async Task<long> RelayAsync(Stream upstream, TcpSession? traffic, Func<int, CancellationToken, ValueTask>? pace)
+    public async Task<long> RelayAsync(
+        Stream upstream, BufferBudget budget, TcpSession? traffic, Func<int, CancellationToken, ValueTask>? pace)
     {
         var server = new PeekableStream(upstream);
         var sent = 0;
@@ -81,7 +83,7 @@ internal sealed class HttpSniffer(Stream client, TimeProvider time)
         {
             traffic?.IsAbandoned = Input is { HasEnded: true, Peeked.IsEmpty: true };
             Input.Skip(sent);
-            return sent + await TcpRelay.BetweenAsync(Input, server, traffic, default, pace);
+            return sent + await TcpRelay.BetweenAsync(Input, server, budget, traffic, default, pace);
         }
 
         if (sent > 0)

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
@@ -32,12 +33,12 @@ internal sealed class RelayEnd(Stream stream)
     public void StayOnLoop() => (Connection as LoopStream)?.StaysOnLoop = true;
 
     /// <summary>Takes over reading, for the direction towards <paramref name="destination"/>.</summary>
-    public IRelayReader CreateReader(RelayEnd destination, bool isClient, bool maySplice)
+    public IRelayReader CreateReader(RelayEnd destination, bool isClient, bool maySplice, BufferBudget budget)
     {
         var peekable = stream as PeekableStream;
         if ((peekable is { HasEnded: false } ? peekable.Inner : stream) is not LoopStream socket)
         {
-            return new StreamRelayReader(stream);
+            return new StreamRelayReader(stream, budget);
         }
 
         var peeked = peekable?.Peeked.ToArray() ?? [];

@@ -6,7 +6,7 @@ using Konsul.Mesh.Transport.Sockets;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 /// <summary>Reads a relayed TLS, kmux or upgraded stream. It waits with zero-byte reads and takes all that is available.</summary>
-internal sealed class StreamRelayReader(Stream source) : IRelayReader
+internal sealed class StreamRelayReader(Stream source, BufferBudget budget) : IRelayReader
 {
     private IMemoryOwner<byte>? _block;
     private int _count;
@@ -29,8 +29,8 @@ internal sealed class StreamRelayReader(Stream source) : IRelayReader
             await _waiting!.Value;
         }
 
-        var size = Math.Min(IRelayReader.MaxCopiedChunk, BufferBudget.Shared.ChunkSize);
-        var buffer = (_block = BlockPool.Instance.Rent(size)).Memory[..size];
+        var size = Math.Min(IRelayReader.MaxCopiedChunk, budget.ChunkSize);
+        var buffer = (_block = budget.Pool.Rent(size)).Memory[..size];
         try
         {
             do

@@ -10,6 +10,7 @@ using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -18,7 +19,8 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 /// <summary>Proxies a TCP connection to an endpoint of a cluster, applying rate limits, the circuit breaker and connect retries.</summary>
 internal sealed class TcpProxy(
-    IdentityState identity, RateLimiter rateLimiter, RequestReporter reporter, int maxAttempts, TimeProvider time, ILogger log)
+    IdentityState identity, RateLimiter rateLimiter, RequestReporter reporter, BufferBudget budget, int maxAttempts, TimeProvider time,
+    ILogger log)
 {
     /// <summary>Relays the connection until both directions have ended.</summary>
     /// <param name="caller">The connection to rate limit; null for no limits.</param>
@@ -114,7 +116,8 @@ internal sealed class TcpProxy(
             }
 
             traffic.Flag = ResponseFlag.None;
-            var relay = sniffer?.RelayAsync(upstream, traffic, pace) ?? TcpRelay.BetweenAsync(client, upstream, traffic, default, pace);
+            var relay = sniffer?.RelayAsync(upstream, budget, traffic, pace)
+                ?? TcpRelay.BetweenAsync(client, upstream, budget, traffic, default, pace);
             endpoint.Volume.Ended(await relay);
             return traffic.Flag;
         }

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
@@ -15,21 +16,27 @@ internal sealed class TcpRelay : IDisposable
     private readonly CancellationTokenSource _stalled = new();
     private readonly RelayEnd _client;
     private readonly RelayEnd _upstream;
+    private readonly BufferBudget _budget;
     private readonly Func<int, CancellationToken, ValueTask>? _pace;
     private volatile bool _isAborted;
 
-    private TcpRelay(Stream client, Stream upstream, Func<int, CancellationToken, ValueTask>? pace) =>
-        (_client, _upstream, _pace) = (new RelayEnd(client), new RelayEnd(upstream), pace);
+    private TcpRelay(Stream client, Stream upstream, BufferBudget budget, Func<int, CancellationToken, ValueTask>? pace)
+    {
+        _client = new RelayEnd(client);
+        _upstream = new RelayEnd(upstream);
+        _budget = budget;
+        _pace = pace;
+    }
 
     /// <param name="traffic">Counts bytes as they flow.</param>
     /// <param name="cancellation">Resets both.</param>
     /// <param name="pace">Awaited with the byte count before each write; null for no throttling.</param>
     /// <returns>The bytes relayed in both directions.</returns>
     public static async Task<long> BetweenAsync(
-        Stream client, Stream upstream, TcpSession? traffic, CancellationToken cancellation,
+        Stream client, Stream upstream, BufferBudget budget, TcpSession? traffic, CancellationToken cancellation,
         Func<int, CancellationToken, ValueTask>? pace = null)
     {
-        using var relay = new TcpRelay(client, upstream, pace);
+        using var relay = new TcpRelay(client, upstream, budget, pace);
         using var canceled = cancellation.UnsafeRegister(static r => ((TcpRelay)r!).Abort(), relay);
         using var stalled = relay._stalled.Token.UnsafeRegister(static r => ((TcpRelay)r!).Abort(), relay);
         var (near, far) = (relay._client, relay._upstream);
@@ -64,7 +71,7 @@ internal sealed class TcpRelay : IDisposable
         try
         {
             // A rate limit would turn large chunks into long pauses.
-            using var reader = from.CreateReader(to, isClient: from == _client, maySplice: _pace is null);
+            using var reader = from.CreateReader(to, isClient: from == _client, maySplice: _pace is null, _budget);
             while (await reader.ReadAsync(cancellation) is > 0 and var count)
             {
                 if (_pace is not null)

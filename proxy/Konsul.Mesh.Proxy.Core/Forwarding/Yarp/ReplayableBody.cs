@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Http.Streams;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -13,10 +14,10 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// is no longer buffered and cannot be retried. Reused with its request context; one reader at a time.
 /// </summary>
 /// <param name="limit">Bytes.</param>
-internal sealed class ReplayableBody(int limit) : ReadOnlyStream
+internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyStream
 {
     private readonly Lock _lock = new();
-    private readonly ReplayBuffer _replay = new(limit);
+    private readonly ReplayBuffer _replay = new(limit, budget);
     private PipeReader? _body;
     private MemoryStream? _unread;
     private int _position;

@@ -36,7 +36,7 @@ internal sealed class RequestContext : ProxyRequest
         Carrier = features.Get<StreamConnection>();
         _requestLines = Carrier?.Transport as RequestLineReader;
         _affinity = features.GetRequiredFeature<ConnectionAffinity>();
-        Body = new ReplayableBody(services.Options.RetryBufferBytes);
+        Body = new ReplayableBody(services.Options.RetryBufferBytes, services.Options.Buffers);
         Http = new DefaultHttpContext(features);
         Transformer = new RequestTransformer(this);
     }

@@ -86,7 +86,7 @@ internal static class Upgrade
             var client = await (isHttp2 ? AcceptStreamAsync(http) : SwitchProtocolsAsync(context));
             context.EndResponse();
             await client.WriteAsync(upstream.Received, either.Token);
-            await TcpRelay.BetweenAsync(client, upstream.Connection, null, either.Token, ResetIdleAsync);
+            await TcpRelay.BetweenAsync(client, upstream.Connection, context.Services.Options.Buffers, null, either.Token, ResetIdleAsync);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -46,7 +46,7 @@ internal sealed class WriteBehindStream(Stream inner, BufferBudget budget) : Wri
             return inner.WriteAsync(buffer, cancellationToken);
         }
 
-        _block = BlockPool.Instance.Rent(buffer.Length);
+        _block = budget.Pool.Rent(buffer.Length);
         buffer.CopyTo(_block.Memory);
         _write = inner.WriteAsync(_block.Memory[..buffer.Length], cancellationToken).AsTask();
         return _write.IsCompleted ? new ValueTask(_write) : ValueTask.CompletedTask;

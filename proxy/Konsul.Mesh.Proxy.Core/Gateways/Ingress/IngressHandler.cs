@@ -60,7 +60,7 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
         using var place = await _handshakes.AcquireAsync(client, limit.Token);
         var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
-        var tls = new TlsStream(client) { Throttle = options.Buffers.IsLimited ? _backpressure.ThrottleAsync : null };
+        var tls = new TlsStream(client, client.Budget) { Throttle = options.Buffers.IsLimited ? _backpressure.ThrottleAsync : null };
         try
         {
             await tls.AuthenticateAsServerAsync(

@@ -3,7 +3,6 @@ using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
-using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -67,7 +66,7 @@ internal sealed class SniPassthroughHandler(
     private async ValueTask<(string Name, byte[] Bytes)> ReadAsync(SocketStream client)
     {
         using var deadline = new CancellationTokenSource(handshakeTimeout, time.OnCurrentLoop());
-        using var block = BlockPool.Instance.Rent(ClientHello.MaxLength);
+        using var block = client.Budget.Pool.Rent(ClientHello.MaxLength);
         var buffer = block.Memory[..ClientHello.MaxLength];
         for (var length = 0; length < buffer.Length;)
         {

@@ -25,7 +25,7 @@ internal sealed class EgressRouter(
 
     /// <summary>Traffic within a pod is neither restricted nor reported.</summary>
     public Task RelayWithinPodAsync(SocketStream client, IPEndPoint destination) =>
-        direct.RelayAsync(client, destination, upstream => TcpRelay.BetweenAsync(client, upstream, null, default));
+        direct.RelayAsync(client, destination, upstream => TcpRelay.BetweenAsync(client, upstream, client.Budget, null, default));
 
     /// <returns>The match, with the client's bytes unread; null if the connection has ended.</returns>
     public async Task<Match?> RouteAsync(ListenerState listener, CaptureModel capture, SocketStream client, IPEndPoint destination)
@@ -120,7 +120,7 @@ internal sealed class EgressRouter(
             var session = traffic.Begin(listener, from, destination, host, ResponseFlag.None);
             try
             {
-                await TcpRelay.BetweenAsync(client, upstream, session, default);
+                await TcpRelay.BetweenAsync(client, upstream, client.Budget, session, default);
             }
             finally
             {

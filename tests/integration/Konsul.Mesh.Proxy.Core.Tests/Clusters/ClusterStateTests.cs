@@ -9,6 +9,7 @@ using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -29,7 +30,7 @@ public sealed partial class ClusterStateTests : IDisposable
         _registry = new MetricRegistry(_time);
         _identity = new IdentityState(new StaticIdentitySource(_certs.Identity("web")));
         _metrics = new MeshMetrics(_registry);
-        _dialer = new MeshDialer(SocketTransport.Create(null, NullLogger.Instance), TimeSpan.FromSeconds(1), _time);
+        _dialer = new MeshDialer(SocketTransport.Create(null, new BufferBudget(), NullLogger.Instance), TimeSpan.FromSeconds(1), _time);
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Clusters;
@@ -71,7 +72,7 @@ internal sealed class KmuxPeer : IDisposable
                 ClientCertificateRequired = true,
                 RemoteCertificateValidationCallback = (_, _, _, _) => true,
             });
-            using var link = new MuxConnection(tls, MuxOptions.Default, TimeProvider.System, stream =>
+            using var link = new MuxConnection(tls, new MuxOptions(new BufferBudget()), TimeProvider.System, stream =>
             {
                 Interlocked.Increment(ref _streams);
                 _ = ServeAsync(stream);

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -20,8 +21,8 @@ public sealed class MuxLinksTests : IDisposable
     [Fact]
     public async Task Open_PeerClosesEachNewTcpLinkAtOnce_DialsOnceForEachConnection()
     {
-        await using var sockets = SocketTransport.Create(null, NullLogger.Instance);
-        using var links = new MuxLinks(1, TlsRules.KmuxTcp, DialAsync, sockets, eventLoops: 0, TimeProvider.System);
+        await using var sockets = SocketTransport.Create(null, new BufferBudget(), NullLogger.Instance);
+        using var links = new MuxLinks(1, TlsRules.KmuxTcp, DialAsync, sockets, new MuxOptions(sockets.Budget), eventLoops: 0, TimeProvider.System);
 
         for (var connections = 1; connections <= 2; connections++)
         {

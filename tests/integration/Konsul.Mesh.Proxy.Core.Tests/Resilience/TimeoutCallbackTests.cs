@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -29,7 +30,7 @@ public sealed class TimeoutCallbackTests
         var (http, client) = (new DefaultHttpContext(), new ResetBody());
         http.Features.Set<IRequestBodyPipeFeature>(client);
         http.Features.Set<IHttpRequestBodyDetectionFeature>(client);
-        using var body = new ReplayableBody(limit: 1);
+        using var body = new ReplayableBody(limit: 1, new BufferBudget());
         using var timeout = new CancellationTokenSource();
         body.Begin(http);
         var read = body.ReadAsync(new byte[1], timeout.Token).AsTask();

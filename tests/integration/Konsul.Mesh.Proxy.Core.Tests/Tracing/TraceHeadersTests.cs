@@ -2,6 +2,7 @@ using System.Text;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using static Konsul.Mesh.Proxy.Core.Tests.Tracing.TracingComparisonTests;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Tracing;
@@ -86,7 +87,7 @@ public sealed class TraceHeadersTests
     /// <summary>Also checks that the fast path's parser finds the same context.</summary>
     private static TraceContext Read(string fields)
     {
-        var (head, copy) = (Head($"Host: x | {fields} | ").Written, new MessageBuffer());
+        var (head, copy) = (Head($"Host: x | {fields} | ").Written, new MessageBuffer(new BufferBudget()));
         Assert.True(PlainRequest.TryCopy(head.Span, hasHttp2Body: false, copy, out var request, out _));
         var context = TraceHeaders.Read(Head(fields));
         Assert.Equal(context, request.ReadTraceContext(head.Span, copy));
@@ -95,7 +96,7 @@ public sealed class TraceHeadersTests
 
     private static MessageBuffer Head(string fields)
     {
-        var head = new MessageBuffer();
+        var head = new MessageBuffer(new BufferBudget());
         head.Append(Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\n{fields.Replace(" | ", "\r\n")}\r\n"));
         return head;
     }

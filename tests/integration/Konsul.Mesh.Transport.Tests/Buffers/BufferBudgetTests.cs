@@ -199,7 +199,7 @@ public sealed class BufferBudgetTests : IProcessMemory
         public Reader(BufferBudget budget, int unread)
         {
             Ring.Attach(budget, this);
-            Ring.Append(new byte[unread]);
+            Ring.Append(new byte[unread], new BlockPool());
         }
 
         public ByteRing Ring { get; } = new();

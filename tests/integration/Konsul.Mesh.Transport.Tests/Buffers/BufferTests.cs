@@ -21,14 +21,14 @@ public sealed class BufferTests
     [Fact]
     public void ByteRing_AppendsAndTakesOfAnySize_KeepTheOrder()
     {
-        var (random, ring) = (new Random(1), new ByteRing());
+        var (random, ring, pool) = (new Random(1), new ByteRing(), new BlockPool());
         var sent = new byte[3_000_000];
         random.NextBytes(sent);
         var received = new byte[sent.Length];
         for (var (appended, taken) = (0, 0); taken < sent.Length;)
         {
             var count = Math.Min(NextSize(), sent.Length - appended);
-            ring.Append(sent.AsSpan(appended, count));
+            ring.Append(sent.AsSpan(appended, count), pool);
             appended += count;
             taken += ring.Take(received.AsSpan(taken, Math.Min(NextSize(), sent.Length - taken)));
             Assert.Equal(appended - taken, ring.Count);

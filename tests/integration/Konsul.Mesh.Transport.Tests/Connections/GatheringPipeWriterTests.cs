@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Tests.Loops;
@@ -21,7 +22,7 @@ public sealed class GatheringPipeWriterTests : IAsyncDisposable
     [Fact]
     public async Task FlushAsync_OftenInOneTurn_WritesOnce()
     {
-        var writer = new GatheringPipeWriter(_stream, _loops.All[0]);
+        var writer = new GatheringPipeWriter(_stream, _loops.All[0], new BlockPool());
 
         await _loops.All[0].RunAsync(() =>
         {
@@ -42,7 +43,7 @@ public sealed class GatheringPipeWriterTests : IAsyncDisposable
     [InlineData(false)]
     public async Task WriteAsync_LargeDataToASlowStream_AppliesBackpressureAndLosesNothing(bool onLoop)
     {
-        var writer = new GatheringPipeWriter(_stream, onLoop ? _loops.All[0] : null);
+        var writer = new GatheringPipeWriter(_stream, onLoop ? _loops.All[0] : null, new BlockPool());
         var sent = RandomNumberGenerator.GetBytes(3_000_000);
         _stream.Hold();
         var writing = Task.Run(async () =>
@@ -68,7 +69,7 @@ public sealed class GatheringPipeWriterTests : IAsyncDisposable
     [Fact]
     public async Task Interject_WhileMuchIsWritten_FallsBetweenTwoFlushes()
     {
-        var writer = new GatheringPipeWriter(_stream, _loops.All[0]);
+        var writer = new GatheringPipeWriter(_stream, _loops.All[0], new BlockPool());
         var frame = new byte[50_000];
         Array.Fill(frame, (byte)'f');
         frame[0] = (byte)'F';
@@ -90,7 +91,7 @@ public sealed class GatheringPipeWriterTests : IAsyncDisposable
     [Fact]
     public async Task FlushAsync_WhenTheStreamBreaks_ReportsCompletion()
     {
-        var writer = new GatheringPipeWriter(_stream, _loops.All[0]);
+        var writer = new GatheringPipeWriter(_stream, _loops.All[0], new BlockPool());
         _stream.Hold();
         var flushing = writer.WriteAsync(new byte[100_000]).AsTask();
         await Eventually.HoldsAsync("it is held back", () => Task.FromResult(_stream.IsHeld));
@@ -105,7 +106,7 @@ public sealed class GatheringPipeWriterTests : IAsyncDisposable
     [Fact]
     public async Task CancelPendingFlush_WithAndWithoutOne_IsToldOnce()
     {
-        var writer = new GatheringPipeWriter(_stream, _loops.All[0]);
+        var writer = new GatheringPipeWriter(_stream, _loops.All[0], new BlockPool());
         writer.CancelPendingFlush();
         Assert.True((await writer.WriteAsync(new byte[1])).IsCanceled);
         Assert.False((await writer.WriteAsync(new byte[1])).IsCanceled);
@@ -133,7 +134,7 @@ public sealed class GatheringPipeWriterTests : IAsyncDisposable
         using var server = new SslStream(new Duplex(wire.Reader.AsStream(), new Tee(back.Writer.AsStream(), _stream)));
         await Task.WhenAll(client.AuthenticateAsClientAsync("x"), server.AuthenticateAsServerAsync(certs.Leaf(certs.Id("x")))).WaitAsync(Limit);
         var before = _stream.Writes;
-        var writer = new GatheringPipeWriter(server, _loops.All[0]);
+        var writer = new GatheringPipeWriter(server, _loops.All[0], new BlockPool());
 
         await _loops.All[0].RunAsync(() =>
         {

@@ -16,7 +16,7 @@ public sealed class RequestInterceptorTests : IRequestInterceptor
     private readonly PrefetchPipeReader _reader;
 
     public RequestInterceptorTests() => _reader = new PrefetchPipeReader(
-        _wire.Reader.AsStream(), waitsWithoutBlock: false, BlockPool.Instance, _ => { })
+        _wire.Reader.AsStream(), waitsWithoutBlock: false, new BlockPool(), _ => { })
     { Interceptor = this };
 
     [Fact]

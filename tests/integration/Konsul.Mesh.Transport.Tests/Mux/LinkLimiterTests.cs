@@ -36,7 +36,7 @@ public sealed class LinkLimiterTests : IDisposable
         var limiter = new LinkLimiter(budget);
         for (var i = 0; i < count; i++)
         {
-            _links.Add(new MuxConnection(Stream.Null, MuxOptions.Default, time) { Kind = kind });
+            _links.Add(new MuxConnection(Stream.Null, new MuxOptions(new BufferBudget()), time) { Kind = kind });
             limiter.Add(_links[^1]);
             if (hasStream)
                 _links[^1].TryOpen();

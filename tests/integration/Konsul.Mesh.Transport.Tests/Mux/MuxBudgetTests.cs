@@ -57,7 +57,7 @@ public sealed class MuxBudgetTests
     [Fact]
     public async Task StalledStream_WhenShed_FailsAtBothEndsAndSparesItsLink()
     {
-        await using var link = await TestLink.StartAsync(options: new MuxOptions { Limits = new MuxLimits { Buffers = _buffers } });
+        await using var link = await TestLink.StartAsync(options: new MuxOptions(_buffers));
         var (reader, writer) = await link.OpenAsync();
         await writer.WriteAsync(new byte[20_000]);
         var other = await link.OpenAsync();

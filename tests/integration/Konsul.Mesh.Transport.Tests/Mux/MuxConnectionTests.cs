@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Transport.Tests.Mux;
@@ -186,7 +187,7 @@ public sealed class MuxConnectionTests
     {
         var (caller, called) = await TestLink.ConnectAsync();
         await using var garbage = caller;
-        using var link = new MuxConnection(called, MuxOptions.Default, TimeProvider.System, _ => { });
+        using var link = new MuxConnection(called, new MuxOptions(new BufferBudget()), TimeProvider.System, _ => { });
         var over = link.RunAsync();
 
         await garbage.WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
@@ -204,7 +205,7 @@ public sealed class MuxConnectionTests
         var time = new ManualTimeProvider();
         var (caller, called) = await TestLink.ConnectAsync();
         await using var deaf = called;
-        using var link = new MuxConnection(caller, MuxOptions.Default, time);
+        using var link = new MuxConnection(caller, new MuxOptions(new BufferBudget()), time);
         var over = link.RunAsync();
         var reading = link.TryOpen()!.ReadAsync(new byte[10]).AsTask();
 

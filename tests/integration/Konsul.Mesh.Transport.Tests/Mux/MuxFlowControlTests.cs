@@ -1,4 +1,5 @@
 using System.Buffers;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Transport.Tests.Mux;
@@ -62,7 +63,7 @@ public sealed class MuxFlowControlTests
     {
         var (old, called) = await TestLink.ConnectAsync();
         await using var owned = old;
-        using var link = new MuxConnection(called, MuxOptions.Default, TimeProvider.System, stream => stream.Reset());
+        using var link = new MuxConnection(called, new MuxOptions(new BufferBudget()), TimeProvider.System, stream => stream.Reset());
         _ = link.RunAsync();
 
         // HELLO with only the stream limit, and OPEN.

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Transport.Tests.Mux;
@@ -34,7 +35,7 @@ internal sealed class TestLink : IAsyncDisposable
     public static async Task<TestLink> StartAsync(TimeProvider? time = null, MuxOptions? options = null)
     {
         var (caller, called) = await ConnectAsync();
-        return new TestLink(caller, called, time ?? TimeProvider.System, options ?? MuxOptions.Default);
+        return new TestLink(caller, called, time ?? TimeProvider.System, options ?? new MuxOptions(new BufferBudget()));
     }
 
     public static async Task<(Stream Caller, Stream Called)> ConnectAsync()

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -13,7 +14,7 @@ internal sealed class Pair(SocketTransport transport, SocketStream own, Socket p
     public Socket Peer => peer;
 
     public static SocketTransport Transport(string kind) =>
-        SocketTransport.Create(kind == "loops" ? new EventLoopOptions { Count = 2 } : null, NullLogger.Instance);
+        SocketTransport.Create(kind == "loops" ? new EventLoopOptions { Count = 2 } : null, new BufferBudget(), NullLogger.Instance);
 
     public static async Task<Pair> OpenAsync(string kind)
     {

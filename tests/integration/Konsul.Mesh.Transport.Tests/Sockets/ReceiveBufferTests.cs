@@ -139,7 +139,7 @@ public sealed class ReceiveBufferTests : IDisposable
             var own = listener.AcceptSocket();
             own.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReceiveLowWater, MiB);
             own.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReceiveLowWater, 1);
-            _connections.Add(new Connection(own, peer, new ReceiveBuffer(SocketStream.Wrap(own), _budget)));
+            _connections.Add(new Connection(own, peer, new ReceiveBuffer(SocketStream.Wrap(own, _budget), _budget)));
         }
 
         return _connections[^count..];

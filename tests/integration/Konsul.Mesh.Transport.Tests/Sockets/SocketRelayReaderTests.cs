@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Transport.Tests.Sockets;
@@ -149,7 +150,7 @@ public sealed class SocketRelayReaderTests : IAsyncLifetime
     private static List<SplicePipe> RentAllPipes()
     {
         List<SplicePipe> pipes = [];
-        while (pipes.Count <= 16 && SplicePipe.TryRent() is { } pipe)
+        while (pipes.Count <= 16 && SplicePipe.TryRent(new BufferBudget()) is { } pipe)
         {
             pipes.Add(pipe);
         }

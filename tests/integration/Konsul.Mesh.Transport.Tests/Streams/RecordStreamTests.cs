@@ -1,3 +1,4 @@
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Transport.Tests.Streams;
@@ -14,7 +15,7 @@ public sealed class RecordStreamTests
     public async Task Write_WhileBatching_IsCoalescedInOrder(int size, int expected)
     {
         var inner = new Counted(new MemoryStream());
-        var records = new RecordStream(inner) { Gathers = true };
+        var records = new RecordStream(inner, new BufferBudget()) { Gathers = true };
         for (var at = 0; at < Bytes.Length; at += size)
         {
             await records.WriteAsync(Bytes.AsMemory(at, Math.Min(size, Bytes.Length - at)));
@@ -33,7 +34,7 @@ public sealed class RecordStreamTests
     public async Task Read_OfOneRecordAfterTheOther_GetsAllBytesInFewCalls(int size)
     {
         var inner = new Counted(new MemoryStream(Bytes));
-        var records = new RecordStream(inner);
+        var records = new RecordStream(inner, new BufferBudget());
         var read = new List<byte>();
         var buffer = new byte[size];
         while (await records.ReadAsync(buffer) is var count and > 0)

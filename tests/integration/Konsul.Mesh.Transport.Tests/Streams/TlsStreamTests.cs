@@ -156,7 +156,7 @@ public sealed class TlsStreamTests
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256);
         using var certificate = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-        var own = new TlsStream(pair.Own);
+        var own = new TlsStream(pair.Own, pair.Own.Budget);
         var peer = new SslStream(new NetworkStream(pair.Peer), leaveInnerStreamOpen: false);
         await Task.WhenAll(
             own.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificate = certificate }),

@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.LanePair;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
@@ -199,7 +200,7 @@ public sealed class FastPathTerminationTests
     public async Task MemoryBound_OnceReached_ClosesNewConnectionsAndServesOpenOnes()
     {
         await using var pair = await StartAsync(Options(Lane.Fast));
-        await using var web = await Sidecar.StartAsync(_certs, "web", Options(Lane.Fast) with { MaxMemoryBytes = 1 << 20 }, time: _time);
+        await using var web = await Sidecar.StartAsync(_certs, "web", Options(Lane.Fast) with { MaxMemoryBytes = 1 << 20, ProcessMemory = new ProcessMemory(new BufferBudget()) }, time: _time);
         var bounded = pair with { Port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", pair.Api.InboundPort)) };
         var (client, app) = await BeginAsync(bounded);
 

@@ -304,10 +304,10 @@ public sealed class InterruptedUploadTests
 
     private static async Task CompareAsync(LaneSetup setup, bool usesRealTime, Func<LaneRun, Task> script)
     {
-        var lent = BlockPool.Instance.Lent;
+        var buffers = new BufferBudget();
         setup = setup with
         {
-            Options = o => o with { RetryBufferBytes = Buffered },
+            Options = o => o with { RetryBufferBytes = Buffered, Buffers = buffers },
             UsesRealTime = usesRealTime,
 
             // A request that directly follows the rest of an upload may count as pipelined.
@@ -317,7 +317,6 @@ public sealed class InterruptedUploadTests
 
         await LaneComparison.RunAsync(setup, script);
 
-        await Eventually.TrueAsync(
-            () => BlockPool.Instance.Lent <= lent, () => $"{BlockPool.Instance.Lent - lent} blocks were not returned");
+        await Eventually.TrueAsync(() => buffers.Pool.Lent == 0, () => $"{buffers.Pool.Lent} blocks were not returned");
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
@@ -19,7 +20,7 @@ public sealed partial class PlainFieldsTests
     [InlineData("a-name-that-is-longer-than-two-vectors", 170)]
     public void TryCopy_AnyByteAtAnyPosition_FollowsTheGrammar(string name, int valueLength)
     {
-        var (original, to) = ($"{name}: {new string('v', valueLength)}", new MessageBuffer());
+        var (original, to) = ($"{name}: {new string('v', valueLength)}", new MessageBuffer(new BufferBudget()));
         var cases = from at in Enumerable.Range(0, original.Length)
                     from value in Enumerable.Range(0, 256)
                     from behind in new[] { 0, 70 }
@@ -46,7 +47,7 @@ public sealed partial class PlainFieldsTests
     {
         var head = Encoding.ASCII.GetBytes($"a: b\r\nlong: {new string('v', 200)}\r\nempty: \r\n\r\n");
 
-        Assert.All(Enumerable.Range(0, head.Length), n => Assert.Null(Fields.TryCopy(head.AsSpan(0, n), 0, new MessageBuffer(), out _)));
+        Assert.All(Enumerable.Range(0, head.Length), n => Assert.Null(Fields.TryCopy(head.AsSpan(0, n), 0, new MessageBuffer(new BufferBudget()), out _)));
     }
 
     [GeneratedRegex(@"\A(?<name>[-!#$%&'*+.^_`|~0-9A-Za-z]+): ([!-~]([ -~]*[!-~])?)?\r\n\z")]

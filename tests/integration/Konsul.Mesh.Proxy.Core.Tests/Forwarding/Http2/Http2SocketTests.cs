@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -16,7 +17,7 @@ public sealed class Http2SocketTests
     {
         // The clock stands still, so only the first loop is in use.
         var loops = new EventLoopOptions { Count = 2, Time = new ManualTimeProvider() };
-        await using var transport = SocketTransport.Create(loops, NullLogger.Instance);
+        await using var transport = SocketTransport.Create(loops, new BufferBudget(), NullLogger.Instance);
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         await transport.SwitchToLoop(1);

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -8,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Yarp;
 public sealed class ReplayableBodyTests
 {
     private const int Limit = 20_000;
-    private readonly ReplayableBody _body = new(Limit);
+    private readonly ReplayableBody _body = new(Limit, new BufferBudget());
 
     [Theory]
     [InlineData(0)]

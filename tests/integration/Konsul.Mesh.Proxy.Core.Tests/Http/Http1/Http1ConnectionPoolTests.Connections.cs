@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
@@ -168,7 +169,7 @@ public sealed partial class Http1ConnectionPoolTests
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(listener.LocalEndpoint);
         using var other = await listener.AcceptSocketAsync();
-        var connection = new Http1Connection(SocketStream.Wrap(socket), 1000) { IsReused = true };
+        var connection = new Http1Connection(SocketStream.Wrap(socket, new BufferBudget()), 1000, new BlockPool()) { IsReused = true };
         connection.BeginRequest(onlyOnce: true);
         if (app == "closes")
         {

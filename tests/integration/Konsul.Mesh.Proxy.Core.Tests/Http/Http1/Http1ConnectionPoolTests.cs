@@ -4,6 +4,7 @@ using System.Text;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
@@ -276,7 +277,7 @@ public sealed partial class Http1ConnectionPoolTests
         {
             var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             await socket.ConnectAsync(new IPEndPoint(IPAddress.Loopback, app.Port), cancellation);
-            return SocketStream.Wrap(socket);
+            return SocketStream.Wrap(socket, new BufferBudget());
         },
         time ?? new ManualTimeProvider()));
 

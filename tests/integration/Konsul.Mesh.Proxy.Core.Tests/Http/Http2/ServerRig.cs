@@ -7,6 +7,7 @@ using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Hpack;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.Transport.Buffers;
 using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.Http2Wire;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
@@ -18,6 +19,7 @@ internal sealed class ServerRig : IDisposable
 
     public static readonly Http2ServerOptions Defaults = new()
     {
+        Buffers = new BufferBudget(),
         MaxStreams = 100,
         MaxHeadBytes = 4096,
         MaxRequestLineBytes = 512,

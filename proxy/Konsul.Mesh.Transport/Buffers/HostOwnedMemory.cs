@@ -1,0 +1,12 @@
+namespace Konsul.Mesh.Transport.Buffers;
+
+/// <summary>The memory of a process that belongs to somebody else. It is not measured, and no collection is ever forced.</summary>
+public sealed class HostOwnedMemory : IProcessMemory
+{
+    public long PrivateBytes() => 0;
+
+    public void ReleaseUnused()
+    {
+        // The host's collector takes the trimmed blocks in its own time.
+    }
+}
