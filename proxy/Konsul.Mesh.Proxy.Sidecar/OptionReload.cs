@@ -42,7 +42,7 @@ internal sealed class OptionReload(ProgramContext context, ServerPool servers, S
         }
 
         var changed = values.DifferingFrom(context.Values).Except(Reloadable);
-        if (next.Redis is { } redis && Engine?.TryReconfigureRedis(redis) == true)
+        if (next.Redis is { } redis && Engine?.RateLimits.TryReconfigureRedis(redis) == true)
         {
             changed = changed.Except(RedisOptionsReader.Options.Select(option => option.Name));
         }

@@ -41,9 +41,9 @@ internal sealed partial class SidecarHost
         _reload.Engine = engine;
         await engine.StartAsync(_stop.Token);
         _hotRestart.TransferListeners(engine);
-        var isInherited = _options.OutboundAddress is { } outbound && engine.Inherits(LocalListeners.Name, outbound.ToEndPoint());
+        var isInherited = _options.OutboundAddress is { } outbound && engine.Handover.Inherits(LocalListeners.Name, outbound.ToEndPoint());
         var byHost = new LocalListeners(_options.OutboundAddress, _options.OutboundRequired, _log, isInherited);
-        var inbound = ReserveInbound(engine) ?? engine.InheritedInbound;
+        var inbound = ReserveInbound(engine) ?? engine.Handover.InheritedInbound;
         _context.Ports.Write();
         AdminPages.Map(_endpoints.Admin, engine, () => _state.Discovery, identity, _outside, _context.Time);
         _endpoints.Admin.MapPost("/drain", new InboundDrain(_context, _state, () => engine.Current, _options.DrainTimeout).HandleAsync);

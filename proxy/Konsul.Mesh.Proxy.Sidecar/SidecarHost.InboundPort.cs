@@ -17,7 +17,7 @@ internal sealed partial class SidecarHost
     /// </summary>
     private void AvoidTakenPort(InboundListener? inbound, ProxyEngine engine)
     {
-        if (inbound is null || _options.InboundAddress is not null || engine.InheritedInbound is not null
+        if (inbound is null || _options.InboundAddress is not null || engine.Handover.InheritedInbound is not null
             || engine.Current.Inbound is not null || _state.Registration is not { } registration)
         {
             return;

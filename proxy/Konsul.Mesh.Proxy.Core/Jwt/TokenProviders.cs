@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -38,6 +39,8 @@ internal sealed class TokenProviders(TimeProvider time, TokenMetrics metrics, IL
             source.Dispose();
         }
     }
+
+    public IEnumerable<SettingError> FindSettingErrors() => ByName.Values.Select(provider => provider.Source.Error).OfType<SettingError>();
 
     public void Dispose() => Use([], []);
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.HttpRules;
@@ -66,6 +67,9 @@ internal sealed class Tracer(TracingOptions options, TraceMetrics metrics, TimeP
         Activity.Current = current;
         return span;
     }
+
+    public IEnumerable<SettingError> FindSettingErrors() =>
+        ExportError is { } reason ? [new SettingError(SettingError.Tracing, "its OTLP endpoint", reason)] : [];
 
     /// <summary>Flushes the queued spans.</summary>
     public void Dispose()

@@ -18,7 +18,7 @@ internal static class AdminPages
     {
         admin.MapGet("/config_dump", context =>
             context.Response.WriteAsJsonAsync(ConfigDump.Create(engine.Current, discovery()), AdminJson.Pages.ConfigDumpPage));
-        admin.MapGet("/ratelimits", context => context.Response.WriteAsJsonAsync(engine.DescribeLimits(), AdminJson.Pages.LimitsDescription));
+        admin.MapGet("/ratelimits", context => context.Response.WriteAsJsonAsync(engine.RateLimits.Describe(), AdminJson.Pages.LimitsDescription));
         admin.MapPost("/ratelimits/reset", context => ResetLimitsAsync(engine, context));
         admin.MapPost("/cache/purge", context => PurgeCacheAsync(engine, context));
         admin.MapGet("/certs", context => context.Response.WriteAsJsonAsync(CertsPage.Create(identity.Current, engine.ServedCertificates.Concat(outside.Served), time.GetUtcNow()), AdminJson.Pages.JsonObject));
@@ -68,7 +68,7 @@ internal static class AdminPages
 
         try
         {
-            var count = await engine.ResetLimitsAsync(QueryValue("service"), QueryValue("limit"), context.RequestAborted);
+            var count = await engine.RateLimits.ResetAsync(QueryValue("service"), QueryValue("limit"), context.RequestAborted);
             context.Response.StatusCode = count == 0 ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
             await context.Response.WriteAsJsonAsync(new JsonObject { ["limits"] = count }, AdminJson.Pages.JsonObject);
         }

@@ -18,7 +18,7 @@ internal static class ReportMapping
         CertificateExpiryMs = engine.CertificateExpiry?.ToUnixTimeMilliseconds() ?? 0,
         AppError = engine.AppError,
         CertificateErrors = { engine.CertificateErrors },
-        Redis = engine.RedisStatus is var (address, error, latency)
+        Redis = engine.RateLimits.RedisStatus is var (address, error, latency)
             ? new RedisStatus { Address = address, Error = Redactor.Redact(error), LatencyUs = (uint)latency.TotalMicroseconds }
             : null,
     };

@@ -67,7 +67,7 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider 
     {
         foreach (var (name, socket) in _parent?.Sockets ?? [])
         {
-            engine.Inherit(name, socket);
+            engine.Handover.Inherit(name, socket);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider 
         if (_parent is { } parent)
         {
             var began = time.GetTimestamp();
-            while (engine.HasUnusedListeners && time.GetElapsedTime(began) < ListenerAdoptionTimeout)
+            while (engine.Handover.HasUnusedListeners && time.GetElapsedTime(began) < ListenerAdoptionTimeout)
             {
                 await Task.Delay(PollInterval, time, cancellation);
             }
@@ -88,10 +88,10 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider 
             await open();
             _listener = new HotRestartListener(path!, log);
             NotifyReady(parent);
-            await engine.DropUnusedListenersAsync();
+            await engine.Handover.DropUnusedListenersAsync();
         }
 
-        await _listener!.WaitAsync(() => OfferAsync(engine), engine.KeepListenersAsync, cancellation);
+        await _listener!.WaitAsync(() => OfferAsync(engine), engine.Handover.KeepListenersAsync, cancellation);
         IsReplaced = true;
         AdminPort.StopAccepting();
         AgentPort.StopAccepting();
@@ -127,7 +127,7 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider 
 
     private async Task<IReadOnlyDictionary<string, Socket>> OfferAsync(ProxyEngine engine)
     {
-        var sockets = new Dictionary<string, Socket>(await engine.OfferListenersAsync())
+        var sockets = new Dictionary<string, Socket>(await engine.Handover.OfferListenersAsync())
         {
             [Admin] = AdminPort.Socket!,
             [Agent] = AgentPort.Socket!,

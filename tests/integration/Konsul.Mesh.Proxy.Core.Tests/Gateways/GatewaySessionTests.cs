@@ -46,7 +46,7 @@ public class GatewaySessionTests : IAsyncLifetime
             {
                 Gateway = new Model.Snapshots.Gateway { Address = "127.0.0.1", Ingress = [new IngressPort(port, ServiceProtocol.Http, null, [new IngressHost("*", "shop.default.dc1")])] },
             });
-            await Eventually.HoldsAsync("the gateway reaches Redis", () => Task.FromResult(gateway.Engine.DescribeLimits().Redis == "up"));
+            await Eventually.HoldsAsync("the gateway reaches Redis", () => Task.FromResult(gateway.Engine.RateLimits.Describe().Redis == "up"));
             _ports.Add(port);
         }
 
@@ -78,7 +78,7 @@ public class GatewaySessionTests : IAsyncLifetime
         await Eventually.TrueAsync(
             () => other.MetricLines("konsul_proxy_sessions_active") is ["konsul_proxy_sessions_active 1"], () => "no count");
         Assert.Equal(["konsul_proxy_redis_connections 1"], other.MetricLines("konsul_proxy_redis_connections"));
-        Assert.Equal((_redis.Address, ""), (other.Engine.RedisStatus?.Address, other.Engine.RedisStatus?.Error));
+        Assert.Equal((_redis.Address, ""), (other.Engine.RateLimits.RedisStatus?.Address, other.Engine.RateLimits.RedisStatus?.Error));
         var (edge, _) = await other.EdgeAsync(s => s.Requests == 1);
         Assert.Equal((false, "way-in", "shop"), (edge.IsInbound, edge.Source, edge.Destination));
 

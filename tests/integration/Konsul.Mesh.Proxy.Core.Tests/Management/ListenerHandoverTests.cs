@@ -18,7 +18,7 @@ public sealed partial class ListenerHandoverTests
     public async Task Drain_OfOfferedListeners_DoesNotMakeTheSuccessorResetItsConnections()
     {
         await using var api = await Sidecar.ForAppAsync(_certs, "api", FreePorts.Closed);
-        var offered = (await api.Engine.OfferListenersAsync()).Single().Value;
+        var offered = (await api.Engine.Handover.OfferListenersAsync()).Single().Value;
         using var other = new Socket(new SafeSocketHandle(Duplicate((int)offered.Handle), ownsHandle: true));
 
         await api.Engine.DrainAsync(Limit);
@@ -40,13 +40,13 @@ public sealed partial class ListenerHandoverTests
         await web.AddUpstreamAsync("api", Model.Catalog.ServiceProtocol.Http, ("a", api.InboundPort));
         var port = FreePorts.Next();
 
-        await web.Engine.OfferListenersAsync();
+        await web.Engine.Handover.OfferListenersAsync();
         await web.MustApplyAsync(s => s with
         {
             Outbound = s.Outbound.Add(new() { Name = "late", Address = "127.0.0.1", Port = port, Protocol = Model.Catalog.ServiceProtocol.Http, Cluster = "api.default.dc1" }),
         });
         var whileOffered = web.Engine.Describe().Listeners.Select(l => l.Name).ToList();
-        await web.Engine.KeepListenersAsync();
+        await web.Engine.Handover.KeepListenersAsync();
 
         Assert.DoesNotContain("late", whileOffered);
         using var client = Sidecar.Client(port);

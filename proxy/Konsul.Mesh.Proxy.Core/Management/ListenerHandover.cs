@@ -1,13 +1,27 @@
 using System.Net;
 using System.Net.Sockets;
-using Konsul.Mesh.Proxy.Core.Management;
 using Microsoft.Extensions.Logging;
 
-namespace Konsul.Mesh.Proxy.Core;
+namespace Konsul.Mesh.Proxy.Core.Management;
 
 /// <summary>Hot restart: passes the listening sockets and their backlogs to a new process, so that no connection is refused.</summary>
-public sealed partial class ProxyEngine
+public sealed class ListenerHandover
 {
+    private readonly ListenerSet _listeners;
+    private readonly PublishedModel _model;
+    private readonly SnapshotApplier _applier;
+    private readonly ConfigurationLock _lock;
+    private readonly ILogger _log;
+
+    internal ListenerHandover(ListenerSet listeners, PublishedModel model, SnapshotApplier applier, ConfigurationLock changes, ILogger log)
+    {
+        _listeners = listeners;
+        _model = model;
+        _applier = applier;
+        _lock = changes;
+        _log = log;
+    }
+
     /// <summary>The previous process's mTLS address; null if there is none or a snapshot has claimed it.</summary>
     public IPEndPoint? InheritedInbound => _listeners.InheritedInbound;
 
@@ -21,38 +35,34 @@ public sealed partial class ProxyEngine
     public bool Inherits(string listener, IPEndPoint address) => _listeners.Has(ListenerPlan.KeyOf(listener, address));
 
     /// <summary>Closes the listeners that no snapshot has claimed.</summary>
-    public Task DropUnusedListenersAsync() => WriteAsync(_listeners.Stop);
+    public async Task DropUnusedListenersAsync()
+    {
+        using var held = await _lock.EnterAsync();
+        _listeners.Stop();
+    }
 
     /// <summary>
     /// Returns the listening sockets by name for the new process. This process accepts on them until it drains, but binds no new ones.
     /// </summary>
     public async Task<IReadOnlyDictionary<string, Socket>> OfferListenersAsync()
     {
-        IReadOnlyDictionary<string, Socket> offered = new Dictionary<string, Socket>();
-        await WriteAsync(() => offered = _listeners.Offer(_model.Listeners));
-        return offered;
+        using var held = await _lock.EnterAsync();
+        return _listeners.Offer(_model.Current.Listeners);
     }
 
-    /// <summary>Resumes ownership of the listeners after a failed hot restart.</summary>
-    public Task KeepListenersAsync() => WriteAsync(() =>
+    /// <summary>Resumes ownership of the listeners after a failed hot restart, and binds those that were left to the new process.</summary>
+    public async Task KeepListenersAsync()
     {
-        _listeners.Keep(_model.Listeners);
-        if (!_draining && _model.Snapshot.Version > 0 && Apply(_model.Snapshot) is { } refusal)
+        using var held = await _lock.EnterAsync();
+        _listeners.Keep(_model.Current.Listeners);
+        if (_lock.IsDraining || _model.Snapshot.Version == 0)
+        {
+            return;
+        }
+
+        if (_applier.Apply(_model.Snapshot) is { } refusal)
         {
             _log.LogError("Cannot bind listeners after the aborted hot restart: {Reason}", refusal);
-        }
-    });
-
-    private async Task WriteAsync(Action change)
-    {
-        await _writer.WaitAsync();
-        try
-        {
-            change();
-        }
-        finally
-        {
-            _writer.Release();
         }
     }
 }

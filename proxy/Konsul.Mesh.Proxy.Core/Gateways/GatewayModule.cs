@@ -1,0 +1,104 @@
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Gateways.Caching;
+using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Redis;
+
+namespace Konsul.Mesh.Proxy.Core.Gateways;
+
+/// <summary>The state that only gateways have: certificate files, sessions and the response cache.</summary>
+internal sealed class GatewayModule : IDisposable
+{
+    private readonly SessionCounter? _sessionCounter;
+
+    /// <param name="redis">Stores the sessions; null without Redis.</param>
+    public GatewayModule(EngineContext context, RedisLink? redis)
+    {
+        var (options, metrics) = (context.Options, context.Metrics);
+        Files = new FileSecrets(context.Time, context.Log);
+        if (redis is not null && options.SessionLifetime > TimeSpan.Zero)
+        {
+            Sessions = new GatewaySessions(redis, options.SessionLifetime, metrics.Sessions);
+            _sessionCounter = new SessionCounter(redis, metrics.Sessions, context.Time);
+        }
+
+        if (options.ResponseCacheBytes > 0)
+        {
+            Cache = new ResponseCache(options.ResponseCacheBytes, metrics.ResponseCache, context.Time);
+        }
+    }
+
+    /// <summary>The certificates of an ingress gateway's ports, and of a terminating gateway's connections to its services.</summary>
+    public FileSecrets Files { get; }
+
+    /// <summary>Null while sessions are off.</summary>
+    public GatewaySessions? Sessions { get; }
+
+    /// <summary>Null while caching is off.</summary>
+    public ResponseCache? Cache { get; }
+
+    /// <summary>Forgets the files that neither the snapshot nor the gateway's ports use.</summary>
+    public void RetireFiles(ProxySnapshot snapshot, IEnumerable<ListenerModel> ports)
+    {
+        var ofPorts = ports.SelectMany(port => port.Ingress?.Secrets ?? []).ToList();
+        var ofServices = (snapshot.Gateway?.Outside ?? [])
+            .Select(name => snapshot.Clusters.GetValueOrDefault(name)?.Outside)
+            .OfType<OutsideRules>()
+            .SelectMany(tls => new[] { (tls.CertFile, tls.KeyFile), (tls.CaFile, "") });
+        Files.Keep(ofPorts, ofServices);
+    }
+
+    public void Sweep() => Files.Refresh();
+
+    /// <summary>Retries the files that have not loaded, so an error clears without traffic.</summary>
+    public IEnumerable<SettingError> FindSettingErrors(ProxySnapshot snapshot, IEnumerable<ListenerState> listeners)
+    {
+        var ofServices = FindServiceFileErrors(snapshot).OfType<SettingError>();
+        var ofPorts = listeners
+            .SelectMany(listener => listener.Model.Ingress?.Secrets ?? [])
+            .Select(secret => secret.Error)
+            .OfType<string>()
+            .Select(reason => new SettingError(SettingError.Certificate, "a listener's certificate", reason));
+        return ofServices.Concat(ofPorts);
+    }
+
+    public void Dispose()
+    {
+        _sessionCounter?.Dispose();
+        Cache?.Dispose();
+    }
+
+    private static SettingError? FileError(string service, string setting, Func<IFileSecret> load)
+    {
+        try
+        {
+            return load().Error is { } reason ? new SettingError(SettingError.Certificate, setting, reason) { Service = service } : null;
+        }
+        catch (Exception e) when (FileSecrets.IsUnusable(e))
+        {
+            return new SettingError(SettingError.Certificate, setting, e.Message) { Service = service, FailsCalls = true };
+        }
+    }
+
+    private IEnumerable<SettingError?> FindServiceFileErrors(ProxySnapshot snapshot)
+    {
+        foreach (var name in snapshot.Gateway?.Outside ?? [])
+        {
+            var cluster = snapshot.Clusters[name];
+            if (cluster.Outside is not { CaFile.Length: > 0 } tls)
+            {
+                continue;
+            }
+
+            var service = cluster.Service;
+            yield return FileError(service, $"the CAFile {tls.CaFile} of {service}", () => Files.Roots(tls.CaFile));
+            if (tls.CertFile.Length > 0)
+            {
+                var setting = $"the CertFile {tls.CertFile} and KeyFile {tls.KeyFile} of {service}";
+                yield return FileError(service, setting, () => Files.Certificate(tls.CertFile, tls.KeyFile));
+            }
+        }
+    }
+}

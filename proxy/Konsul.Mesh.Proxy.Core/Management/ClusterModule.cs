@@ -1,0 +1,110 @@
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Listeners.Capture;
+using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Transport.Sockets;
+
+namespace Konsul.Mesh.Proxy.Core.Management;
+
+/// <summary>
+/// Creates and maintains the upstream clusters and their connections. A cluster is either named by the snapshot, or created on first use
+/// for one instance that the app dials directly, or for one host of a Destination.
+/// </summary>
+internal sealed class ClusterModule : IDisposable
+{
+    private readonly EngineContext _context;
+    private readonly PublishedModel _model;
+    private readonly IdentityState _identity;
+    private readonly GatewayMonitor _meshGateways;
+    private readonly RenewalClient _renewals;
+
+    public ClusterModule(EngineContext context, PublishedModel model, IdentityState identity, SocketTransport sockets, FileSecrets files)
+    {
+        _context = context;
+        _model = model;
+        _identity = identity;
+        _meshGateways = new GatewayMonitor(MeshGatewaysInUse, context.Time, context.Random, context.Log);
+        Dialer = new MeshDialer(sockets, context.Options.PeerAckTimeout, context.Time, new TlsOrigination(files), _meshGateways)
+        {
+            Network = context.Options.Network,
+            IsOwnListener = address => PeeringGuard.IsOwnListener(address, model.Listeners),
+        };
+        _renewals = new RenewalClient(Dialer, context.Time, context.Log);
+        Compiler = new ClusterCompiler(CreateCluster);
+        DirectInstances = new DirectInstances(CreateCluster);
+        DestinationHosts = new DestinationHosts(name => model.Current.Clusters.GetValueOrDefault(name), CreateHostCluster);
+        identity.Changed += RetireStaleLinks;
+    }
+
+    public MeshDialer Dialer { get; }
+
+    public ClusterCompiler Compiler { get; }
+
+    public DirectInstances DirectInstances { get; }
+
+    public DestinationHosts DestinationHosts { get; }
+
+    /// <summary>Whether a peer still knows an open connection by an earlier certificate.</summary>
+    public bool HasUnannouncedRenewals => _renewals.HasUnannounced(_identity.Current);
+
+    private IEnumerable<ClusterState> All =>
+        _model.Current.Clusters.Values.Concat(DirectInstances.Clusters).Concat(DestinationHosts.Clusters);
+
+    public void Sweep()
+    {
+        RetireStaleLinks();
+        foreach (var cluster in All)
+        {
+            cluster.Sweep();
+        }
+    }
+
+    /// <summary>Stops probing mesh gateways. The clusters serve until they are disposed.</summary>
+    public void StopProbing() => _meshGateways.Dispose();
+
+    public void Dispose()
+    {
+        foreach (var cluster in All)
+        {
+            cluster.Retire();
+        }
+
+        _identity.Changed -= RetireStaleLinks;
+    }
+
+    private RoutedCluster CreateCluster(Cluster config, ProxySnapshot snapshot)
+    {
+        var (options, metrics, time, random, log) = _context;
+        var isPod = snapshot.Inbound is { IsPod: true };
+        return new RoutedCluster(config, snapshot.Service, Dialer, _identity, options, metrics, time, random, log, deferMetrics: isPod);
+    }
+
+    private ClusterState CreateHostCluster(Cluster config, ClusterState destination)
+    {
+        var (options, metrics, time, random, log) = _context;
+        return new ClusterState(config, _model.Snapshot.Service, Dialer, _identity, options, metrics, time, random, log, deferMetrics: true)
+        {
+            Parent = destination,
+        };
+    }
+
+    private IEnumerable<(string Gateways, bool IsWaiting)> MeshGatewaysInUse() =>
+        from cluster in _model.Current.Clusters.Values
+        let endpoints = cluster.Model.Endpoints
+        where endpoints is [{ Target.Gateways.Length: > 0 }, ..]
+        select (endpoints[0].Target.Gateways, endpoints.Any(e => e.Load.Pending > 0));
+
+    private void RetireStaleLinks()
+    {
+        foreach (var cluster in All)
+        {
+            cluster.RetireStale(_identity.Current);
+        }
+
+        _renewals.Announce(_identity.Current);
+    }
+}
