@@ -15,10 +15,13 @@ using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 namespace Konsul.Mesh.Proxy.Core.Clusters;
 
 /// <summary>The runtime state of an upstream cluster. Requests read <see cref="Model"/> without a lock; updates take one.</summary>
-internal partial class ClusterState
+internal class ClusterState
 {
     /// <summary>The number of endpoints sampled to initialize a new endpoint's share counter.</summary>
     private const int Sample = 16;
+
+    /// <summary>Bounds the attempts that <see cref="PickExtra"/> adds.</summary>
+    private const int MaxConnectAttempts = 16;
 
     private readonly IdentityState _identity;
     private readonly ProxyEngineOptions _options;
@@ -30,13 +33,20 @@ internal partial class ClusterState
     private readonly Lock _writer = new();
     private readonly RoundRobinCounter _turns;
     private readonly ulong _proxy;
+    private readonly ExcludedEndpoints _excluded;
+    private readonly OutlierDetector _outliers;
+    private readonly EmptyClusterLog _emptyLog;
     private ClusterModelBuilder _models;
     private HealthChecker? _checker;
     private volatile ClusterModel _model;
     private volatile ClusterState[] _failover = [];
     private volatile string? _allowEpoch;
     private volatile CircuitBreaker? _circuit;
+    private volatile ClusterState? _primary;
     private bool _isRedirected;
+
+    /// <summary>Whether a request since the last sweep has kept away from endpoints that refuse connections.</summary>
+    private volatile bool _avoidsRefusing;
 
     /// <summary>Starts without endpoints; <see cref="Update"/> adds them. <paramref name="sourceService"/> labels the metrics.</summary>
     /// <remarks><paramref name="deferMetrics"/> exports no series until the cluster is used: a pod knows many and calls few.</remarks>
@@ -49,7 +59,9 @@ internal partial class ClusterState
         _proxy = StableHash.Of(options.SubsetKey);
         _models = new ClusterModelBuilder(Place.Unknown, _proxy, _turns, time.TimestampFrequency);
         _model = ClusterModelBuilder.Empty(config);
-        _shares = new LocalityWeights(Ticks(ReturnHold));
+        _excluded = new ExcludedEndpoints(time);
+        _outliers = new OutlierDetector(this, _excluded, time, random, log);
+        _emptyLog = new EmptyClusterLog(time, log);
         _circuit = deferMetrics ? null : Activate();
         Traffic = TrafficRecorders.ForCluster(metrics, sourceService, config);
     }
@@ -77,6 +89,23 @@ internal partial class ClusterState
         set => _failover = value;
     }
 
+    /// <summary>The cluster that last failed over to this one.</summary>
+    public ClusterState? Primary
+    {
+        get => _primary;
+        set => _primary = value;
+    }
+
+    /// <summary>Whether its calls have more than one endpoint to go to.</summary>
+    public bool HasChoice => _model.Endpoints.Length > 1 || _failover.Length > 0 || _primary is not null;
+
+    /// <summary>Whether a retry would find an endpoint that is believed to work.</summary>
+    public bool HasUsableEndpoint => FailoverChain.HasUsableEndpoint(this, _time.GetTimestamp())
+        || (_primary is { } primary && FailoverChain.HasUsableEndpoint(primary, _time.GetTimestamp()));
+
+    /// <summary>From the server; empty if an endpoint is ready, or if the server does not say.</summary>
+    public string EmptyReason { get; set; } = "";
+
     /// <summary>Unique to each uninterrupted period of <see cref="Cluster.AllowsAllRequests"/>; null outside of one.</summary>
     public string? AllowEpoch => _allowEpoch;
 
@@ -85,6 +114,120 @@ internal partial class ClusterState
         _model.Hash?.Of(request, query, client, _random) ?? default;
 
     public ulong? HashOf(EndPoint? client) => _model.Hash?.OfConnection(client);
+
+    /// <summary>Picks the least suspect endpoint, and among equals follows the failover order.</summary>
+    /// <param name="tried">The endpoints already tried.</param>
+    /// <param name="bodyLength">In bytes; null if unknown.</param>
+    /// <returns>Null when nothing is left to try.</returns>
+    public EndpointState? Pick(ulong? hash, ReadOnlySpan<EndpointLoad?> tried, long? bodyLength = 0)
+    {
+        var call = new Candidates { Loads = [], Hash = hash, Tried = tried, Now = _time.GetTimestamp(), Random = _random };
+        if (bodyLength is null || bodyLength > _options.RetryBufferBytes)
+        {
+            call = call with { IsUnreplayable = true };
+            if (!_avoidsRefusing)
+            {
+                _avoidsRefusing = true;
+            }
+        }
+
+        var endpoint = FailoverChain.PickLeastSuspect(this, call, mayPanic: _failover.Length == 0)
+            ?? FailoverChain.PickLeastSuspect(this, call, mayPanic: true, isLastResort: true);
+        if (endpoint is null && tried is [.., { ConnectFailures: > 0 }])
+        {
+            endpoint = FailoverChain.PickLeastSuspect(this, call with { AllowsEjected = true }, mayPanic: false);
+        }
+
+        return endpoint;
+    }
+
+    /// <summary>
+    /// For a call that has used up its attempts without being processed. It goes on only to endpoints with no connect failure, so an outage
+    /// costs each endpoint about one extra attempt.
+    /// </summary>
+    public EndpointState? PickExtra(ulong? hash, ReadOnlySpan<EndpointLoad?> tried) =>
+        tried is [.., { ConnectFailures: > 0 }] and { Length: < MaxConnectAttempts }
+        && Pick(hash, tried) is { Load: { ConnectFailures: 0, IsUnreachable: false } } endpoint
+            ? endpoint
+            : null;
+
+    /// <summary>Logs why <see cref="Pick"/> found nothing, and returns the message for the client.</summary>
+    public string ReportEmpty() => _emptyLog.Report(_model, EmptyReason);
+
+    /// <summary>Records a request's outcome for outlier detection.</summary>
+    public void Observe(EndpointState endpoint, Outcome outcome, long now)
+    {
+        var onProbation = endpoint.Failures.IsOnProbation;
+        if (onProbation && outcome == Outcome.Success)
+        {
+            endpoint.Failures.IsOnProbation = false;
+            endpoint.AllowConcurrency();
+        }
+
+        var rules = _model.Config.OutlierDetection;
+        if (endpoint.Failures.Add(outcome, rules, onProbation, now / _time.TimestampFrequency) is { } reason
+            && (rules.EnforcingPercent >= 100 || _random.Next(100) < rules.EnforcingPercent))
+        {
+            lock (_writer)
+            {
+                _outliers.Eject(endpoint, reason, now);
+            }
+        }
+    }
+
+    /// <summary>Records the result of an active health check.</summary>
+    public void RecordHealthCheck(EndpointState endpoint, bool healthy, ActiveHealthCheck check, CancellationToken stopped = default)
+    {
+        lock (_writer)
+        {
+            if (stopped.IsCancellationRequested || !endpoint.Checks.Add(healthy, check) || endpoint.IsGone)
+            {
+                return;
+            }
+
+            if (healthy)
+            {
+                _excluded.Return(endpoint, ExclusionReason.Unhealthy | ExclusionReason.Ejected);
+            }
+            else
+            {
+                _excluded.Add(endpoint, ExclusionReason.Unhealthy);
+            }
+
+            Republish();
+            _log.LogInformation(
+                "{Cluster}: {Endpoint} {Change}.", _model.Config.Name, endpoint.Endpoint.Id,
+                healthy ? "passed its active health check" : "failed its active health check");
+        }
+    }
+
+    /// <summary>Call it every second.</summary>
+    public void Sweep()
+    {
+        // Where no request can be replayed, none would find out that an endpoint is back.
+        if (_avoidsRefusing && HasChoice && Credentials is { } credentials)
+        {
+            _avoidsRefusing = false;
+            FailoverChain.ProbeRefusing(this, credentials, _time.GetTimestamp());
+        }
+
+        lock (_writer)
+        {
+            _outliers.Sweep(_time.GetTimestamp());
+            if (_circuit is not null)
+            {
+                SilentEndpoints.Sweep(_model);
+            }
+
+            if (_model.Tiers.Length > 1)
+            {
+                Republish();
+            }
+        }
+    }
+
+    /// <summary>Shows requests a change of the excluded endpoints. The caller holds the lock.</summary>
+    public void Republish() => Publish(_model);
 
     /// <summary>Applies a new configuration. Endpoints whose address is unchanged keep their connections and statistics.</summary>
     public void Update(Cluster config, ImmutableArray<Endpoint> endpoints, Place? own = null)
@@ -108,7 +251,7 @@ internal partial class ClusterState
             var leastPass = LeastPass(old.Loads);
             var since = old.Endpoints.Length == 0 ? 0 : _time.GetTimestamp();
             var next = _models.Next(old, config, endpoints, (endpoint, target) => Create(endpoint, target, leastPass, since), out gone);
-            Forget(gone);
+            _excluded.Forget(gone);
             SilentEndpoints.Update(old, next);
             _circuit?.Limits = config.Limits;
             Publish(next);
@@ -166,6 +309,27 @@ internal partial class ClusterState
         }
     }
 
+    private void Publish(ClusterModel model)
+    {
+        _model = _excluded.ApplyTo(model, hasFailover: _failover.Length > 0, _models.Own);
+        ReportEndpoints();
+    }
+
+    private void ClearHealthChecks()
+    {
+        foreach (var endpoint in _model.Endpoints)
+        {
+            if (!endpoint.Checks.IsHealthy)
+            {
+                _excluded.Return(endpoint, ExclusionReason.Unhealthy);
+            }
+
+            endpoint.Checks.Reset();
+        }
+
+        Republish();
+    }
+
     private CircuitBreaker Activate()
     {
         lock (_writer)
@@ -186,8 +350,8 @@ internal partial class ClusterState
         {
             var total = _model.Endpoints.Length - _model.Silent.Length;
             series.Total.Set(total);
-            series.Healthy.Set(total - _excluded.Count(e => !e.Endpoint.IsSilent));
-            series.Ejected.Set(_excluded.Count);
+            series.Healthy.Set(total - _excluded.All.Count(e => !e.Endpoint.IsSilent));
+            series.Ejected.Set(_excluded.All.Count);
             series.Redirected.Set(_isRedirected || _model.Config.Destination is not null ? 1 : 0);
         }
     }
@@ -213,6 +377,4 @@ internal partial class ClusterState
         };
         return new EndpointState(this, endpoint, target, load, _dialer, _options, _time, _random, _log);
     }
-
-    private long Ticks(TimeSpan span) => (long)(span.TotalSeconds * _time.TimestampFrequency);
 }
