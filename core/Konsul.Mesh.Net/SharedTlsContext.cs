@@ -10,41 +10,45 @@ namespace Konsul.Mesh.Net;
 /// SslStream creates a context per connection unless resumption is allowed. So this takes the context from SslStream's cache, turns its
 /// sessions and tickets off as SslStream does for an uncached one, and only then sets AllowTlsResume. The lease keeps the cache from
 /// replacing the context. A context holds no roots: every peer goes through the validation callback of its own connection.
-/// These members are internal to .NET 10. Where they are missing, AllowTlsResume is false.
+/// These members are internal to .NET 10. Where they are missing, AllowTlsResume is false, and the first caller gets a warning.
 /// </remarks>
 public static unsafe class SharedTlsContext
 {
+    /// <summary>The start of the warning, which the name of the missing member follows.</summary>
+    public const string FallbackWarning = "This runtime cannot share TLS contexts, so each handshake costs more CPU and memory";
+
     private const string Options = "System.Net.Security.SslAuthenticationOptions, System.Net.Security";
     private const string Context = "Microsoft.Win32.SafeHandles.SafeSslContextHandle, System.Net.Security";
 
     private static readonly nint SslCtxCtrl = FindSslFunction("SSL_CTX_ctrl");
-    private static volatile bool _isSupported = OperatingSystem.IsLinux();
+    private static bool _isSupported = OperatingSystem.IsLinux();
 
     /// <param name="options">Must not change afterwards. ALPN is required: it is in the cache's key, and Kestrel would add it.</param>
+    /// <param name="warn">Logs that the runtime lacks the internal members. It is called at most once in a process.</param>
     /// <returns>To be disposed once, after the handshake; null if the connection gets its own context.</returns>
-    public static IDisposable? Lease(SslServerAuthenticationOptions options)
+    public static IDisposable? Lease(SslServerAuthenticationOptions options, Action<string>? warn = null)
     {
         var lease = options is { ServerCertificateContext: not null, ApplicationProtocols.Count: > 0, CipherSuitesPolicy: null }
-            ? Lease(options, static (target, source) => UpdateOptions(target, source))
+            ? Lease(options, static (target, source) => UpdateOptions(target, source), warn)
             : null;
         options.AllowTlsResume = lease is not null;
         return lease;
     }
 
     /// <param name="options">Must not change afterwards.</param>
-    /// <inheritdoc cref="Lease(SslServerAuthenticationOptions)"/>
-    public static IDisposable? Lease(SslClientAuthenticationOptions options)
+    /// <inheritdoc cref="Lease(SslServerAuthenticationOptions, Action{string})"/>
+    public static IDisposable? Lease(SslClientAuthenticationOptions options, Action<string>? warn = null)
     {
         var lease = options is { ClientCertificateContext: not null, CipherSuitesPolicy: null }
-            ? Lease(options, static (target, source) => UpdateOptions(target, source))
+            ? Lease(options, static (target, source) => UpdateOptions(target, source), warn)
             : null;
         options.AllowTlsResume = lease is not null;
         return lease;
     }
 
-    private static IDisposable? Lease<T>(T options, Action<object, T> copy)
+    private static IDisposable? Lease<T>(T options, Action<object, T> copy, Action<string>? warn)
     {
-        if (!_isSupported)
+        if (!Volatile.Read(ref _isSupported))
             return null;
         try
         {
@@ -57,7 +61,8 @@ public static unsafe class SharedTlsContext
         }
         catch (Exception e) when (e is MissingMemberException or TypeLoadException)
         {
-            _isSupported = false;
+            if (Interlocked.Exchange(ref _isSupported, false))
+                warn?.Invoke($"{FallbackWarning}: {e.Message}");
             return null;
         }
     }

@@ -22,6 +22,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;
 
@@ -91,7 +92,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                 {
                     clients.Watch(secure = listen);
                     listen.Protocols = HttpProtocols.Http1AndHttp2;
-                    listen.UseHttps(Tls(settings, () => credentials!.Handshake(() => certificate.Current)));
+                    listen.UseHttps(Tls(settings, () => credentials!.Handshake(() => certificate.Current), WarnThrough(listen)));
 
                     // Inside TLS, where the client can read the 429.
                     connections.Watch(listen);
@@ -129,7 +130,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                 clients.Watch(listen);
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
                 var handshakes = new HandshakeLimiter(HandshakesPerCore * Environment.ProcessorCount, parts.Time);
-                listen.UseHttps(Tls(settings, certificate.Handshake, handshakes));
+                listen.UseHttps(Tls(settings, certificate.Handshake, WarnThrough(listen), handshakes));
                 listen.Use(next => connection =>
                 {
                     handshakes.Leave(connection);
@@ -202,7 +203,8 @@ internal sealed class ServerListeners : IAsyncDisposable
     }
 
     private static TlsHandshakeCallbackOptions Tls(
-        ServerSettings settings, Func<SslServerAuthenticationOptions> handshake, HandshakeLimiter? limiter = null) => new()
+        ServerSettings settings, Func<SslServerAuthenticationOptions> handshake, Action<string> warn,
+        HandshakeLimiter? limiter = null) => new()
         {
             OnConnection = async context =>
             {
@@ -211,11 +213,17 @@ internal sealed class ServerListeners : IAsyncDisposable
                 var options = handshake();
                 options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : SslProtocols.Tls12 | SslProtocols.Tls13;
                 options.ApplicationProtocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
-                if (SharedTlsContext.Lease(options) is { } lease)
+                if (SharedTlsContext.Lease(options, warn) is { } lease)
                     context.Connection.Features.GetRequiredFeature<IConnectionCompleteFeature>().OnCompleted(Release, lease);
                 return options;
             },
         };
+
+    private static Action<string> WarnThrough(ListenOptions listen)
+    {
+        var log = listen.ApplicationServices.GetRequiredService<ILogger<ServerListeners>>();
+        return warning => log.LogWarning("{Warning}", warning);
+    }
 
     private static Task Release(object lease)
     {

@@ -32,6 +32,7 @@ internal sealed class InboundTls(
     // In order of preference.
     private readonly List<SslApplicationProtocol> _tcpProtocols = options.UseKmux ? [TlsRules.KmuxTcp, .. TcpAlone] : TcpAlone;
     private readonly List<SslApplicationProtocol> _httpProtocols = options.UseKmux ? [TlsRules.Kmux, .. StandardHttp] : StandardHttp;
+    private readonly Action<string> _warn = warning => log.LogWarning("{Warning}", warning);
     private readonly HandshakeLimiter _handshakes = new(options, time);
 
     public void Dispose() => _handshakes.Dispose();
@@ -116,7 +117,7 @@ internal sealed class InboundTls(
         SslServerAuthenticationOptions Rules(PeerCredentials own, ServiceProtocol protocol, bool isCounted)
         {
             var rules = TlsRules.Server(own, Protocols(protocol, isCounted), validator.Validate);
-            context = SharedTlsContext.Lease(rules);
+            context = SharedTlsContext.Lease(rules, _warn);
             return rules;
         }
     }

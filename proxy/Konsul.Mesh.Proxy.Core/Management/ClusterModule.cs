@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Listeners.Capture;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Transport.Sockets;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Management;
 
@@ -32,6 +33,7 @@ internal sealed class ClusterModule : IDisposable
         {
             Network = context.Options.Network,
             IsOwnListener = address => PeeringGuard.IsOwnListener(address, model.Listeners),
+            Warn = warning => context.Log.LogWarning("{Warning}", warning),
         };
         _renewals = new RenewalClient(Dialer, context.Time, context.Log);
         Compiler = new ClusterCompiler(CreateCluster);

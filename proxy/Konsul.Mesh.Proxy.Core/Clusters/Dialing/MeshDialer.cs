@@ -32,6 +32,9 @@ internal sealed class MeshDialer(
     /// <summary>A peered mesh chooses its gateways' addresses, and could otherwise make the proxy call itself without end.</summary>
     public Func<IPEndPoint, bool> IsOwnListener { get; init; } = _ => false;
 
+    /// <summary>Logs that TLS contexts cannot be shared.</summary>
+    public Action<string>? Warn { get; init; }
+
     public IEnumerable<(PeerTarget Target, SocketStream Socket)> PeeringConnections => _toPeerings.Select(c => (c.Key.Target, c.Value));
 
     /// <summary>The open connections to peers that negotiated an ALPN protocol.</summary>
@@ -125,7 +128,7 @@ internal sealed class MeshDialer(
             }
 
             var rules = TlsRules.Client(credentials, target.Sni, Offer(protocol, preferred), validator.Validate);
-            using var context = SharedTlsContext.Lease(rules);
+            using var context = SharedTlsContext.Lease(rules, Warn);
             await tls.AuthenticateAsClientAsync(rules, either.Token);
 
             // Envoy and Consul's built-in proxy select no protocol for a TCP service.

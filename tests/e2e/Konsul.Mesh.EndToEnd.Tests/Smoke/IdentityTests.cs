@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Smoke;
 
@@ -58,6 +59,17 @@ public sealed class IdentityTests(PairFixture pair)
             : "New, no ticket was given";
 
         Assert.DoesNotContain("Reused,", second, StringComparison.Ordinal);
+    }
+
+    /// <summary>Trimming or a new runtime can remove the internal members that it takes, and handshakes would only get slower.</summary>
+    [Fact]
+    public async Task Handshakes_OfThePrograms_ShareTheirTlsContexts()
+    {
+        Assert.StartsWith("api-", await pair.Api.GetStringAsync("/"), StringComparison.Ordinal);
+
+        var programs = pair.Mesh.Sidecars.Values.Select(sidecar => sidecar.Process).Append(pair.Mesh.Server.Process);
+
+        Assert.All(programs, program => Assert.DoesNotContain(SharedTlsContext.FallbackWarning, program.Output, StringComparison.Ordinal));
     }
 
     [Theory]
