@@ -24,7 +24,8 @@ internal sealed class BenchCluster : IIdentitySource
     {
         var identity = new IdentityState(this);
         var metrics = new MeshMetrics(new MetricRegistry(TimeProvider.System));
-        var dialer = new MeshDialer(SocketTransport.Create(null, new BufferBudget(), NullLogger.Instance), TimeSpan.FromSeconds(1), TimeProvider.System);
+        var sockets = SocketTransport.Create(null, new BufferBudget(), NullLogger.Instance);
+        var dialer = new MeshDialer(sockets, TimeSpan.FromSeconds(1), TimeProvider.System);
         _config = new Cluster
         {
             Name = "api.default.dc1",

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
 using Microsoft.AspNetCore.Http;
 

@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Control.AgentApi;
 using Konsul.Mesh.Proxy.Sidecar.Health;
+using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Restart;
 using Microsoft.AspNetCore.Http;

@@ -4,6 +4,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Microsoft.Extensions.Logging;
 

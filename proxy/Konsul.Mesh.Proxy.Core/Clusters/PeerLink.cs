@@ -77,8 +77,9 @@ internal sealed class PeerLink
             return (handler, new HttpMessageInvoker(handler));
         });
 
-        MuxLinks Links(int slots, SslApplicationProtocol protocol, SslApplicationProtocol fallback) =>
-            new(slots, protocol, c => DialAsync(fallback, c, options.UseKmux ? protocol : null), sockets, options.Links, options.EventLoops, time);
+        MuxLinks Links(int slots, SslApplicationProtocol protocol, SslApplicationProtocol fallback) => new(
+            slots, protocol, c => DialAsync(fallback, c, options.UseKmux ? protocol : null),
+            sockets, options.Links, options.EventLoops, time);
     }
 
     public PeerCredentials Credentials { get; }

@@ -8,6 +8,12 @@ namespace Konsul.Mesh.Proxy.Core.Configuration;
 /// <summary>The settings of one engine that are independent of snapshots. The defaults suit a sidecar.</summary>
 public sealed record ProxyEngineOptions
 {
+    /// <summary>
+    /// The <see cref="AppContext"/> switch that makes Kestrel reject bare LF line endings, which other parsers treat as part of the line.
+    /// Kestrel has no option for it, and it affects the whole process. So the host sets it, before it creates an engine.
+    /// </summary>
+    public const string RejectBareLineFeedsSwitch = "Microsoft.AspNetCore.Server.Kestrel.DisableHttp1LineFeedTerminators";
+
     /// <summary>Selects this proxy's subset of a large service. Unique per proxy and stable across restarts. Default empty.</summary>
     public string SubsetKey { get; init; } = "";
 

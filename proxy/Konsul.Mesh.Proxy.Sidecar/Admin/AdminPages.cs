@@ -18,7 +18,8 @@ internal static class AdminPages
     {
         admin.MapGet("/config_dump", context =>
             context.Response.WriteAsJsonAsync(ConfigDump.Create(engine.Current, discovery()), AdminJson.Pages.ConfigDumpPage));
-        admin.MapGet("/ratelimits", context => context.Response.WriteAsJsonAsync(engine.RateLimits.Describe(), AdminJson.Pages.LimitsDescription));
+        admin.MapGet(
+            "/ratelimits", context => context.Response.WriteAsJsonAsync(engine.RateLimits.Describe(), AdminJson.Pages.LimitsDescription));
         admin.MapPost("/ratelimits/reset", context => ResetLimitsAsync(engine, context));
         admin.MapPost("/cache/purge", context => PurgeCacheAsync(engine, context));
         admin.MapGet("/certs", context => context.Response.WriteAsJsonAsync(CertsPage.Create(identity.Current, engine.ServedCertificates.Concat(outside.Served), time.GetUtcNow()), AdminJson.Pages.JsonObject));

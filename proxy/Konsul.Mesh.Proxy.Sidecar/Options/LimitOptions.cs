@@ -67,7 +67,8 @@ internal static class LimitOptions
 
     public static ProxyEngineOptions Read(OptionValues values)
     {
-        var read = All.Aggregate(Defaults, (options, bound) => bound.Apply(options, values, bound.Option.Name));
+        // Not a copy of the defaults, which would share their buffer budget.
+        var read = All.Aggregate(new ProxyEngineOptions(), (options, bound) => bound.Apply(options, values, bound.Option.Name));
         return values.IsSet(RequestIdleTimeout) ? read with { StreamIdleTimeout = read.RequestIdleTimeout } : read;
     }
 

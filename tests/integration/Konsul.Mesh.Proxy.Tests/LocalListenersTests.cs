@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Sidecar;
+using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
 

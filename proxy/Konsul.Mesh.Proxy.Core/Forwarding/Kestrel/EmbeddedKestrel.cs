@@ -30,9 +30,6 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
     public EmbeddedKestrel(ProxyEngineOptions options, TimeProvider time, ILoggerFactory loggers, CancellationToken closing)
     {
         (_time, _closing) = (time, closing);
-
-        // Reject bare LF line endings, which other parsers treat as part of the line.
-        AppContext.SetSwitch("Microsoft.AspNetCore.Server.Kestrel.DisableHttp1LineFeedTerminators", true);
         var kestrel = new KestrelServerOptions
         {
             AddServerHeader = false,

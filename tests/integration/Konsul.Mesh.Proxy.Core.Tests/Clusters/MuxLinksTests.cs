@@ -22,7 +22,8 @@ public sealed class MuxLinksTests : IDisposable
     public async Task Open_PeerClosesEachNewTcpLinkAtOnce_DialsOnceForEachConnection()
     {
         await using var sockets = SocketTransport.Create(null, new BufferBudget(), NullLogger.Instance);
-        using var links = new MuxLinks(1, TlsRules.KmuxTcp, DialAsync, sockets, new MuxOptions(sockets.Budget), eventLoops: 0, TimeProvider.System);
+        using var links = new MuxLinks(
+            1, TlsRules.KmuxTcp, DialAsync, sockets, new MuxOptions(sockets.Budget), eventLoops: 0, TimeProvider.System);
 
         for (var connections = 1; connections <= 2; connections++)
         {

@@ -46,7 +46,8 @@ public class GatewaySessionTests : IAsyncLifetime
             {
                 Gateway = new Model.Snapshots.Gateway { Address = "127.0.0.1", Ingress = [new IngressPort(port, ServiceProtocol.Http, null, [new IngressHost("*", "shop.default.dc1")])] },
             });
-            await Eventually.HoldsAsync("the gateway reaches Redis", () => Task.FromResult(gateway.Engine.RateLimits.Describe().Redis == "up"));
+            await Eventually.HoldsAsync(
+                "the gateway reaches Redis", () => Task.FromResult(gateway.Engine.RateLimits.Describe().Redis == "up"));
             _ports.Add(port);
         }
 

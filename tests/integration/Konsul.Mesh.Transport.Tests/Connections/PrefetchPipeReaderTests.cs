@@ -13,7 +13,8 @@ public sealed class PrefetchPipeReaderTests
     private readonly TaskCompletionSource<Exception?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PrefetchPipeReader _reader;
 
-    public PrefetchPipeReaderTests() => _reader = new PrefetchPipeReader(_wire.Reader.AsStream(), waitsWithoutBlock: false, new BlockPool(), e => _ended.TrySetResult(e));
+    public PrefetchPipeReaderTests() => _reader = new PrefetchPipeReader(
+        _wire.Reader.AsStream(), waitsWithoutBlock: false, new BlockPool(), e => _ended.TrySetResult(e));
 
     [Fact]
     public async Task ReadAsync_WithBytesThatWereExamined_WaitsForMoreAndKeepsThem()

@@ -200,7 +200,8 @@ public sealed class FastPathTerminationTests
     public async Task MemoryBound_OnceReached_ClosesNewConnectionsAndServesOpenOnes()
     {
         await using var pair = await StartAsync(Options(Lane.Fast));
-        await using var web = await Sidecar.StartAsync(_certs, "web", Options(Lane.Fast) with { MaxMemoryBytes = 1 << 20, ProcessMemory = new ProcessMemory(new BufferBudget()) }, time: _time);
+        var options = Options(Lane.Fast) with { MaxMemoryBytes = 1 << 20, ProcessMemory = new ProcessMemory(new BufferBudget()) };
+        await using var web = await Sidecar.StartAsync(_certs, "web", options, time: _time);
         var bounded = pair with { Port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", pair.Api.InboundPort)) };
         var (client, app) = await BeginAsync(bounded);
 

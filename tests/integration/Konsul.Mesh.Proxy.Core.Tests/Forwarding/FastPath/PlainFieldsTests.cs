@@ -47,7 +47,9 @@ public sealed partial class PlainFieldsTests
     {
         var head = Encoding.ASCII.GetBytes($"a: b\r\nlong: {new string('v', 200)}\r\nempty: \r\n\r\n");
 
-        Assert.All(Enumerable.Range(0, head.Length), n => Assert.Null(Fields.TryCopy(head.AsSpan(0, n), 0, new MessageBuffer(new BufferBudget()), out _)));
+        var budget = new BufferBudget();
+        Assert.All(
+            Enumerable.Range(0, head.Length), n => Assert.Null(Fields.TryCopy(head.AsSpan(0, n), 0, new MessageBuffer(budget), out _)));
     }
 
     [GeneratedRegex(@"\A(?<name>[-!#$%&'*+.^_`|~0-9A-Za-z]+): ([!-~]([ -~]*[!-~])?)?\r\n\z")]

@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Tcp;
 
@@ -77,7 +78,7 @@ public sealed class LateHttpTests
         using var upstream = new TcpClient("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port);
         using var server = await listener.AcceptTcpClientAsync();
         var sniffer = new HttpSniffer(downstream.GetStream(), TimeProvider.System);
-        var relay = sniffer.RelayAsync(upstream.GetStream(), null, null).WaitAsync(Eventually.DefaultTimeout);
+        var relay = sniffer.RelayAsync(upstream.GetStream(), new BufferBudget(), null, null).WaitAsync(Eventually.DefaultTimeout);
         if (serverFirst)
         {
             await server.GetStream().WriteAsync(new byte[] { 0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 5, 0, 0, 64, 0 });

@@ -99,7 +99,8 @@ public sealed partial class Http2ServerTests
         await rig.ExchangeAsync([.. Times(4, _ => Frame(Data, 0, 1, new byte[16_000]))]);
 
         Assert.Equal(48_000, await stream.ReadAsync(new byte[48_000]));
-        Assert.Equal((3 * 65_535) - 16_000, budget.Used);
+        var (credit, unreadBlocks) = ((3 * 65_535) - 16_000, 2 * BlockPool.LargeBlock);
+        Assert.Equal(credit + unreadBlocks, budget.Used);
 
         Assert.True(((IResettable)stream).TryReset());
         Assert.Equal(("WindowUpdate 1|Reset 1 EnhanceYourCalm", 0), (await rig.ExchangeAsync(), budget.Used));

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 
-namespace Konsul.Mesh.Proxy.Sidecar;
+namespace Konsul.Mesh.Proxy.Sidecar.Joining;
 
 /// <summary>Makes the proxy's files in --cache-dir private to its user, and the directory too unless it is shared.</summary>
 internal static partial class CacheDirectory

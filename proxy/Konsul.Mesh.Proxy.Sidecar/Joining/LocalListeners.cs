@@ -7,7 +7,7 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
-namespace Konsul.Mesh.Proxy.Sidecar;
+namespace Konsul.Mesh.Proxy.Sidecar.Joining;
 
 /// <summary>
 /// Adds the listeners that the proxy configures itself to every snapshot: the Host-routing outbound listener and the transparent proxy

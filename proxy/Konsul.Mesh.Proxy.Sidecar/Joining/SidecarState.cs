@@ -1,21 +1,16 @@
-using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
-using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
-using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Sidecar.Gateways;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
 using Konsul.Mesh.Proxy.Sidecar.Reporting;
-using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
-using Microsoft.Extensions.Logging;
 
-namespace Konsul.Mesh.Proxy.Sidecar;
+namespace Konsul.Mesh.Proxy.Sidecar.Joining;
 
-/// <summary>A sidecar's externally visible state: readiness, ports and metrics.</summary>
-internal sealed class SidecarState(ProgramContext context, ServerTrust trust, AclLogin? login) : IDisposable
+/// <summary>A sidecar's externally visible state: readiness, liveness and metrics.</summary>
+internal sealed class SidecarState(MemberContext context, ServerTrust trust, AclLogin? login) : IDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
@@ -26,7 +21,6 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust, Ac
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<IDisposable> _owned = [];
     private readonly CertificateNameMonitor _names = new(context.Time);
-    private readonly ILogger _log = context.Logging.Factory.CreateLogger(LogCategories.SidecarState);
     private volatile DiscoveryClient? _discovery;
     private volatile IdentityClient? _certificates;
 
@@ -75,32 +69,23 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust, Ac
         _certificates = identity;
         identity.Changed += _ => UpdateReadiness(identity);
         _owned.Add(context.Time.CreateTimer(_ => UpdateReadiness(identity), null, PollInterval, PollInterval));
-        _owned.Add(context.Mesh.Snapshot.ObserveIdentityExpiry(() => identity.RemainingLife));
+        _owned.Add(context.Metrics.Snapshot.ObserveIdentityExpiry(() => identity.RemainingLife));
     }
 
     public void Watch(DiscoveryClient discovery)
     {
         _discovery = discovery;
-        _owned.Add(context.Mesh.Snapshot.ObserveConfig(() =>
+        _owned.Add(context.Metrics.Snapshot.ObserveConfig(() =>
             discovery.Snapshot is { Version: > 0 } snapshot
                 ? (snapshot.Service, ConfigVersion.Of(Discovery.Types, snapshot, Discovery.Configuration.Directory))
                 : null));
         var started = context.Time.GetUtcNow();
-        _owned.Add(context.Mesh.Snapshot.ObserveAge(() => context.Time.GetUtcNow() - (Discovery.LastContact ?? started)));
+        _owned.Add(context.Metrics.Snapshot.ObserveAge(() => context.Time.GetUtcNow() - (Discovery.LastContact ?? started)));
     }
 
-    public void Applied(ProxySnapshot snapshot, ProxyEngine? engine)
+    public void Applied(ProxySnapshot snapshot)
     {
-        context.Mesh.Snapshot.Version.Set(snapshot.Version);
-        foreach (var listener in engine?.DescribeListeners() ?? [])
-        {
-            context.Ports.Add(
-                listener.Name is ResourceNames.Inbound or LocalListeners.Name || snapshot.Gateway is not null
-                    ? listener.Name
-                    : $"upstream:{snapshot.Clusters.GetValueOrDefault(listener.Cluster)?.Service ?? listener.Name}",
-                listener.Port);
-        }
-
+        context.Metrics.Snapshot.Version.Set(snapshot.Version);
         if (snapshot.Gateway is { Ingress: [var first, ..] } && Registration is { AnnouncesPort: false } registration)
         {
             // Register a bound port, so that clients that find the gateway through DNS can connect.
@@ -114,17 +99,6 @@ internal sealed class SidecarState(ProgramContext context, ServerTrust trust, Ac
 
         _names.Require(snapshot.Gateway?.Names ?? []);
         _names.RenewIfNeeded(_certificates!);
-        try
-        {
-            // Write the ports file before reporting ready, which is when clients read it.
-            context.Ports.Write();
-        }
-        catch (StartupException e)
-        {
-            // It could be written at the start; a disk that is full now is no reason to stop serving.
-            _log.LogWarning("{Reason}", e.Message);
-        }
-
         _snapshot.Met();
         UpdateServing();
     }

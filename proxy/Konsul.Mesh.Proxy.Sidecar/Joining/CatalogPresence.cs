@@ -1,0 +1,74 @@
+using System.Net;
+using Konsul.Mesh.Net;
+using Konsul.Mesh.Proxy.Sidecar.Options;
+using Konsul.Mesh.Proxy.Sidecar.Registration;
+using Konsul.Mesh.Wire.V1;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Sidecar.Joining;
+
+/// <summary>
+/// Gets a member into the catalog, without which the servers sign no certificate for it. With <c>--service</c> it registers itself. With
+/// <c>--sidecar-for</c> somebody else does, and on Kubernetes it waits for that.
+/// </summary>
+internal sealed class CatalogPresence(
+    SidecarOptions options, ProxyNode node, ServerConnection servers, SidecarState state, TimeProvider time, ILogger log)
+{
+    private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public Task Registered => _registered.Task;
+
+    /// <summary>Sets the node's proxy ID, and creates the state's registration if the member has its own. It needs no server.</summary>
+    public async Task PrepareAsync(IDataPlane plane, bool hasPredecessor, CancellationToken cancellation)
+    {
+        if (options.Service is not { } service)
+        {
+            node.ProxyId = RegistrationBody.SidecarId(options.SidecarFor!);
+            return;
+        }
+
+        var address = service.Address ?? await FindAddressAsync(plane.Inbound, cancellation);
+        var id = ServiceIds.Of(options, address);
+        node.ProxyId = ServiceIds.ProxyId(service, id);
+
+        // Until this process serves, the one before it takes the traffic. A proxyless app serves without it.
+        var proxyless = plane.CreateProbe(service, address);
+        var isServedByAnother = hasPredecessor || proxyless is not null;
+        var port = plane.Inbound?.Port ?? service.Gateway?.Listen.Port ?? 0;
+        state.Registration = new SelfRegistration(service, id, address, port, servers.Api, time, log)
+        {
+            Unavailability = () => isServedByAnother && !state.Serving.IsCompleted ? null : state.Unavailability,
+            OnRegistered = name =>
+            {
+                node.Node = name ?? node.Node;
+                state.RetryNow();
+            },
+        };
+        if (proxyless is not null)
+        {
+            state.Registration.Probe = proxyless.CheckAsync;
+        }
+    }
+
+    /// <summary>Registers, and keeps the registration alive until it is canceled.</summary>
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        await servers.WaitForLoginAsync(cancellation);
+        if (options.IsPod)
+        {
+            await new PodRegistration(servers.Api, time, log).WaitAsync(node.Node, node.ProxyId, cancellation);
+        }
+
+        var registration = state.Registration;
+        var running = registration?.RunAsync(cancellation) ?? Task.Delay(Timeout.InfiniteTimeSpan, time, cancellation);
+        await Task.WhenAny(registration?.Registered ?? Task.CompletedTask, running);
+        _registered.TrySetResult();
+        state.RetryNow();
+        await running;
+    }
+
+    private async Task<string> FindAddressAsync(IPEndPoint? inbound, CancellationToken cancellation) =>
+        inbound is not null && !DualStack.IsWildcard(inbound.Address)
+            ? inbound.Address.ToString()
+            : await servers.FindLocalAddressAsync(cancellation);
+}

@@ -1,0 +1,9 @@
+using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Telemetry.Families;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Sidecar.Joining;
+
+/// <summary>What a member of the mesh takes from its host. None of it needs to be unique in the process.</summary>
+/// <param name="Readiness">Gets the conditions under which the member can take traffic.</param>
+internal sealed record MemberContext(ILoggerFactory Loggers, MeshMetrics Metrics, Readiness Readiness, TimeProvider Time);

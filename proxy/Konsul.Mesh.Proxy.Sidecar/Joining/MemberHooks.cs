@@ -1,0 +1,29 @@
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Wire.Streaming;
+
+namespace Konsul.Mesh.Proxy.Sidecar.Joining;
+
+/// <summary>How a host takes part in the life of its <see cref="MeshMember"/>. The defaults suit a host that does not.</summary>
+internal sealed record MemberHooks
+{
+    /// <summary>Whether another process serves this instance until the member does, as in a hot restart.</summary>
+    public bool HasPredecessor { get; init; }
+
+    /// <summary>Whether leaving deregisters the instance. It must not while another process serves it.</summary>
+    public Func<bool> OwnsInstance { get; init; } = () => true;
+
+    /// <summary>Whether a successor has taken over. Leaving then does not log out.</summary>
+    public Func<bool> IsReplaced { get; init; } = () => false;
+
+    /// <summary>The host's own settings that have no effect, which the servers are told.</summary>
+    public Func<IEnumerable<SettingError>> FindSettingErrors { get; init; } = () => [];
+
+    /// <summary>Called with each snapshot that is in force, before the member reports ready.</summary>
+    public Action<ProxySnapshot> OnApplied { get; init; } = _ => { };
+
+    /// <summary>
+    /// Starts the host's background loops once a server has responded. They end at <see cref="MeshMember.Stopping"/>, and their faults
+    /// end the member.
+    /// </summary>
+    public Func<DiscoveryClient, IEnumerable<Task>> StartLoops { get; init; } = _ => [];
+}

@@ -1,0 +1,136 @@
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Sidecar.Options;
+using Konsul.Mesh.Proxy.Sidecar.Registration;
+using Konsul.Mesh.Proxy.Sidecar.Reporting;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Sidecar.Joining;
+
+/// <summary>A member's proxy engine, with the listeners and the inbound port that the member chooses itself.</summary>
+internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
+{
+    private readonly MeshMember _member;
+    private readonly SidecarOptions _options;
+    private readonly ILogger _log;
+
+    /// <summary>Null until it has started.</summary>
+    private LocalListeners? _local;
+
+    public ProxyDataPlane(MeshMember member)
+    {
+        var (loggers, metrics, _, time) = member.Context;
+        _member = member;
+        _options = member.Options;
+        _log = loggers.CreateLogger(LogCategories.Sidecar);
+        Engine = new ProxyEngine(_options.Engine, member.Identity, loggers, metrics, time, outside: member.LinkedIdentities);
+        Reports = new EngineReports(Engine);
+    }
+
+    public ProxyEngine Engine { get; }
+
+    public IPEndPoint? Inbound { get; private set; }
+
+    public IReportSource Reports { get; }
+
+    /// <summary>Called with each snapshot that the engine accepts before the member leaves.</summary>
+    public Action<ProxySnapshot>? OnAccepted { get; init; }
+
+    /// <summary>Precedes the member's run. In a hot restart, the engine must have inherited its listeners by now.</summary>
+    /// <exception cref="StartupException">A configured address cannot be bound.</exception>
+    public async Task StartAsync()
+    {
+        await Engine.StartAsync(_member.Stopping);
+        var outbound = _options.OutboundAddress;
+        var isInherited = outbound is { } address && Engine.Handover.Inherits(LocalListeners.Name, address.ToEndPoint());
+        _local = new LocalListeners(outbound, _options.OutboundRequired, _log, isInherited);
+        Inbound = ReserveInbound() ?? Engine.Handover.InheritedInbound;
+    }
+
+    public void UseLoader(IServiceLoader loader) => Engine.ServiceLoader = loader;
+
+    public async Task<string?> ApplyAsync(ProxySnapshot snapshot)
+    {
+        var local = _local ?? throw new InvalidOperationException("The data plane has not started.");
+        if (_member.Stopping.IsCancellationRequested)
+        {
+            // Services are loaded until the drain ends.
+            return await Engine.ApplyAsync(local.AddTo(snapshot));
+        }
+
+        _member.LinkedIdentities.Update(snapshot);
+        var refusal = await Engine.ApplyAsync(local.AddTo(snapshot));
+        if (refusal is not null && local.TryDropHostListener(Engine.Current))
+        {
+            refusal = await Engine.ApplyAsync(snapshot);
+        }
+
+        if (refusal is null)
+        {
+            OnAccepted?.Invoke(snapshot);
+        }
+        else
+        {
+            AvoidTakenPort(snapshot.Inbound);
+        }
+
+        return refusal;
+    }
+
+    public IEnumerable<SettingError> FindSettingErrors() => Engine.FindSettingErrors();
+
+    public ProxylessProbe? CreateProbe(ServiceOptions service, string address) => null;
+
+    public Task DrainAsync(TimeSpan limit, CancellationToken forced) => Engine.DrainAsync(limit, forced);
+
+    public ValueTask DisposeAsync() => Engine.DisposeAsync();
+
+    private IPEndPoint? ReserveInbound()
+    {
+        try
+        {
+            return _options.InboundAddress is { } wish ? Engine.ReserveInbound(wish.ToEndPoint()) : null;
+        }
+        catch (SocketException e)
+        {
+            throw new StartupException(ExitCode.Unavailable, $"cannot listen on --inbound-addr {_options.InboundAddress}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>
+    /// The server allots a port that is free in its catalog, but another local program may hold it. In that case this registers any free
+    /// port, and a later snapshot carries the new listener.
+    /// </summary>
+    private void AvoidTakenPort(InboundListener? inbound)
+    {
+        var hasPort = _options.InboundAddress is not null || Engine.Handover.InheritedInbound is not null
+            || Engine.Current.Inbound is not null;
+        if (inbound is null || hasPort || _member.State.Registration is not { } registration)
+        {
+            return;
+        }
+
+        var wish = new HostPort(inbound.Address, inbound.Port);
+        if (!wish.IsListenable || LocalListeners.BindError(wish) is not { } reason)
+        {
+            return;
+        }
+
+        try
+        {
+            var port = Engine.ReserveInbound((wish with { Port = 0 }).ToEndPoint()).Port;
+            _log.LogWarning(
+                "Cannot bind the assigned port {Allotted} ({Reason}); registering port {Port} instead.", inbound.Port, reason, port);
+            registration.MoveTo(port);
+        }
+        catch (SocketException e)
+        {
+            _log.LogError("Cannot bind an inbound port on {Address}: {Reason}", inbound.Address, e.Message);
+        }
+    }
+}

@@ -1,0 +1,92 @@
+using System.Net;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
+using Konsul.Mesh.Transport.Buffers;
+
+namespace Konsul.Mesh.Proxy.Core.Tests.Management;
+
+/// <summary>Engines in one process share no budget, and leave the process's memory to their host.</summary>
+public sealed class SeparateEnginesTests : IDisposable
+{
+    private readonly CertFactory _certs = new();
+
+    public void Dispose() => _certs.Dispose();
+
+    [Fact]
+    public async Task FullBudget_OfOneEngine_DelaysOnlyItsOwnCalls()
+    {
+        var (full, free) = (LimitedBudget(), LimitedBudget());
+        await using var app = await FakeApp.SayingAsync("api");
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, With(new BufferBudget()));
+        await using var web = await Sidecar.StartAsync(_certs, "web", With(full));
+        await using var shop = await Sidecar.StartAsync(_certs, "shop", With(free));
+        var webPort = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
+        var shopPort = await shop.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
+        using var client = new HttpClient();
+        full.AddHeld(full.Size);
+
+        var delayed = client.GetAsync($"http://127.0.0.1:{webPort}/");
+        await Eventually.TrueAsync(() => full.Admission.Count == 1, () => "the call is not queued");
+        using var served = await client.GetAsync($"http://127.0.0.1:{shopPort}/");
+
+        Assert.Equal(HttpStatusCode.OK, served.StatusCode);
+        Assert.False(delayed.IsCompleted);
+        full.AddHeld(-full.Size);
+        full.Admission.Advance(TimeSpan.Zero);
+        using var late = await delayed;
+        Assert.Equal(HttpStatusCode.OK, late.StatusCode);
+    }
+
+    [Theory]
+    [InlineData(ServiceProtocol.Http)]
+    [InlineData(ServiceProtocol.Tcp)]
+    public async Task Traffic_RentsBlocksOnlyFromTheEnginesThatCarryIt(ServiceProtocol protocol)
+    {
+        var (ofApi, ofWeb, ofIdle) = (new BufferBudget(), new BufferBudget(), new BufferBudget());
+        await using var app = await FakeApp.SayingAsync("api");
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, protocol, With(ofApi));
+        await using var web = await Sidecar.StartAsync(_certs, "web", With(ofWeb));
+        await using var idle = await Sidecar.ForAppAsync(_certs, "idle", app.Port, protocol, With(ofIdle));
+        var port = await web.AddUpstreamAsync("api", protocol, ("a", api.InboundPort));
+        using var client = new HttpClient();
+
+        Assert.Equal("api", await client.GetStringAsync($"http://127.0.0.1:{port}/"));
+
+        Assert.NotEqual(0, BlocksOf(ofApi));
+        Assert.NotEqual(0, BlocksOf(ofWeb));
+        Assert.Equal(0, BlocksOf(ofIdle));
+    }
+
+    [Fact]
+    public void DefaultOptions_ShareNoBudget()
+    {
+        var (one, other) = (new ProxyEngineOptions(), new ProxyEngineOptions());
+
+        Assert.NotSame(one.Buffers, other.Buffers);
+        Assert.NotSame(one.Links.Links, other.Links.Links);
+        Assert.NotSame(one.Links.Budget, other.Links.Budget);
+    }
+
+    [Fact]
+    public async Task MemoryLimit_ThatNothingMeasures_IsRefused()
+    {
+        var options = Sidecar.LongTimeouts with { MaxMemoryBytes = 1 << 30 };
+
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(() => Sidecar.StartAsync(_certs, "web", options));
+
+        Assert.Contains(nameof(ProxyEngineOptions.ProcessMemory), refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static ProxyEngineOptions With(BufferBudget budget) => Sidecar.LongTimeouts with { Buffers = budget };
+
+    private static int BlocksOf(BufferBudget budget) => budget.Pool.Lent + budget.Pool.Kept;
+
+    private static BufferBudget LimitedBudget()
+    {
+        var budget = new BufferBudget();
+        budget.Resize(64 << 20, otherBytes: 0);
+        return budget;
+    }
+}
