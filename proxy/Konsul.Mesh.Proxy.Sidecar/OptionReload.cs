@@ -4,6 +4,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Microsoft.Extensions.Logging;
 
@@ -42,7 +43,7 @@ internal sealed class OptionReload(ProgramContext context, ServerPool servers, S
         }
 
         var changed = values.DifferingFrom(context.Values).Except(Reloadable);
-        if (next.Redis is { } redis && Engine?.TryReconfigureRedis(redis) == true)
+        if (next.Redis is { } redis && Engine?.RateLimits.TryReconfigureRedis(redis) == true)
         {
             changed = changed.Except(RedisOptionsReader.Options.Select(option => option.Name));
         }

@@ -26,7 +26,7 @@ internal sealed class EgressRouter(
 
     /// <summary>Traffic within a pod is neither restricted nor reported.</summary>
     public Task RelayWithinPodAsync(SocketStream client, IPEndPoint destination) =>
-        direct.RelayAsync(client, destination, upstream => TcpRelay.BetweenAsync(client, upstream, null, default));
+        direct.RelayAsync(client, destination, upstream => TcpRelay.BetweenAsync(client, upstream, client.Budget, null, default));
 
     /// <summary>Finds the Destination of a connection. If there is none, it relays or resets the connection.</summary>
     /// <remarks>
@@ -180,7 +180,7 @@ internal sealed class EgressRouter(
             var session = traffic.Begin(listener, source, destination, host, ResponseFlag.None);
             try
             {
-                await TcpRelay.BetweenAsync(client, upstream, session, default);
+                await TcpRelay.BetweenAsync(client, upstream, client.Budget, session, default);
             }
             finally
             {
