@@ -1211,6 +1211,13 @@ export interface components {
             /** @description These are the figures of the calls. */
             Stats: components["schemas"]["CallStats"];
         };
+        /** @description The last line of a tap that the server ends. Only this line has the field `Error`. */
+        TapEnd: {
+            /** @description This sentence says why the tap ended. */
+            Error: string;
+            /** @description This is the general error code of the cause, such as `permission-denied`. An older server leaves it out. */
+            Code: string;
+        };
         /** @description One sampled request or TCP connection. */
         TappedRequest: {
             /**
@@ -1381,6 +1388,7 @@ export type ServiceTrafficReport = components['schemas']['ServiceTrafficReport']
 export type SkippedCaller = components['schemas']['SkippedCaller'];
 export type StartRolloutRequest = components['schemas']['StartRolloutRequest'];
 export type SubsetTraffic = components['schemas']['SubsetTraffic'];
+export type TapEnd = components['schemas']['TapEnd'];
 export type TappedRequest = components['schemas']['TappedRequest'];
 export type TrafficBreakdown = components['schemas']['TrafficBreakdown'];
 export type TrafficSeries = components['schemas']['TrafficSeries'];
@@ -2136,13 +2144,13 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description A stream with one of these objects on each line. */
+            /** @description One object on each line. */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/x-ndjson": components["schemas"]["TappedRequest"];
+                    "application/x-ndjson": components["schemas"]["TappedRequest"] | components["schemas"]["TapEnd"];
                 };
             };
             default: components["responses"]["Error"];

@@ -2,7 +2,7 @@ using Konsul.Mesh.Server.Features.Traffic;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 
-/// <summary>What the proxies have reported about the source's real calls to the destination, and to the services behind its route.</summary>
+/// <summary>What proxies have reported about the source's real calls to the destination, and to the services behind its route.</summary>
 /// <param name="All">Every call, counted once.</param>
 /// <param name="Delivered">For an ingress gateway, only the calls that it passed on. For any other source, the same as all.</param>
 internal sealed record ObservedCalls(TrafficStats All, TrafficStats Delivered)

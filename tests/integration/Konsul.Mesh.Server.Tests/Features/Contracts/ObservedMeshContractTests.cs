@@ -121,9 +121,22 @@ public sealed partial class ObservedMeshContractTests(ObservedMesh mesh) : IClas
 
         var call = await LineAfterAsync(new TapEvent
         {
-            Tap = tap, StartedAtMs = 1_893_456_001_500, Inbound = true, Source = "web", Destination = "api", Protocol = Protocol.Grpc,
-            Method = "POST", Path = "/a?b=é&c", Status = 200, GrpcStatus = 0, DurationUs = 1500, RequestBytes = 1,
-            ResponseBytes = ulong.MaxValue, TraceId = "0af7", Headers = { ["x-b"] = "\"2\"", ["x-a"] = "1" }, Skipped = 4,
+            Tap = tap,
+            StartedAtMs = 1_893_456_001_500,
+            Inbound = true,
+            Source = "web",
+            Destination = "api",
+            Protocol = Protocol.Grpc,
+            Method = "POST",
+            Path = "/a?b=é&c",
+            Status = 200,
+            GrpcStatus = 0,
+            DurationUs = 1500,
+            RequestBytes = 1,
+            ResponseBytes = ulong.MaxValue,
+            TraceId = "0af7",
+            Headers = { ["x-b"] = "\"2\"", ["x-a"] = "1" },
+            Skipped = 4,
         });
         var connection = await LineAfterAsync(
             new TapEvent { Tap = tap, Source = "api", Destination = "db", Protocol = Protocol.Tcp, Flag = "UF", Upstream = "n1/db" });
