@@ -19,8 +19,9 @@ namespace Konsul.Mesh.Proxy.Core;
 /// </summary>
 /// <remarks>
 /// <see cref="EngineParts"/> lists the features, <see cref="DataPaths"/> leads traffic through them, and <see cref="SnapshotApplier"/>
-/// configures them. This class orders their life: start, a sweep every second, drain and disposal. It changes nothing about its process,
-/// so several engines can share one with an app.
+/// configures them. This class orders their life: start, a sweep every second, drain and disposal. Several engines can share a process
+/// with an app, because an engine leaves its process alone unless its options ask otherwise: pinned event loops, tracing and a memory
+/// limit, which forces collections.
 /// </remarks>
 public sealed class ProxyEngine : IAsyncDisposable
 {
@@ -39,7 +40,7 @@ public sealed class ProxyEngine : IAsyncDisposable
     /// <param name="loggers">Request-level events are Debug; nothing is logged per request at Information.</param>
     /// <param name="time">Defaults to the system clock.</param>
     /// <param name="random">For load balancing; defaults to the shared generator.</param>
-    /// <param name="outside">The certificates of a terminating gateway's linked services.</param>
+    /// <param name="outside">For a terminating gateway: the certificates of the services outside the mesh that it stands for.</param>
     public ProxyEngine(
         ProxyEngineOptions options,
         IIdentitySource identity,
@@ -113,7 +114,9 @@ public sealed class ProxyEngine : IAsyncDisposable
 
         using var held = await _lock.EnterAsync(cancellation);
 
-        // A captured connection that was accepted before the drain may still need its service loaded, which opens no listener.
+        // A transparent proxy fetches a service from the servers when the app first calls it. A connection that was accepted before the
+        // drain may still wait for that, so its snapshots apply as long as they have the same listeners: Outbound is compared by reference,
+        // and its producer keeps the array while it is unchanged.
         var keepsListeners = snapshot.Inbound == Current.Inbound && snapshot.Outbound == Current.Outbound;
         var mayLoadService = snapshot.Inbound?.Capture is not null && keepsListeners;
         return _lock.IsDraining && !mayLoadService ? "This proxy is draining." : _applier.Apply(snapshot);
@@ -212,7 +215,11 @@ public sealed class ProxyEngine : IAsyncDisposable
         _lock.Dispose();
     }
 
-    /// <summary>Lets each feature end the calls that are no longer allowed, and drop the state that has expired.</summary>
+    /// <summary>
+    /// Lets each feature end the calls that are no longer allowed, and drop the state that has expired. It takes no lock, so a feature's
+    /// sweep may run beside traffic, beside a snapshot being applied, and beside an earlier sweep that is slow. It must not throw: like any
+    /// exception in a timer that would end the process, which is safer than leaving those calls open.
+    /// </summary>
     private void Sweep()
     {
         _parts.Authorization.Sweep();
@@ -234,8 +241,7 @@ public sealed class ProxyEngine : IAsyncDisposable
                 listener.Stop();
             }
 
-            // These are the reserved and inherited ones, which no snapshot has claimed.
-            _listeners.Stop();
+            _listeners.BeginDrain();
         }
 
         // After this, connections accepted at the last moment are counted as pending.

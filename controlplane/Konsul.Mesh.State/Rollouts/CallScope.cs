@@ -10,7 +10,10 @@ namespace Konsul.Mesh.State.Rollouts;
 /// <param name="Services">Those that they can reach before or after it. May be wildcards.</param>
 public sealed record CallScope(string Subject, string? Source, ImmutableArray<string> Before, ImmutableArray<string> Services)
 {
-    public bool IsWide => Services.Any(Intention.IsWildcard);
+    /// <summary>
+    /// Whether the calls may go to any service, or to any in a namespace: the change is mesh-wide, or is about all that one source calls.
+    /// </summary>
+    public bool HasWildcard => Services.Any(Intention.IsWildcard);
 
     public bool Covers(string service) => Services.Any(s => s == service || s == Intention.Everything || Intention.Covers(s, service));
 }

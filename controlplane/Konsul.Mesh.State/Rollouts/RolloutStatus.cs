@@ -9,7 +9,7 @@ public enum RolloutStatus
     Reverted,
     Inconclusive,
 
-    /// <summary>One of its entries was edited.</summary>
+    /// <summary>One of its entries was edited, or another datacenter became the primary.</summary>
     Superseded,
     Aborted,
 

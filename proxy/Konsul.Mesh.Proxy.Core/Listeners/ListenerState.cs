@@ -27,6 +27,7 @@ internal sealed class ListenerState
     private readonly int _backlog;
     private readonly ILogger _log;
     private volatile ListenerModel _model;
+    private volatile IConnectionHandler? _handler;
     private volatile ListenerState? _successor;
     private int _open;
     private long _accepted;
@@ -95,11 +96,13 @@ internal sealed class ListenerState
     /// <summary>Counts a connection that is closed for flooding.</summary>
     public void CountFlood() => _bounds.Floods.Inc();
 
+    /// <summary>Starts accepting, or replaces the handler of later connections: a snapshot may give the address another purpose.</summary>
     public void Start(IConnectionHandler handler)
     {
+        _handler = handler;
         if (Interlocked.Exchange(ref _started, 1) == 0)
         {
-            Accepting = AcceptAsync(handler);
+            Accepting = AcceptAsync();
         }
     }
 
@@ -196,7 +199,7 @@ internal sealed class ListenerState
         _endAccepting?.Invoke();
     }
 
-    private async Task AcceptAsync(IConnectionHandler handler)
+    private async Task AcceptAsync()
     {
         // Not disposed: Stop may cancel it after this loop has ended.
         var accepting = new CancellationTokenSource();
@@ -223,6 +226,7 @@ internal sealed class ListenerState
                 continue;
             }
 
+            var handler = _handler!;
             var number = Interlocked.Increment(ref _accepted);
             var share = await Gate.EnterAsync(this, handler, connection, accepting.Token);
             var hasMemory = share is not null && !(Model.AcceptsPeers && _links.IsFull);

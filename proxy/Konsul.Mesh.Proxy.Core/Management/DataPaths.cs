@@ -57,7 +57,8 @@ internal sealed class DataPaths : IDisposable
         var inbound = new InboundPipeline(services, limiter, App, outbound, metrics.Authorization, external);
         var ingress = new IngressPipeline(services, limiter, parts.Gateway.Sessions, parts.Gateway.Cache, outbound, external);
 
-        // The general path. YARP gets no log provider, because it would format a line per request.
+        // The general path, through Kestrel and YARP, takes the requests that the fast path cannot. YARP gets no log provider, because it
+        // would format a line per request.
         YarpServices = new ServiceCollection().AddLogging().AddHttpForwarder().BuildServiceProvider();
         var yarp = new YarpSender(YarpServices.GetRequiredService<IHttpForwarder>(), options, time);
         _dispatcher = new RequestDispatcher(services, yarp, inbound, outbound, ingress, new ExposedPathForwarder(_exposedApps));

@@ -19,6 +19,9 @@ internal sealed class ListenerSet(Func<Socket, ListenerModel, ListenerState> cre
     /// <summary>Set during a hot restart, when new listeners are left for the new process to bind.</summary>
     private bool _isOffered;
 
+    /// <summary>Set once the engine drains. A port that could not be bound before is then not tried again.</summary>
+    private bool _isDraining;
+
     /// <summary>The inbound port whose address the host chose, which no snapshot overrides.</summary>
     private int? _reservedPort;
 
@@ -70,7 +73,7 @@ internal sealed class ListenerSet(Func<Socket, ListenerModel, ListenerState> cre
                 {
                     listener = previous;
                 }
-                else if (_isOffered)
+                else if (_isOffered || _isDraining)
                 {
                     continue;
                 }
@@ -120,6 +123,13 @@ internal sealed class ListenerSet(Func<Socket, ListenerModel, ListenerState> cre
         {
             listener.Unshare();
         }
+    }
+
+    /// <summary>Closes the unclaimed listeners, and binds nothing from now on.</summary>
+    public void BeginDrain()
+    {
+        _isDraining = true;
+        Stop();
     }
 
     /// <summary>Closes the listeners that no snapshot has claimed.</summary>

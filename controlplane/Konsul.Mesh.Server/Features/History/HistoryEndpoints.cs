@@ -118,7 +118,7 @@ internal sealed class HistoryEndpoints(
         bool IsRequested(Revision revision) => service is null
             ? ConfigEndpoints.IsInNamespace(context, revision.Kind, revision.Name)
             : AffectedCalls.Of(view, revision).Any(scope => scope.Subject == service || scope.IsFrom(service, aliases)
-                || (scope is not { Source: not null, IsWide: true } && scope.Reaches(service, aliases)));
+                || (scope is not { Source: not null, HasWildcard: true } && scope.Reaches(service, aliases)));
     }
 
     private EntryRevision WithEntry(ApiContext context, StateView view, Revision revision) =>

@@ -5,9 +5,20 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>What the calls of a rollout's current step show. It is a pure function of the rollout and a sample of those calls.</summary>
 /// <remarks>
+/// <para>
 /// There are three answers. A <see cref="Regression"/> reverts the change at once. A <see cref="Doubt"/> keeps the step from passing. With
-/// neither, the step passes when its time is up; <see cref="RolloutSteps.Next"/> decides that. So a pass needs evidence that the calls are
-/// well, and never follows from the mere absence of bad ones.
+/// neither, the step passes when its time is up; <see cref="RolloutSteps.Next"/> decides that. A pass thus means that enough calls were
+/// seen and that no rise was significant. A rise that is too small for the number of calls goes unnoticed.
+/// </para>
+/// <para>These terms recur in this folder:</para>
+/// <list type="bullet">
+/// <item>A rollout is a <i>guarded change</i>, which has one step, or a <i>canary</i>, which has a step for each weight.</item>
+/// <item>A <see cref="CallScope"/> is the calls that one changed entry can affect. Its <i>subject</i> is that entry's name.</item>
+/// <item>A <see cref="CallGroup"/> is a slice of a scope in one datacenter: its total, or one caller, destination or route.</item>
+/// <item>A <see cref="Baseline"/> is the counts that a group is compared with: its own before the change, or the stable subset's.</item>
+/// <item>A <i>predicted denial</i> is an observed call that the change's intentions will deny. It is taken as intended.</item>
+/// <item>A <i>forecast</i> finds harm that no report would show, such as to peers, in the configuration alone.</item>
+/// </list>
 /// </remarks>
 /// <param name="Rollout">A copy of the rollout, with the evidence and the notes of this assessment.</param>
 /// <param name="Doubt">Why the step cannot pass yet; null if it can.</param>
@@ -32,8 +43,9 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     ];
 
     /// <summary>
-    /// A canary is compared with the stable subset, and the whole service with the time before, in case the canary breaks both. These are
-    /// the latter's baselines. Those with a destination are the stable subset's, and each step replaces them.
+    /// A canary has two kinds of baseline in one list. Those without a destination are the whole service's before the release, in case the
+    /// canary breaks both subsets; this method makes them. Those with a destination are the stable subset's, and each assessment adds or
+    /// replaces them.
     /// </summary>
     public static ImmutableArray<Baseline> BaselinesOfCanary(Sample before) =>
         BaselinesOf(before with { Groups = [.. before.Groups.Where(series => series.Group.Destination is null)] });
@@ -48,23 +60,23 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     {
         rollout = WithStableBaselines(rollout, sample);
         var comparisons = Comparisons.Of(rollout, sample);
-        var findings = new List<Finding>();
+        var results = new List<GroupResult>();
         foreach (var comparison in comparisons)
         {
             foreach (var result in RegressionTest.Compare(comparison, comparisons.Count))
-                findings.Add(new Finding(comparison.Series.Group, AllowForDrift(rollout, comparison, result)));
+                results.Add(new GroupResult(comparison.Series.Group, AllowForDrift(rollout, comparison, result)));
         }
 
         var newNacks = sample.Nacks.Where(nack => !rollout.KnownNacks.Contains(nack.Group.Source!));
         var judged = rollout with
         {
             Calls = sample.Groups.Where(series => IsSummary(rollout, series.Group)).Sum(series => series.Calls),
-            Evidence = [.. newNacks.Concat(EvidenceOf(rollout, findings)).Take(MaxEvidence)],
+            Evidence = [.. newNacks.Concat(EvidenceOf(rollout, results)).Take(MaxEvidence)],
             Notes = [.. sample.Notes],
         };
 
         var doubt = new BlindSpots(judged, sample, seconds).First();
-        if (findings.Exists(finding => finding.Result.Verdict == Verdict.Doubtful))
+        if (results.Exists(r => r.Result.Verdict == Verdict.Doubtful))
             doubt ??= "Calls are worse than usual, but not clearly because of the change.";
         return new Assessment(judged, doubt) { IsPartial = sample.IsPartial };
     }
@@ -100,31 +112,31 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     private static bool IsSummary(Rollout rollout, CallGroup group) =>
         rollout.Canary is { } plan ? group.IsSubset(plan, plan.Canary) : group.IsTotal;
 
-    /// <summary>The worst findings first, and of equal ones the most specific. The summary appears even if it is healthy.</summary>
-    private static IEnumerable<Evidence> EvidenceOf(Rollout rollout, List<Finding> findings)
+    /// <summary>The worst results first, and of equal ones the most specific. The summary appears even if it is healthy.</summary>
+    private static IEnumerable<Evidence> EvidenceOf(Rollout rollout, List<GroupResult> results)
     {
-        var notable = findings.Where(f => f.Result.Verdict > Verdict.Healthy || (IsSummary(rollout, f.Group) && IsWorthShowing(f.Result)));
+        var notable = results.Where(r => r.Result.Verdict > Verdict.Healthy || (IsSummary(rollout, r.Group) && IsWorthShowing(r.Result)));
         var worstFirst = notable
-            .OrderByDescending(f => f.Result.Verdict)
-            .ThenByDescending(f => f.Result.Rise)
-            .ThenByDescending(f => f.Group.Source is not null)
-            .ThenBy(f => f.Group.IsTotal);
+            .OrderByDescending(r => r.Result.Verdict)
+            .ThenByDescending(r => r.Result.Rise)
+            .ThenByDescending(r => r.Group.Source is not null)
+            .ThenBy(r => r.Group.IsTotal);
 
-        // Latency has two tests under one name. And if a service has one caller, the caller's finding repeats the total's.
+        // Latency has three tests under one name. And if a service has one caller, the caller's result repeats the total's.
         var withoutRepeats = worstFirst
-            .DistinctBy(f => (f.Group, f.Result.Metric.Name))
-            .DistinctBy(f => (TopicOf(rollout, f.Group), f.Result.Metric.Outcome, f.Result.Verdict, f.Result.Before, f.Result.After));
-        return withoutRepeats.Select(f => f.ToEvidence(rollout.Canary));
+            .DistinctBy(r => (r.Group, r.Result.Metric.Name))
+            .DistinctBy(r => (TopicOf(rollout, r.Group), r.Result.Metric.Outcome, r.Result.Verdict, r.Result.Before, r.Result.After));
+        return withoutRepeats.Select(r => r.ToEvidence(rollout.Canary));
     }
 
-    /// <summary>Findings with one topic and equal figures say the same. In a wide scope, a caller's finding names no destination.</summary>
+    /// <summary>Results with one topic and equal figures say the same. Only a scope with a wildcard has unrelated destinations.</summary>
     private static CallGroup TopicOf(Rollout rollout, CallGroup group) =>
-        new("", group.Scope, Destination: rollout.Scopes[group.Scope].IsWide ? group.Destination : null, Route: group.Route);
+        new("", group.Scope, Destination: rollout.Scopes[group.Scope].HasWildcard ? group.Destination : null, Route: group.Route);
 
     private static bool IsWorthShowing(RegressionTest.Result result) =>
         result.Metric.Name is CallMetric.Errors or CallMetric.Latency || result.After.Bad > 0;
 
-    private sealed record Finding(CallGroup Group, RegressionTest.Result Result)
+    private sealed record GroupResult(CallGroup Group, RegressionTest.Result Result)
     {
         public Evidence ToEvidence(CanaryPlan? plan)
         {

@@ -4,7 +4,8 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>
 /// Finds what a sample cannot show. Harm may leave no bad call behind: callers may stop, or their calls may be in no report. So a step
-/// passes only if enough calls were seen, from everyone who was calling before. A reason names no service but those of the entries.
+/// passes only if enough calls were seen, in total and from each caller that was steady before. The counts are those of the whole step, so
+/// a caller that stops late in it is missed. A reason names no service but those of the entries.
 /// </summary>
 /// <param name="seconds">For how long the sample's calls were reported.</param>
 internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
@@ -64,7 +65,7 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
     private string? SilentDestination() => (
         from before in rollout.Baselines
         let scope = rollout.Scopes[before.Group.Scope]
-        where scope is { Source: not null, IsWide: true } && before.CallsIn(seconds) > MinCallsBefore && !_calls.ContainsKey(before.Group)
+        where scope is { Source: not null, HasWildcard: true } && before.CallsIn(seconds) > MinCallsBefore && !_calls.ContainsKey(before.Group)
         select $"{scope.Subject} has stopped calling one of its destinations.").FirstOrDefault();
 
     /// <summary>Looks at each caller and each datacenter whose calls were steady. One that calls in bursts may just be idle.</summary>

@@ -61,13 +61,13 @@ internal sealed class CallSampler(
         foreach (var (index, scope) in request.Scopes.Index())
         {
             var edges = traffic.AllSeries.Where(series => Counts(scope, series.Key)).ToList();
-            if (scope is { Source: null, IsWide: false })
+            if (scope is { Source: null, HasWildcard: false })
                 hasOldDenials |= edges.RemoveAll(series => !Allows(series.Key.Source, series.Key.Destination) && Predates(series)) > 0;
 
             // A change to a gateway's hosts or routes can leave its requests without a destination.
             foreach (var series in edges.Concat(traffic.Unrouted.Where(unrouted => scope.IsFrom(unrouted.Key.Source, _aliases))))
                 Add(index, series, intervalMs);
-            if (scope.IsWide)
+            if (scope.HasWildcard)
                 continue;
 
             // Paths stay within their namespace, because the evidence is shown to the entry's owner.
@@ -112,7 +112,7 @@ internal sealed class CallSampler(
             return false;
         if (scope.Source is not null)
             return scope.IsFrom(edge.Source, _aliases);
-        if (scope.IsWide)
+        if (scope.HasWildcard)
             return Allows(edge.Source, edge.Destination);
 
         // The caller must be a legitimate one of the old destinations. A new destination that denies it is the change's fault.
@@ -180,12 +180,12 @@ internal sealed class CallSampler(
 
         List<CallGroup> groups = [];
         if (view != View.WithoutDestination)
-            groups.Add(total with { Destination = edge.Destination, Subset = scope.IsWide ? "" : edge.Subset });
+            groups.Add(total with { Destination = edge.Destination, Subset = scope.HasWildcard ? "" : edge.Subset });
         if (view == View.OnlyDestination)
             return groups;
 
         groups.Add(total);
-        var hasOneCaller = scope is { IsWide: true, Source: not null };
+        var hasOneCaller = scope is { HasWildcard: true, Source: not null };
         if (!hasOneCaller)
             groups.Add(total with { Source = edge.Source });
         return groups;

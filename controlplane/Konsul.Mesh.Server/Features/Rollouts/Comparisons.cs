@@ -11,7 +11,11 @@ internal static class Comparisons
     /// <summary>A route with less of its usual rate has reports outstanding, or has lost calls to another name.</summary>
     private const double MostCalls = 0.5;
 
+    /// <summary>A group with less of its usual rate has too few calls left to stand for the usual ones.</summary>
     private const double SomeCalls = 0.2;
+
+    /// <summary>A new route with more than this multiple of a silent one's rate is not that route under another name.</summary>
+    private const double MaxRenamedShare = 2;
 
     public static List<Comparison> Of(Rollout rollout, Sample sample)
     {
@@ -40,17 +44,18 @@ internal static class Comparisons
         var active = groups.Select(series => series.Group).ToHashSet();
         return groups
             .Select(series => series.Group.Route is null
-                ? OfEdges(series, rollout.Scopes[series.Group.Scope], baselines)
+                ? OfCallers(series, rollout.Scopes[series.Group.Scope], baselines)
                 : OfRoute(series, baselines, active))
             .OfType<Comparison>();
     }
 
-    private static Comparison? OfEdges(Sample.Series series, CallScope scope, Dictionary<CallGroup, Baseline> baselines)
+    /// <summary>For a total, a caller or a destination. Null if nothing can be compared with it.</summary>
+    private static Comparison? OfCallers(Sample.Series series, CallScope scope, Dictionary<CallGroup, Baseline> baselines)
     {
         var group = series.Group;
         if (baselines.TryGetValue(group, out var own))
         {
-            if (group.Destination is null || scope.IsWide)
+            if (group.Destination is null || scope.HasWildcard)
                 return new(series, own, ComparisonKind.OwnPast);
 
             // A change of routes gives each destination other calls than before. One that they have left reports only its slowest ones.
@@ -65,9 +70,9 @@ internal static class Comparisons
             return elsewhere is null ? null : new(series, elsewhere, ComparisonKind.OtherMix);
         }
 
-        // In a wide scope a destination is new only if the change is about one caller, and no baseline was dropped at the limit.
+        // With a wildcard, a destination is new only if the change is about one caller, and no baseline was dropped at the limit.
         var isNewDestination = group.Destination is not null
-            && (!scope.IsWide || (scope.Source is not null && baselines.Count < Assessment.MaxBaselines));
+            && (!scope.HasWildcard || (scope.Source is not null && baselines.Count < Assessment.MaxBaselines));
         return isNewDestination && baselines.TryGetValue(new(group.Datacenter, group.Scope), out var total)
             ? new(series, total, ComparisonKind.OtherMix)
             : null;
@@ -81,18 +86,29 @@ internal static class Comparisons
     {
         var after = CallCounts.Sum(series.Intervals);
         var own = baselines.GetValueOrDefault(series.Group);
-        if (own is { Total.Calls: >= Assessment.MinCallsBefore } && series.Intervals.Count > RegressionTest.BurstIntervals
-            && ShareOf(own) > MostCalls)
-            return new(series, own, ComparisonKind.OwnPast);
+        var hasBaseline = own is { Total.Calls: >= Assessment.MinCallsBefore };
+        var outlastsBurst = series.Intervals.Count > RegressionTest.BurstIntervals;
+        if (hasBaseline && outlastsBurst && ShareOf(own!) > MostCalls)
+            return new(series, own!, ComparisonKind.OwnPast);
+
+        // With fewer calls, only a route that fails nearly all of them is worth a look.
         if (CallMetric.Failed(after) < NearlyAll)
             return null;
+        var before = own ?? baselines.Values.FirstOrDefault(IsEarlierName);
+        if (before is null)
+            return null;
+
+        // Nearly every call seen is a failure, so their share of the usual calls is a lower bound on the route's failure rate, whatever
+        // successes are still unreported. It must be well above the usual failure rate.
+        var leastFailureRate = ShareOf(before);
+        var usualFailureRate = CallMetric.Failed(before.Total);
+        return leastFailureRate > usualFailureRate + SomeCalls ? new(series, before, ComparisonKind.OtherMix) : null;
 
         // A rewritten route arrives under a new name, while the old one falls silent.
-        var before = own ?? baselines.Values.FirstOrDefault(
-            other => IsSibling(other.Group) && !active.Contains(other.Group) && ShareOf(other) is > SomeCalls and < 2);
-        var exceedsUsualFailures = before is not null && ShareOf(before) > SomeCalls + CallMetric.Failed(before.Total);
-        return exceedsUsualFailures ? new(series, before!, ComparisonKind.OtherMix) : null;
+        bool IsEarlierName(Baseline other) =>
+            IsSibling(other.Group) && !active.Contains(other.Group) && ShareOf(other) is > SomeCalls and < MaxRenamedShare;
 
+        // The calls seen, as a share of those that the baseline has in the same time.
         double ShareOf(Baseline baseline) => after.Calls / baseline.CallsIn(series.Seconds);
 
         bool IsSibling(CallGroup other) => other with { Route = null } == series.Group with { Route = null };

@@ -39,7 +39,7 @@ internal sealed class ForecastCollector(
 
     /// <summary>Repeats the forecast before a step accepts a change, because clients and servers may have started meanwhile.</summary>
     /// <returns>The step to take.</returns>
-    public async Task<SetRollout> ReviewAsync(Rollout running, SetRollout step, CancellationToken cancellation)
+    public async Task<SetRollout> RevertIfHarmfulAsync(Rollout running, SetRollout step, CancellationToken cancellation)
     {
         if (!ForecastSteps.Accepts(step))
             return step;

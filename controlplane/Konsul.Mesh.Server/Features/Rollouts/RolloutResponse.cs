@@ -60,7 +60,7 @@ internal sealed class RolloutResponse(Rollout rollout, RequestAccess access, str
         var group = evidence.Group;
         var scope = rollout.Scopes[group.Scope];
         var source = group.Source ?? scope.Source;
-        var destination = group.Destination ?? (scope.IsWide ? null : scope.Subject);
+        var destination = group.Destination ?? (scope.HasWildcard ? null : scope.Subject);
         var hidesRoute = group.Route is not null && !SeesRoutes(scope);
 
         // A NACK's text can quote any part of its proxy's configuration.

@@ -16,9 +16,10 @@ internal static class RolloutSteps
     public const int MaxProlongation = 5;
 
     /// <summary>
-    /// A regression ends a rollout at any time. Everything else waits until the step has been watched for its duration, or longer while a
-    /// doubt may still clear. A doubt that remains then makes the rollout inconclusive. Otherwise a guarded change has passed, and a canary
-    /// moves to its next weight, or is promoted after the last.
+    /// A regression ends a rollout at any time. Everything else waits until the step has been watched for its duration, which
+    /// <see cref="ProlongationOf"/> may extend. A doubt that remains then makes the rollout inconclusive. Otherwise a guarded change has
+    /// passed, and a canary moves to its next weight, or is promoted after the last. The supervisor lets a forecast overrule an ending
+    /// that keeps the change.
     /// </summary>
     /// <param name="watched">For how long the step's calls have been reported.</param>
     /// <returns>The command that stores the transition, together with its config changes. Null to go on watching.</returns>
@@ -105,7 +106,7 @@ internal static class RolloutSteps
     public static RevisionStamp StampOf(Rollout rollout) =>
         rollout.Stamp with { Reason = rollout.Canary is { } plan ? $"canary at {plan.Weight}%" : "guarded change" };
 
-    /// <summary>A guarded change also waits for a datacenter that did not answer, but only for one more duration.</summary>
+    /// <summary>A canary waits for any doubt to clear. A guarded change waits only for a missing datacenter, and once.</summary>
     private static int ProlongationOf(Assessment assessment) => assessment switch
     {
         { Doubt: not null, Rollout.Canary: not null } => MaxProlongation,

@@ -28,20 +28,20 @@ internal sealed class RolloutSupervisor(
 
     public async Task<Assessment> AssessAsync(Rollout rollout, CancellationToken cancellation)
     {
-        // The interval in which the step began does not count, and the current one has not been reported.
-        var reported = Watched(rollout) - (2 * traffic.Settings.ReportInterval);
-        return Assessment.Of(rollout, await samples.CurrentStepAsync(rollout, cancellation), reported.TotalSeconds);
+        // Two intervals have no counts in the sample: the one in which the step began, and the current one.
+        var sampled = StepAge(rollout) - (2 * traffic.Settings.ReportInterval);
+        return Assessment.Of(rollout, await samples.CurrentStepAsync(rollout, cancellation), sampled.TotalSeconds);
     }
 
-    /// <summary>A step starts again if all servers have restarted and so lost its traffic.</summary>
-    private TimeSpan Watched(Rollout rollout) =>
+    /// <summary>The time since the step began. It starts again if all servers have restarted and so lost its traffic.</summary>
+    private TimeSpan StepAge(Rollout rollout) =>
         TimeSpan.FromMilliseconds(traffic.Now - Math.Max(traffic.Since, rollout.StepStartedAt.ToUnixTimeMilliseconds()));
 
     private async Task AdvanceAsync(Rollout rollout, TimeSpan tenure, CancellationToken cancellation)
     {
         if (await DecideAsync(rollout, tenure, cancellation) is not { } command)
             return;
-        command = await forecasts.ReviewAsync(rollout, command, cancellation);
+        command = await forecasts.RevertIfHarmfulAsync(rollout, command, cancellation);
         var result = await server.State.TryProposeAsync(command, cancellation);
         if (result.Failure == ApplyFailure.Invalid)
         {
@@ -72,9 +72,12 @@ internal sealed class RolloutSupervisor(
         if (now - rollout.StepStartedAt > (rollout.Duration * RolloutSteps.MaxProlongation) + MaxDelay)
             return RolloutSteps.Inconclusive(rollout, "The servers could not watch the change in time.", now);
 
-        // A new leader waits for the reports that the old one's proxies send again.
-        var isSettled = tenure >= traffic.Settings.Silence || tenure >= now - rollout.StepStartedAt;
-        var watched = isSettled ? Watched(rollout) - traffic.Settings.ReportInterval : TimeSpan.Zero;
+        // A new leader may revert at once, but its step cannot end until the old leader's proxies have had time to report to it.
+        var ledWholeStep = tenure >= now - rollout.StepStartedAt;
+        var hasAllReports = ledWholeStep || tenure >= traffic.Settings.Silence;
+
+        // The calls of the current interval have not been reported yet.
+        var watched = hasAllReports ? StepAge(rollout) - traffic.Settings.ReportInterval : TimeSpan.Zero;
         var assessment = await AssessAsync(rollout, cancellation);
         return RolloutSteps.Next(assessment, config, watched, server.Time.GetUtcNow());
     }

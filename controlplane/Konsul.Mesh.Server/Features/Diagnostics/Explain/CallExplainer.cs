@@ -20,8 +20,9 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 /// <item><see cref="LimitStep"/>: do rate limits reject it?</item>
 /// <item><see cref="TrafficStep"/>: what happened to the real calls of the last minute?</item>
 /// </list>
-/// An error in one step does not end the explanation, because an operator wants to see every obstacle at once. The last five steps are
-/// skipped only if there is no route to follow.
+/// An error in one step does not end the explanation, because an operator wants to see every obstacle at once. If the upstream is missing,
+/// the later steps say what would happen once it is added. The last five are skipped if there is no route to follow, or the token may not
+/// see where it leads.
 /// </remarks>
 internal sealed class CallExplainer(MeshFacts facts, string source, string destination, CallQuery query)
 {
@@ -46,9 +47,9 @@ internal sealed class CallExplainer(MeshFacts facts, string source, string desti
             yield break;
         }
 
-        if (_call.Request?.Refusal is { } refusal)
+        if (_call.Request?.OwnResponse is { } response)
         {
-            yield return (RouteStep.Name, refusal);
+            yield return (RouteStep.Name, response);
             foreach (var step in StepsAfterRoute)
                 yield return (step, RoutedCall.NotForwarded);
             yield break;

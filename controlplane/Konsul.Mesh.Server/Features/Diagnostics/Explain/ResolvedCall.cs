@@ -5,7 +5,7 @@ using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 
-/// <summary>A call to explain, after <see cref="CallResolver"/> has looked up its names. It is what the source's proxy knows.</summary>
+/// <summary>A call to explain, after <see cref="CallResolver"/> has looked up its names, and before a route is chosen.</summary>
 internal sealed record ResolvedCall
 {
     /// <summary>The identity that the caller's certificate has: <c>web</c>, or <c>web@east</c> for a service of the peer east.</summary>
@@ -23,7 +23,10 @@ internal sealed record ResolvedCall
     /// <summary>The source's sidecars or gateways in this datacenter.</summary>
     public required List<ServiceInstance> SourceProxies { get; init; }
 
-    /// <summary>Those of <see cref="SourceProxies"/> that have the destination as an upstream, declared or implied.</summary>
+    /// <summary>
+    /// Those of <see cref="SourceProxies"/> that have the destination as an upstream: declared with a local port, or implied, as for a
+    /// transparent proxy that finds it by itself.
+    /// </summary>
     public required List<ServiceInstance> ProxiesWithUpstream { get; init; }
 
     /// <summary>The routes and clusters of the upstream. If no proxy has it, they are those of an upstream with default settings.</summary>

@@ -25,7 +25,7 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
         }
 
         // A route's rewrite may produce a path that the destination's proxy refuses.
-        var refusals = routed.Hops.Select(hop => hop.Request?.Refusal).OfType<Finding>();
+        var refusals = routed.Hops.Select(hop => hop.Request?.OwnResponse).OfType<Finding>();
         var ignoredByGrpc = call.IsProxyless ? new ProxylessFindings(facts).Route(call.Source, _path, _rule) : [];
         var ignoredByOlderProxies = new ProxyFindings(facts).Ignoring(_rule, call.SourceProxies);
         return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies]);

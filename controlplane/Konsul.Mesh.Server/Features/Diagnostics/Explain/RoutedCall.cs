@@ -15,7 +15,7 @@ internal sealed record RoutedCall(SimulatedRequest? Request, RouteRule Rule, Lis
     public static readonly Finding NotForwarded = Finding.Skipped("The route does not forward the request.");
 
     /// <summary>The hops to which this mesh's intentions and rate limits apply: their proxy is ours, and accepts the request.</summary>
-    public List<Hop> HopsInThisMesh => Hops.FindAll(hop => !hop.IsAtPeer && hop.Request?.Refusal is null);
+    public List<Hop> HopsInThisMesh => Hops.FindAll(hop => !hop.IsAtPeer && hop.Request?.OwnResponse is null);
 
     public static RoutedCall Of(MeshFacts facts, ResolvedCall call)
     {

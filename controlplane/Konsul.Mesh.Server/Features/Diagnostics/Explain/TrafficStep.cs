@@ -25,8 +25,8 @@ internal sealed class TrafficStep(ResolvedCall call, RoutedCall routed)
 
         var summary = $"In the last minute {calls.Errors} of {total} calls failed and {calls.Denied} were denied.";
         var noneConnected = calls.Flags.GetValueOrDefault(ConnectFailedFlag) >= total;
-        if (noneConnected && call.Path.Clusters.FirstOrDefault(cluster => cluster.Peer.Length > 0) is { } import)
-            return Finding.Error($"{summary} None could connect.", $"Check the mesh gateways of {import.Peer}, and the path to them.");
+        if (noneConnected && routed.Hops.Find(hop => hop.IsAtPeer)?.Target.Peer is { } peer)
+            return Finding.Error($"{summary} None could connect.", $"Check the mesh gateways of {peer}, and the path to them.");
 
         var refused = calls.Denied + calls.Flags.GetValueOrDefault(RateLimitedFlag);
         var fewFailed = calls.SuccessRate is null or >= HealthySuccessRate;

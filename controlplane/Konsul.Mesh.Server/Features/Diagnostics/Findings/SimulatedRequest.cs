@@ -13,8 +13,8 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
     /// <summary>Stands for the JWT in its header, so that an edit of the header loses the token.</summary>
     private const string Placeholder = "<jwt>";
 
-    /// <summary>Set once normalization has made a proxy respond itself.</summary>
-    public Finding? Refusal { get; private init; }
+    /// <summary>Set once normalization has made a proxy respond itself, with a 400 or a redirect.</summary>
+    public Finding? OwnResponse { get; private init; }
 
     public bool HasJwt => Query.Jwt is not null
         && (JwtHeader is not { } header || Http.HeaderValue(header.Name) == header.ValuePrefix + Placeholder);
@@ -45,7 +45,7 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
                 Headers = Http.Headers.RemoveAll(h => !kept.ContainsKey(h.Key)),
                 IsNormalized = true,
             },
-            Refusal = target.Error is { } error ? Finding.Error($"The proxy of {service} responds with 400: {error}.", Fix)
+            OwnResponse = target.Error is { } error ? Finding.Error($"The proxy of {service} responds with 400: {error}.", Fix)
                 : target.IsRedirect ? Finding.Ok($"The proxy of {service} responds with a redirect to {target.Text}.")
                 : null,
         };
