@@ -3,14 +3,20 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
 
-/// <summary>The listeners of an ingress gateway that serves <see cref="AttachedRoute"/> entries.</summary>
+/// <summary>
+/// An <c>attached-listeners</c> entry holds the listeners of a Gateway API gateway, which serve <c>attached-route</c> entries. The kind is
+/// an extension, and the Kubernetes controller writes it.
+/// </summary>
 public sealed record AttachedListeners : ConfigEntry, IAttachedEntry
 {
     public const string KindWord = "attached-listeners";
 
     public override string Kind => KindWord;
 
+    /// <summary>Identifies the gateway.</summary>
+    /// <field default="required"/>
     public ParentReference? Parent { get; init; }
 
+    /// <summary>Lists the ports and host names to which routes attach.</summary>
     public ImmutableArray<GatewayListener> Listeners { get; init => field = value.IsDefault ? [] : value; } = [];
 }

@@ -13,17 +13,25 @@ public abstract record ConfigEntry
     /// <summary>The kind's name, such as <c>service-router</c>.</summary>
     public abstract string Kind { get; }
 
+    /// <summary>
+    /// Identifies the entry within its kind. For most kinds it is the name of a service or gateway. A kind with a fixed name may leave it
+    /// out.
+    /// </summary>
+    /// <field default="required"/>
     [JsonPropertyOrder(-1)]
     public string Name { get; init => field = value ?? ""; } = "";
 
-    /// <summary>User-defined metadata.</summary>
+    /// <summary>Holds up to 64 labels of your own. A key has at most 128 characters, and a value at most 512.</summary>
     [JsonPropertyOrder(1)]
     public ImmutableSortedDictionary<string, string> Meta { get; init => field = value ?? field; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>0 for an entry that is not stored.</summary>
+    /// <summary>Gives the log index at which the entry was created. It is 0 for an entry that is not stored.</summary>
+    /// <field mark="output"/>
     [JsonPropertyOrder(2)]
     public ulong CreateIndex { get; init; }
 
+    /// <summary>Gives the log index of the last change, which a check-and-set write compares.</summary>
+    /// <field mark="output"/>
     [JsonPropertyOrder(3)]
     public ulong ModifyIndex { get; init; }
 

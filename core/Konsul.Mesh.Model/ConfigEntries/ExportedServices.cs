@@ -5,7 +5,7 @@ using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
 
-/// <summary>Which services others may use; its only name is "default".</summary>
+/// <summary>The <c>exported-services</c> entry says which services the peers may call. Its name is always <c>default</c>.</summary>
 public sealed record ExportedServices : ConfigEntry
 {
     public const string KindWord = "exported-services";
@@ -15,6 +15,7 @@ public sealed record ExportedServices : ConfigEntry
 
     public override string Kind => KindWord;
 
+    /// <summary>Lists the exported services.</summary>
     public ImmutableArray<ExportedService> Services { get; init => field = value.IsDefault ? [] : value; } = [];
 
     /// <summary>Each name or wildcard with each of its peers.</summary>

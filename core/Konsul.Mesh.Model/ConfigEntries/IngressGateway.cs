@@ -4,18 +4,21 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
 
-/// <summary>An ingress gateway's listeners and the services that they route to.</summary>
+/// <summary>An <c>ingress-gateway</c> entry lists the ports of the gateway that it is named after, and the services behind them.</summary>
 public sealed record IngressGateway : ConfigEntry
 {
     public const string KindWord = "ingress-gateway";
 
     public override string Kind => KindWord;
 
+    /// <summary>Configures TLS towards clients on every listener. A listener's own <c>TLS</c> overrides single fields.</summary>
     [JsonPropertyName("TLS")]
     public GatewayTls? Tls { get; init; }
 
+    /// <summary>Lists the ports that the gateway opens.</summary>
     public ImmutableArray<IngressListener> Listeners { get; init => field = value.IsDefault ? [] : value; } = [];
 
+    /// <summary>Sets the limits of the services that have none of their own. They override the gateway's <c>service-defaults</c>.</summary>
     public IngressServiceDefaults? Defaults { get; init; }
 
     /// <summary>The JWT providers referenced; may contain duplicates.</summary>

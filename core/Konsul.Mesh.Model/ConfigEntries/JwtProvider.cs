@@ -4,27 +4,41 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
 
-/// <summary>A JWT issuer and how to verify its tokens.</summary>
+/// <summary>
+/// A <c>jwt-provider</c> entry describes an issuer of JSON Web Tokens and how to verify them. Intentions and ingress gateways refer to it
+/// by its name.
+/// </summary>
 public sealed record JwtProvider : ConfigEntry
 {
     public const string KindWord = "jwt-provider";
 
     public override string Kind => KindWord;
 
+    /// <summary>Says where the issuer's public keys come from. Set exactly one of <c>Local</c> and <c>Remote</c> in it.</summary>
+    /// <field default="required"/>
     [JsonPropertyName("JSONWebKeySet")]
     public JsonWebKeySetConfig? JsonWebKeySet { get; init; }
 
+    /// <summary>Gives the value that a token's <c>iss</c> claim must have.</summary>
+    /// <field default="any issuer"/>
     public string Issuer { get; init => field = value ?? ""; } = "";
 
+    /// <summary>Lists values of which a token's <c>aud</c> claim must have at least one.</summary>
+    /// <field default="any audience"/>
     public ImmutableArray<string> Audiences { get; init => field = value.IsDefault ? [] : value; } = [];
 
-    /// <summary>Where a request carries the token; none given means the Authorization header, then the access_token parameter.</summary>
+    /// <summary>Lists where a request may carry the token. Each item sets exactly one of its fields.</summary>
+    /// <field default="`Authorization: Bearer`, then the query parameter `access_token`"/>
     public ImmutableArray<JwtLocation> Locations { get; init => field = value.IsDefault ? [] : value; } = [];
 
+    /// <summary>Passes the verified claims to the app in a header.</summary>
     public JwtForwarding? Forwarding { get; init; }
 
-    /// <summary>0 for the default of 30.</summary>
+    /// <summary>Sets by how many seconds a token may be expired, or not yet valid.</summary>
+    /// <field default="`30`"/>
     public int ClockSkewSeconds { get; init; }
 
+    /// <summary>Sizes the cache of verified tokens.</summary>
+    /// <field default="256 tokens"/>
     public JwtCacheConfig? CacheConfig { get; init; }
 }

@@ -3,34 +3,49 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
 
-/// <summary>Selects a service's instances: subsets, redirects, failover and load balancing.</summary>
+/// <summary>
+/// A <c>service-resolver</c> entry selects the instances of the service that it is named after, and says how callers balance over them.
+/// </summary>
 public sealed record ServiceResolver : ConfigEntry
 {
     public const string KindWord = "service-resolver";
 
     public override string Kind => KindWord;
 
-    /// <summary>Used when a request names no subset.</summary>
+    /// <summary>Names the subset that gets the calls that ask for none.</summary>
+    /// <field default="all instances"/>
     public string DefaultSubset { get; init => field = value ?? ""; } = "";
 
+    /// <summary>Defines groups of instances, such as versions. Each key is a subset's name.</summary>
     public ImmutableSortedDictionary<string, ServiceSubset> Subsets { get; init => field = value ?? field; } =
         ImmutableSortedDictionary<string, ServiceSubset>.Empty;
 
-    /// <summary>Resolves to another service, subset or datacenter instead.</summary>
+    /// <summary>
+    /// Sends all calls to another service, datacenter or peer. It cannot be combined with <c>Subsets</c>, <c>DefaultSubset</c> or
+    /// <c>Failover</c>.
+    /// </summary>
     public ResolverRedirect? Redirect { get; init; }
 
-    /// <summary>By subset; "*" for those not named.</summary>
+    /// <summary>
+    /// Says where calls go while no instance is healthy and reachable. Each key is a subset's name, or <c>*</c> for the subsets that are
+    /// not listed and the service as a whole.
+    /// </summary>
     public ImmutableSortedDictionary<string, ResolverFailover> Failover { get; init => field = value ?? field; } =
         ImmutableSortedDictionary<string, ResolverFailover>.Empty;
 
+    /// <summary>Makes callers prefer the instances near them.</summary>
+    /// <field default="from `proxy-defaults`"/>
     public PrioritizeByLocality? PrioritizeByLocality { get; init; }
 
-    /// <summary>Zero for the default of 5 s.</summary>
+    /// <summary>Limits the time to connect to an instance, including TLS. More than 10 minutes counts as 10 minutes.</summary>
+    /// <field default="`5s`"/>
     public TimeSpan ConnectTimeout { get; init; }
 
-    /// <summary>Zero for the default of 15 s.</summary>
+    /// <summary>Limits the time of a whole request, until its response ends. A route's own <c>RequestTimeout</c> overrides it.</summary>
+    /// <field default="no limit"/>
     public TimeSpan RequestTimeout { get; init; }
 
+    /// <summary>Chooses how a caller picks an instance.</summary>
     public LoadBalancer? LoadBalancer { get; init; }
 
     /// <summary>The peers' services that it redirects or fails over to, each as a <see cref="PeeredName"/>.</summary>

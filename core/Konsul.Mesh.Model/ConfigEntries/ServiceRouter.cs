@@ -3,12 +3,15 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
 
-/// <summary>L7 routes for a service. The first match wins; unmatched requests go to the service itself.</summary>
+/// <summary>A <c>service-router</c> entry chooses what happens to each HTTP request for the service that it is named after.</summary>
 public sealed record ServiceRouter : ConfigEntry
 {
     public const string KindWord = "service-router";
 
     public override string Kind => KindWord;
 
+    /// <summary>
+    /// Lists up to 1,000 routes, of which the first that matches applies. A request that matches none goes to the service itself.
+    /// </summary>
     public ImmutableArray<ServiceRoute> Routes { get; init => field = value.IsDefault ? [] : value; } = [];
 }

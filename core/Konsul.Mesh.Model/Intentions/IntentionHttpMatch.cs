@@ -10,16 +10,19 @@ public sealed record IntentionHttpMatch
     public static ImmutableArray<string> KnownMethods { get; } =
         ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE"];
 
+    /// <summary>Matches this path exactly. Set at most one of the three path fields.</summary>
     public string PathExact { get; init => field = value ?? ""; } = "";
 
+    /// <summary>Matches the paths that start with this text.</summary>
     public string PathPrefix { get; init => field = value ?? ""; } = "";
 
-    /// <summary>Matches the whole path.</summary>
+    /// <summary>Matches the paths that this regular expression matches as a whole.</summary>
     public string PathRegex { get; init => field = value ?? ""; } = "";
 
-    /// <summary>All must match.</summary>
+    /// <summary>Lists tests of headers, which must all pass.</summary>
     public ImmutableArray<HeaderMatch> Header { get; init => field = value.IsDefault ? [] : value; } = [];
 
-    /// <summary>Any of them; none given means any method.</summary>
+    /// <summary>Matches the requests that have one of these methods.</summary>
+    /// <field default="any method"/>
     public ImmutableArray<string> Methods { get; init => field = HttpMethodNames.Normalize(value); } = [];
 }

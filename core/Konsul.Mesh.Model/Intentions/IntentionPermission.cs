@@ -5,14 +5,16 @@ namespace Konsul.Mesh.Model.Intentions;
 /// <summary>Allows or denies matching requests.</summary>
 public sealed record IntentionPermission
 {
-    /// <summary>allow or deny.</summary>
+    /// <summary>Decides the requests that match.</summary>
+    /// <field default="required" values="allow deny"/>
     public string Action { get; init => field = value ?? ""; } = "";
 
-    /// <summary>Null matches every request.</summary>
+    /// <summary>Selects requests. All of its conditions must match. A permission needs this field, <c>JWT</c> or both.</summary>
+    /// <field default="every request"/>
     [JsonPropertyName("HTTP")]
     public IntentionHttpMatch? Http { get; init; }
 
-    /// <summary>Required in addition to the HTTP match.</summary>
+    /// <summary>Requires a JWT of the requests that match, in addition to the entry's own <c>JWT</c>.</summary>
     [JsonPropertyName("JWT")]
     public IntentionJwt? Jwt { get; init; }
 

@@ -14,16 +14,20 @@ internal sealed class XmlComments(Assembly assembly)
     /// <summary>One line of Markdown. A member without a summary fails the test, so that nothing is published undescribed.</summary>
     public string Summary(MemberInfo member)
     {
-        var id = member switch
-        {
-            Type type => $"T:{type.FullName}",
-            PropertyInfo => $"P:{member.DeclaringType!.FullName}.{member.Name}",
-            _ => $"F:{member.DeclaringType!.FullName}.{member.Name}",
-        };
-        var summary = _members.GetValueOrDefault(id.Replace('+', '.'))?.Element("summary");
-        Assert.True(summary is not null, $"{id} has no <summary>.");
+        var summary = Tag(member, "summary");
+        Assert.True(summary is not null, $"{IdOf(member)} has no <summary>.");
         return Regex.Replace(string.Concat(summary.Nodes().Select(Markdown)), @"\s+", " ").Trim();
     }
+
+    /// <summary>A top-level element of the member's comment, or null if it has none of that name.</summary>
+    public XElement? Tag(MemberInfo member, string name) => _members.GetValueOrDefault(IdOf(member).Replace('+', '.'))?.Element(name);
+
+    private static string IdOf(MemberInfo member) => member switch
+    {
+        Type type => $"T:{type.FullName}",
+        PropertyInfo => $"P:{member.DeclaringType!.FullName}.{member.Name}",
+        _ => $"F:{member.DeclaringType!.FullName}.{member.Name}",
+    };
 
     private static string Markdown(XNode node) => node switch
     {

@@ -5,12 +5,17 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>One match of an <see cref="AttachedRoute"/>.</summary>
 public sealed record AttachedRule
 {
-    /// <summary>Among all rules for a host, the greatest that matches wins.</summary>
+    /// <summary>Ranks the rule. Among all rules for a host, the highest that matches wins.</summary>
+    /// <field default="`0`"/>
     public long Precedence { get; init; }
 
-    /// <summary>Its destination names no service.</summary>
+    /// <summary>
+    /// Holds the match and what is done to the request. Its <c>Destination</c> names no service or subset, because <c>Splits</c> does that.
+    /// </summary>
     public ServiceRoute? Route { get; init; }
 
-    /// <summary>Empty exactly for a redirect or direct response.</summary>
+    /// <summary>
+    /// Lists the services that get the requests, without subsets. It is empty exactly when the rule has a redirect or a direct response.
+    /// </summary>
     public ImmutableArray<ServiceSplit> Splits { get; init => field = value.IsDefault ? [] : value; } = [];
 }

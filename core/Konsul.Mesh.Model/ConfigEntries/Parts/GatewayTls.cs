@@ -6,22 +6,32 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>TLS towards the clients.</summary>
 public sealed record GatewayTls
 {
+    /// <summary>Turns TLS on. If the entry sets it, a listener cannot turn it off.</summary>
     public bool Enabled { get; init; }
 
+    /// <summary>Use <c>CertFile</c> and <c>KeyFile</c>.</summary>
+    /// <field mark="rejected"/>
     [JsonPropertyName("SDS")]
     public GatewaySds? Sds { get; init; }
 
+    /// <summary>Sets the lowest version of TLS. A value below <c>TLSv1_2</c> means <c>TLSv1_2</c>.</summary>
+    /// <field default="`TLSv1_2`" values="TLS_AUTO TLSv1_0 TLSv1_1 TLSv1_2 TLSv1_3"/>
     [JsonPropertyName("TLSMinVersion")]
     public string TlsMinVersion { get; init => field = value ?? ""; } = "";
 
+    /// <summary>Sets the highest version of TLS.</summary>
+    /// <field default="`TLSv1_3`" values="TLS_AUTO TLSv1_2 TLSv1_3"/>
     [JsonPropertyName("TLSMaxVersion")]
     public string TlsMaxVersion { get; init => field = value ?? ""; } = "";
 
+    /// <summary>Restricts the cipher suites of TLS 1.2. It cannot be combined with a <c>TLSMinVersion</c> of <c>TLSv1_3</c>.</summary>
     public ImmutableArray<string> CipherSuites { get; init => field = value.IsDefault ? [] : value; } = [];
 
-    /// <summary>A PEM file on the gateway's host; empty uses a certificate from the mesh CA. Konsul extension.</summary>
+    /// <summary>Names a PEM file on the gateway's host that holds the certificate.</summary>
+    /// <field mark="extension" default="the gateway's `--cert-file`, else from the mesh CA"/>
     public string CertFile { get; init => field = value ?? ""; } = "";
 
-    /// <summary>The key for CertFile. Konsul extension.</summary>
+    /// <summary>Names the file with the certificate's key. Set it together with <c>CertFile</c>.</summary>
+    /// <field mark="extension"/>
     public string KeyFile { get; init => field = value ?? ""; } = "";
 }

@@ -5,18 +5,20 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>A request attribute to hash.</summary>
 public sealed record HashPolicy
 {
-    /// <summary>header, cookie or query_parameter; empty with SourceIP.</summary>
+    /// <summary>Chooses the part of the request to hash. Set either this field or <c>SourceIP</c>.</summary>
+    /// <field values="header cookie query_parameter"/>
     public string Field { get; init => field = value ?? ""; } = "";
 
-    /// <summary>The name of the header, cookie or parameter.</summary>
+    /// <summary>Names the header, cookie or query parameter. <c>Field</c> requires it.</summary>
     public string FieldValue { get; init => field = value ?? ""; } = "";
 
+    /// <summary>Makes the proxy set the cookie when a request lacks it. It needs <c>Session</c> or <c>TTL</c> to take effect.</summary>
     public CookieConfig? CookieConfig { get; init; }
 
-    /// <summary>The client's address; not together with Field.</summary>
+    /// <summary>Hashes the client's IP address.</summary>
     [JsonPropertyName("SourceIP")]
     public bool SourceIp { get; init; }
 
-    /// <summary>If this yields a hash, later ones are skipped.</summary>
+    /// <summary>Skips the later items if this one finds a value.</summary>
     public bool Terminal { get; init; }
 }

@@ -11,12 +11,15 @@ public sealed record HeaderModifiers
         "connection", "content-length", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade",
     };
 
+    /// <summary>Adds a value to each named header, and keeps its other values. It applies after <c>Remove</c> and <c>Set</c>.</summary>
     public ImmutableSortedDictionary<string, string> Add { get; init => field = value ?? field; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <summary>Replaces the values of each named header. It applies after <c>Remove</c>.</summary>
     public ImmutableSortedDictionary<string, string> Set { get; init => field = value ?? field; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <summary>Lists the headers to remove.</summary>
     public ImmutableArray<string> Remove { get; init => field = value.IsDefault ? [] : value; } = [];
 
     public static bool IsEditable(string name) => !name.StartsWith(':') && !Framing.Contains(name);

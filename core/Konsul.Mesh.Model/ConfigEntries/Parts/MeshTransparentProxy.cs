@@ -5,12 +5,14 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>Mesh-wide settings for captured outbound traffic.</summary>
 public sealed record MeshTransparentProxy
 {
-    /// <summary>Reject destinations outside the mesh instead of passing them through.</summary>
+    /// <summary>Rejects connections to addresses outside the mesh, instead of passing them through.</summary>
     public bool MeshDestinationsOnly { get; init; }
 
-    /// <summary>The same for callers in these namespaces only.</summary>
+    /// <summary>Rejects those connections only for callers in the listed namespaces.</summary>
+    /// <field mark="extension"/>
     public ImmutableArray<string> MeshDestinationsOnlyNamespaces { get; init => field = value.IsDefault ? [] : value; } = [];
 
-    /// <summary>The Destinations of these namespaces capture the traffic of every namespace, and not only their own.</summary>
+    /// <summary>Lists the namespaces whose Destinations capture the traffic of every namespace, and not only their own.</summary>
+    /// <field mark="extension"/>
     public ImmutableArray<string> SharedDestinationNamespaces { get; init => field = value.IsDefault ? [] : value; } = [];
 }

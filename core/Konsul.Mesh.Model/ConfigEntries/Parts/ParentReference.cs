@@ -3,11 +3,14 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>The gateway or service that an entry is attached to.</summary>
 public sealed record ParentReference
 {
+    /// <summary>Names the gateway, or the service of a consumer route.</summary>
+    /// <field default="required"/>
     public string Service { get; init => field = value ?? ""; } = "";
 
-    /// <summary>Entries are replicated, but apply only to the proxies of this datacenter.</summary>
+    /// <summary>Names the datacenter whose proxies apply the entry. Other datacenters only replicate it.</summary>
+    /// <field default="required"/>
     public string Datacenter { get; init => field = value ?? ""; } = "";
 
-    /// <summary>The name of those proxies' Kubernetes cluster; empty for proxies outside a named cluster.</summary>
+    /// <summary>Names the Kubernetes cluster of those proxies. It is empty for proxies outside a named cluster.</summary>
     public string Cluster { get; init => field = value ?? ""; } = "";
 }

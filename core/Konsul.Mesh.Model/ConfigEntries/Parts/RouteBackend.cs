@@ -5,11 +5,13 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>How a gateway calls the instances of a service that have no sidecar.</summary>
 public sealed record RouteBackend
 {
+    /// <summary>Names a service that one of the rules uses.</summary>
+    /// <field default="required"/>
     public string Service { get; init => field = value ?? ""; } = "";
 
-    /// <summary>They speak HTTP/2 with prior knowledge.</summary>
+    /// <summary>Says that the instances speak HTTP/2 with prior knowledge.</summary>
     public bool Http2 { get; init; }
 
-    /// <summary>IP:PORT of those that are not in the catalog.</summary>
+    /// <summary>Lists the instances that are not in the catalog, as <c>IP:PORT</c>.</summary>
     public ImmutableArray<string> Addresses { get; init => field = value.IsDefault ? [] : value; } = [];
 }

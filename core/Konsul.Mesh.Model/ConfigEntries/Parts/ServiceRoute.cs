@@ -5,25 +5,41 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>One rule of a router.</summary>
 public sealed record ServiceRoute
 {
-    /// <summary>Null matches everything.</summary>
+    /// <summary>Selects the requests of this route.</summary>
+    /// <field default="every request"/>
     public ServiceRouteMatch? Match { get; init; }
 
-    /// <summary>Null keeps the service itself and all defaults.</summary>
+    /// <summary>
+    /// Says where the requests go, and how they are changed and retried. Set at most one of <c>Destination</c>, <c>Redirect</c> and
+    /// <c>Response</c>.
+    /// </summary>
+    /// <field default="the service itself"/>
     public ServiceRouteDestination? Destination { get; init; }
 
-    /// <summary>Returns a redirect instead of forwarding. Konsul extension.</summary>
+    /// <summary>
+    /// Responds with a redirect instead of forwarding. The parts of the URL that it does not set stay as in the request, and it must set at
+    /// least one.
+    /// </summary>
+    /// <field mark="extension"/>
     public ServiceRouteRedirect? Redirect { get; init; }
 
-    /// <summary>Returns a direct response instead of forwarding. Konsul extension.</summary>
+    /// <summary>Responds directly instead of forwarding.</summary>
+    /// <field mark="extension"/>
     public ServiceRouteResponse? Response { get; init; }
 
-    /// <summary>Mirrors the request and discards the mirror's response. Konsul extension.</summary>
+    /// <summary>
+    /// Sends a copy of each request to another service, and discards that response. It cannot be combined with <c>Redirect</c> or
+    /// <c>Response</c>.
+    /// </summary>
+    /// <field mark="extension"/>
     public ServiceRouteMirror? Mirror { get; init; }
 
-    /// <summary>Delays or aborts a percentage of requests. Konsul extension.</summary>
+    /// <summary>Delays or fails a share of the requests, for tests.</summary>
+    /// <field mark="extension"/>
     public ServiceRouteFault? Fault { get; init; }
 
-    /// <summary>Responds to preflight requests and sets the CORS headers of other responses. Konsul extension.</summary>
+    /// <summary>Responds to preflight requests, and replaces the CORS headers of other responses.</summary>
+    /// <field mark="extension"/>
     [JsonPropertyName("CORS")]
     public CorsPolicy? Cors { get; init; }
 }

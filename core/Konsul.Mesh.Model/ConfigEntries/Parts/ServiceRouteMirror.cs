@@ -3,19 +3,26 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>Where copies of requests go.</summary>
 public sealed record ServiceRouteMirror
 {
+    /// <summary>Names the service that gets the copies. If it has a splitter, the largest split gets them all.</summary>
+    /// <field default="required"/>
     public string Service { get; init => field = value ?? ""; } = "";
 
+    /// <summary>Names a subset of that service.</summary>
     public string ServiceSubset { get; init => field = value ?? ""; } = "";
 
-    /// <summary>Share of the requests, 0 to 100; null for all.</summary>
+    /// <summary>Sets the share of requests that is copied. Zero copies none.</summary>
+    /// <field default="`100`"/>
     public double? Percent { get; init; }
 
-    /// <summary>Maximum concurrent mirrored requests per proxy; 0 for 100.</summary>
+    /// <summary>Limits the copies that each proxy has in progress, and may be up to 10,000. Further requests are not copied.</summary>
+    /// <field default="`100`"/>
     public int MaxRequests { get; init; }
 
-    /// <summary>Requests with a larger body are not copied; 0 for 64 KiB.</summary>
+    /// <summary>Skips the requests whose body is larger. It may be up to 16 MiB.</summary>
+    /// <field default="`65536`"/>
     public int MaxBodyBytes { get; init; }
 
-    /// <summary>The timeout for a mirrored request; zero for 15 s.</summary>
+    /// <summary>Limits the time of a copy.</summary>
+    /// <field default="`15s`"/>
     public TimeSpan Timeout { get; init; }
 }
