@@ -65,7 +65,8 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
     private string? SilentDestination() => (
         from before in rollout.Baselines
         let scope = rollout.Scopes[before.Group.Scope]
-        where scope is { Source: not null, HasWildcard: true } && before.CallsIn(seconds) > MinCallsBefore && !_calls.ContainsKey(before.Group)
+        where scope is { Source: not null, HasWildcard: true }
+        where before.CallsIn(seconds) > MinCallsBefore && !_calls.ContainsKey(before.Group)
         select $"{scope.Subject} has stopped calling one of its destinations.").FirstOrDefault();
 
     /// <summary>Looks at each caller and each datacenter whose calls were steady. One that calls in bursts may just be idle.</summary>

@@ -29,7 +29,9 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
             .Where(c => c.Scopes.Count > 0).Take(MaxCandidates).ToList();
 
         // An undone route led to services that the current ones do not.
-        var routed = suspects.SelectMany(c => c.Scopes).Where(s => !s.HasWildcard && services.Contains(s.Subject)).SelectMany(s => s.Services);
+        var routed = suspects.SelectMany(c => c.Scopes)
+            .Where(s => !s.HasWildcard && services.Contains(s.Subject))
+            .SelectMany(s => s.Services);
         var edge = new CallScope("", source, [], [.. services.Union(routed)]);
         var reports = traffic.AllSeries.Where(s => s.Key.Source == source && edge.Reaches(s.Key.Destination, facts.Aliases))
             .Select(s => (s.Key.Inbound, s.Key.Destination, Intervals: Intervals(s))).ToList();
