@@ -26,6 +26,9 @@ function renderAsOnGitHub(markdown) {
     if (info.trim() !== 'mermaid') return fence(tokens, index, ...rest);
     return `<pre class="mermaid" v-pre>${markdown.utils.escapeHtml(content)}</pre>`;
   };
+
+  // An indented block is code like a fenced one.
+  rules.code_block = rules.fence;
 }
 
 export default defineConfig({
