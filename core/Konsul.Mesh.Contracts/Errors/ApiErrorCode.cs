@@ -36,7 +36,10 @@ public static class ApiErrorCode
     /// <summary>The server cannot serve the request now. This is the general code of status 503.</summary>
     public const string Unavailable = "unavailable";
 
-    /// <summary>The server has no such path, perhaps because it is older than the client. The status is 404.</summary>
+    /// <summary>
+    /// The server has no such path, perhaps because it is older than the client. A sidecar's agent API gives this code for all of
+    /// `/v1/mesh`, which it does not relay. The status is 404.
+    /// </summary>
     public const string UnknownRoute = "unknown-route";
 
     /// <summary>The datacenter that handles the request does not know the token. The status is 403.</summary>

@@ -8,7 +8,8 @@ public static class DiagnosisRoutes
         Summary = "Checks the servers, the proxies and the configuration, and gives a fix for each problem. Without `ns` it covers all "
             + "namespaces.",
         Permission = "The checks of the servers and of Kubernetes need `operator:read`, and that of peerings needs `peering:read`; "
-            + "otherwise they are skipped. The others cover the services that the token may read.",
+            + "otherwise they are skipped. The others cover the services that the token may read. A skipped check is no failure, so "
+            + "`Success` is true for a token that may read nothing.",
         Response = MeshJson.Default.MeshCheckReport,
     };
 
@@ -25,7 +26,10 @@ public static class DiagnosisRoutes
             new("method", "This is the HTTP method of the request."),
             new("path", "This is the path of the request, with its query."),
             new("header", "This is a request header as `NAME:VALUE`, and may be repeated. With this or `jwt`, the request has no other "
-                + "headers."),
+                + "headers.")
+            {
+                IsRepeatable = true,
+            },
             new("jwt", "This assumes a valid JWT, given as `PROVIDER` or as `PROVIDER=CLAIMS` with a JSON object."),
         ],
         Response = MeshJson.Default.CallExplanation,

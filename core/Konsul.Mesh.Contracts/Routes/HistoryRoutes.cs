@@ -39,7 +39,10 @@ public static class HistoryRoutes
         [
             new("service", "Lists the changes of any namespace that can affect the calls from or to this service."),
             new("window", "Lists only the changes of this period, such as `15m`."),
-            new("limit", "The most revisions to list, from 1 to 5000. The default is 100."),
+            new("limit", "The most revisions to list, from 1 to 5000. The default is 100.")
+            {
+                IsInteger = true,
+            },
             new("stale", "Lets a server without a leader respond from its own state.") { IsFlag = true },
             new("consistent", "Makes the read linearizable.") { IsFlag = true },
         ],
@@ -55,7 +58,10 @@ public static class HistoryRoutes
             new("kind", "The kind of the config entry.") { IsRequired = true },
             new("name", "The name of the config entry.") { IsRequired = true },
             new("to", "The number or name of the revision to restore. The default is the one before the newest."),
-            new("cas", "The number that the newest revision must still have. Otherwise the status is 409."),
+            new("cas", "The number that the newest revision must still have. Otherwise the status is 409.")
+            {
+                IsInteger = true,
+            },
             new("revision-name", "A name for what this request writes. It has at most 128 characters, and is not a number."),
         ],
         Response = MeshJson.Default.EntryRevision,

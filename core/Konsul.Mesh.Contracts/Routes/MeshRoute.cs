@@ -17,6 +17,9 @@ public sealed record MeshRoute(string Method, string Path, string OperationId)
     /// <summary>The parameters of the path and the query, except those that every route takes, such as <c>ns</c> and <c>dc</c>.</summary>
     public IReadOnlyList<RouteParameter> Parameters { get; init; } = [];
 
+    /// <summary>False if the route refuses <c>ns</c>.</summary>
+    public bool TakesNamespace { get; init; } = true;
+
     /// <summary>Null for a request without a body.</summary>
     public JsonTypeInfo? Request { get; init; }
 

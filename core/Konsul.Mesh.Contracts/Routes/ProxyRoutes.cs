@@ -5,7 +5,8 @@ public static class ProxyRoutes
 {
     public static readonly MeshRoute List = new("GET", "/v1/mesh/proxies", "listProxies")
     {
-        Summary = "Lists the proxies that are connected to any reachable server of the datacenter, sorted by ID.",
+        Summary = "Lists the proxies that are connected to any reachable server of the datacenter, sorted by ID. The default namespace "
+            + "lists the proxies of all namespaces.",
         Permission = "A proxy is listed if the token has `node:read` and `service:read` on it. With `proxy`, the token also needs to "
             + "read the whole namespace, or `service:write` on the service.",
         Parameters =

@@ -9,7 +9,7 @@ public static class RehearsalRoutes
     public static readonly MeshRoute Rehearse = new("POST", "/v1/mesh/intentions/rehearse", "rehearseIntentions")
     {
         Summary = "Lists the observed calls that a change would deny or newly allow. The body may have up to 16 MiB.",
-        Permission = "The token needs read access to what the change names. Calls to destinations without `intention:read` are left out, "
+        Permission = "The token needs read access to what the change names. Calls to destinations without `intentions:read` are left out, "
             + "which the response reports as a gap.",
         Parameters =
         [
@@ -22,7 +22,7 @@ public static class RehearsalRoutes
     public static readonly MeshRoute Suggest = new("GET", "/v1/mesh/intentions/suggest", "suggestIntentions")
     {
         Summary = "Returns the smallest set of intentions that allows the observed calls.",
-        Permission = "The token needs `intention:read`. Destinations without it are left out, which the response reports as a gap.",
+        Permission = "The token needs `intentions:read`. Destinations without it are left out, which the response reports as a gap.",
         Parameters =
         [
             new("destination", "Only the intentions of this service are suggested. By default, those of the whole namespace are."),

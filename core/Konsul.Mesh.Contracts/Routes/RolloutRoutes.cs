@@ -49,7 +49,11 @@ public static class RolloutRoutes
         Parameters =
         [
             new("id", "The UUID of the rollout.") { IsRequired = true },
-            new("action", "`abort` restores the previous revisions, and `promote` keeps the change.") { IsRequired = true },
+            new("action", "`abort` restores the previous revisions, and `promote` keeps the change.")
+            {
+                IsRequired = true,
+                Values = ["abort", "promote"],
+            },
         ],
         Response = MeshJson.Default.RolloutReport,
     };

@@ -9,4 +9,11 @@ public sealed record RouteParameter(string Name, string Description)
 
     /// <summary>Whether it takes no value, like <c>?dry-run</c>.</summary>
     public bool IsFlag { get; init; }
+
+    public bool IsInteger { get; init; }
+
+    public bool IsRepeatable { get; init; }
+
+    /// <summary>The words that it takes; empty for any text.</summary>
+    public IReadOnlyList<string> Values { get; init; } = [];
 }

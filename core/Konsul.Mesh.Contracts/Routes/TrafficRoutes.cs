@@ -13,7 +13,7 @@ public static class TrafficRoutes
         new("to", "Only calls to this service count.");
 
     private static readonly RouteParameter Window =
-        new("window", "This is how far back to look, from `1s` to `1h`. The default is `1m`.");
+        new("window", "This is how far back to look, at least `1s`. Statistics cover at most an hour. The default is `1m`.");
 
     public static readonly MeshRoute Services = new("GET", "/v1/mesh/traffic/services", "listServiceTraffic")
     {
@@ -54,7 +54,7 @@ public static class TrafficRoutes
             From,
             To,
             new("subset", "Only calls to this subset of `to` count, as reported by the callers that the token may read."),
-            new("window", "This is how far back to look, from `1s` to `1h`. The default is `15m`."),
+            new("window", "This is how far back to look, at least `1s`. Statistics cover at most an hour. The default is `15m`."),
         ],
         Response = MeshJson.Default.TrafficSeries,
     };
@@ -69,7 +69,10 @@ public static class TrafficRoutes
             From,
             To,
             new("group", "This is the ID of a group to open."),
-            new("limit", "This is the maximum number of nodes, from 4 to 5000. The default is 500."),
+            new("limit", "This is the maximum number of nodes, from 4 to 5000. The default is 500.")
+            {
+                IsInteger = true,
+            },
             Window,
         ],
         Response = MeshJson.Default.ServiceMap,
@@ -78,11 +81,15 @@ public static class TrafficRoutes
     public static readonly MeshRoute Breakdown = new("GET", "/v1/mesh/traffic/breakdown", "getTrafficBreakdown")
     {
         Summary = "Returns the calls to one service by route, status or instance.",
-        Permission = "The token needs `service:read` on the service. Routes also need `service:write` or `intention:write` on it.",
+        Permission = "The token needs `service:read` on the service. Routes also need `service:write` or `intentions:write` on it.",
         Parameters =
         [
             new("service", "This is the called service.") { IsRequired = true },
-            new("by", "This is `route`, `status` or `instance`.") { IsRequired = true },
+            new("by", "This is `route`, `status` or `instance`.")
+            {
+                IsRequired = true,
+                Values = ["route", "status", "instance"],
+            },
             From,
             Window,
         ],
@@ -102,8 +109,14 @@ public static class TrafficRoutes
             new("method", "Only requests with this HTTP method are sampled."),
             new("path", "Only paths with this prefix are sampled."),
             new("min-status", "Only this status or a higher one is sampled, from 100 to 599. Failed gRPC calls and connections count "
-                + "as 500, and denied ones as 403."),
-            new("rate", "This is the maximum number of requests per second, from 1 to 500. The default is 50."),
+                + "as 500, and denied ones as 403.")
+            {
+                IsInteger = true,
+            },
+            new("rate", "This is the maximum number of requests per second, from 1 to 500. The default is 50.")
+            {
+                IsInteger = true,
+            },
             new("headers", "The request headers are included.") { IsFlag = true },
         ],
         Response = MeshJson.Default.TappedRequest,

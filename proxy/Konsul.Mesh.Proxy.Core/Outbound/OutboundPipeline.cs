@@ -90,7 +90,7 @@ internal sealed class OutboundPipeline(
         }
 
         request.EditResponse(cors.EditFor(request));
-        if (!CorsStep.IsPreflight(request))
+        if (!CorsPreflight.Matches(request))
         {
             return null;
         }

@@ -17,14 +17,11 @@ internal sealed class CorsStep(CorsPolicy policy)
     private readonly string _headers = string.Join(", ", policy.AllowHeaders);
     private readonly string _exposed = string.Join(", ", policy.ExposeHeaders.Where(name => name != "*" || !policy.AllowCredentials));
 
-    public static bool IsPreflight(IRoutedRequest request) => request.Method == "OPTIONS"
-        && request.HeaderValue(HeaderNames.Origin) is not null && request.HeaderValue(HeaderNames.AccessControlRequestMethod) is not null;
-
     /// <summary>The edit of the request's response. It replaces the upstream's own CORS headers, and may be applied twice.</summary>
     public Action<IHeaderEditor> EditFor(IRoutedRequest request)
     {
         var origin = Echo(request, HeaderNames.Origin) is { } sent && Allows(sent) ? sent : null;
-        if (origin is null || !IsPreflight(request))
+        if (origin is null || !CorsPreflight.Matches(request))
             return response => Apply(response, origin);
 
         var methods = _methods == "*" ? Echo(request, HeaderNames.AccessControlRequestMethod) : _methods;

@@ -12,9 +12,10 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Checks the servers, the proxies and the configuration, and gives a fix for each problem
          * @description Checks the servers, the proxies and the configuration, and gives a fix for each problem. Without `ns` it covers all namespaces.
          *
-         *     The checks of the servers and of Kubernetes need `operator:read`, and that of peerings needs `peering:read`; otherwise they are skipped. The others cover the services that the token may read.
+         *     The checks of the servers and of Kubernetes need `operator:read`, and that of peerings needs `peering:read`; otherwise they are skipped. The others cover the services that the token may read. A skipped check is no failure, so `Success` is true for a token that may read nothing.
          */
         get: operations["checkMesh"];
         put?: never;
@@ -33,6 +34,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Follows a call through its source, upstream, route, endpoints, intention and rate limit, and compares it with recent traffic
          * @description Follows a call through its source, upstream, route, endpoints, intention and rate limit, and compares it with recent traffic.
          *
          *     The token needs `service:read` on both services. For a source at a peer, `peering:read` takes the place of the source's permission.
@@ -56,6 +58,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
+         * Writes and deletes config entries atomically, and validates only the result
          * @description Writes and deletes config entries atomically, and validates only the result. The status is 409 if a `Cas` does not hold, and 413 if the set is too large for one write.
          *
          *     Each entry needs the permissions of its single write.
@@ -75,6 +78,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Lists the kept revisions of a config entry in the primary datacenter, newest first
          * @description Lists the kept revisions of a config entry in the primary datacenter, newest first.
          *
          *     The token must be allowed to read the entry.
@@ -96,6 +100,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Lists the recent revisions of the namespace's config entries in this datacenter, newest first
          * @description Lists the recent revisions of the namespace's config entries in this datacenter, newest first.
          *
          *     Entries that the token may not read are left out. The parameter `service` needs `service:read`.
@@ -119,6 +124,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
+         * Writes an earlier revision of a config entry again, and returns the newest revision
          * @description Writes an earlier revision of a config entry again, and returns the newest revision.
          *
          *     The token must be allowed to read the entry, and to write that revision.
@@ -140,6 +146,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
+         * Undoes, in one write, all that one token wrote under a revision name
          * @description Undoes, in one write, all that one token wrote under a revision name. The status is 409 if an entry has changed since or several tokens used the name, and 410 if the revisions are no longer kept.
          *
          *     The token must be allowed to read and write all entries of the release.
@@ -159,7 +166,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * @description Lists the proxies that are connected to any reachable server of the datacenter, sorted by ID.
+         * Lists the proxies that are connected to any reachable server of the datacenter, sorted by ID
+         * @description Lists the proxies that are connected to any reachable server of the datacenter, sorted by ID. The default namespace lists the proxies of all namespaces.
          *
          *     A proxy is listed if the token has `node:read` and `service:read` on it. With `proxy`, the token also needs to read the whole namespace, or `service:write` on the service.
          */
@@ -182,9 +190,10 @@ export interface paths {
         get?: never;
         put?: never;
         /**
+         * Lists the observed calls that a change would deny or newly allow
          * @description Lists the observed calls that a change would deny or newly allow. The body may have up to 16 MiB.
          *
-         *     The token needs read access to what the change names. Calls to destinations without `intention:read` are left out, which the response reports as a gap.
+         *     The token needs read access to what the change names. Calls to destinations without `intentions:read` are left out, which the response reports as a gap.
          */
         post: operations["rehearseIntentions"];
         delete?: never;
@@ -201,9 +210,10 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Returns the smallest set of intentions that allows the observed calls
          * @description Returns the smallest set of intentions that allows the observed calls.
          *
-         *     The token needs `intention:read`. Destinations without it are left out, which the response reports as a gap.
+         *     The token needs `intentions:read`. Destinations without it are left out, which the response reports as a gap.
          */
         get: operations["suggestIntentions"];
         put?: never;
@@ -222,6 +232,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Lists the running and recent rollouts that have an entry in the namespace, newest first
          * @description Lists the running and recent rollouts that have an entry in the namespace, newest first.
          *
          *     A rollout is left out unless the token may read all its entries.
@@ -229,6 +240,7 @@ export interface paths {
         get: operations["listRollouts"];
         put?: never;
         /**
+         * Starts a guarded change or a canary release
          * @description Starts a guarded change or a canary release. Repeating a request with its `ID` returns the same rollout. The status is 409 if an entry has changed or is being watched, and 429 if too many rollouts are running.
          *
          *     The token must be allowed to read and write each entry. A canary release needs `service:write`.
@@ -248,6 +260,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Returns a rollout with its current evidence
          * @description Returns a rollout with its current evidence.
          *
          *     The token must be allowed to read all its entries. Calls are left out unless it may read their source or their destination.
@@ -255,6 +268,7 @@ export interface paths {
         get: operations["getRollout"];
         put?: never;
         /**
+         * Ends a running rollout
          * @description Ends a running rollout. The status is 409 if it has already ended.
          *
          *     The token must be allowed to read and write all its entries.
@@ -274,7 +288,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * @description Returns the secrets of the calling service. This is a blocking query, and it is never forwarded to another datacenter.
+         * Returns the secrets of the calling service
+         * @description Returns the secrets of the calling service. This is a blocking query, and it is never forwarded to another datacenter. The namespace is that of the caller, so the route takes no `ns`.
          *
          *     The client must present the service's mesh certificate, and the token needs `service:write` on that service. The response has the secrets under `services/NAMESPACE/SERVICE/` and those on which the token has `secret:read`.
          */
@@ -295,6 +310,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Returns the traffic of each service, as its own proxies report it
          * @description Returns the traffic of each service, as its own proxies report it. With `to`, the rows are that service's callers.
          *
          *     Services without `service:read` are left out, except as callers or destinations of a service that the request names and the token may read.
@@ -316,6 +332,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Returns the traffic between each pair of services
          * @description Returns the traffic between each pair of services.
          *
          *     An edge is included if the token has `service:read` on one of its ends.
@@ -337,6 +354,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Returns traffic over time
          * @description Returns traffic over time. Its total also has the calls that leave the namespace or the mesh.
          *
          *     An edge is included if the token has `service:read` on one of its ends.
@@ -358,6 +376,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Returns a graph of the services and their calls
          * @description Returns a graph of the services and their calls. Beyond `limit`, its nodes are namespaces or ranges of names.
          *
          *     An edge is included if the token has `service:read` on one of its ends.
@@ -379,9 +398,10 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Returns the calls to one service by route, status or instance
          * @description Returns the calls to one service by route, status or instance.
          *
-         *     The token needs `service:read` on the service. Routes also need `service:write` or `intention:write` on it.
+         *     The token needs `service:read` on the service. Routes also need `service:write` or `intentions:write` on it.
          */
         get: operations["getTrafficBreakdown"];
         put?: never;
@@ -400,6 +420,7 @@ export interface paths {
             cookie?: never;
         };
         /**
+         * Streams a sample of the requests that a service sends and receives, as lines of JSON with an empty line each second
          * @description Streams a sample of the requests that a service sends and receives, as lines of JSON with an empty line each second. If the server ends the tap, the last line is a `TapEnd`.
          *
          *     The token needs `service:write` on the service for as long as the tap runs.
@@ -929,13 +950,16 @@ export interface components {
         /** @description A change to judge by the observed calls. Nothing is written. */
         RehearsalRequest: {
             /** @description These are the config entries to write, at most 50,000. Kinds other than `service-intentions` can be prerequisites, such as a protocol. */
-            Entries: {
+            Entries?: {
                 [key: string]: unknown;
             }[];
             /** @description The intentions of these destinations are deleted first. */
-            Delete: string[];
-            /** @description This default intention policy is assumed. Null keeps that of the servers. */
-            DefaultPolicy: ("allow" | "deny") | null;
+            Delete?: string[];
+            /**
+             * @description This default intention policy is assumed. Null keeps that of the servers.
+             * @enum {string}
+             */
+            DefaultPolicy?: "allow" | "deny";
         };
         /** @description How far a proxy has accepted the updates of one type of resource. */
         ResourceSync: {
@@ -1440,7 +1464,7 @@ export interface operations {
                 /** @description This is the path of the request, with its query. */
                 path?: string;
                 /** @description This is a request header as `NAME:VALUE`, and may be repeated. With this or `jwt`, the request has no other headers. */
-                header?: string;
+                header?: string[];
                 /** @description This assumes a valid JWT, given as `PROVIDER` or as `PROVIDER=CLAIMS` with a JSON object. */
                 jwt?: string;
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
@@ -1549,7 +1573,7 @@ export interface operations {
                 /** @description Lists only the changes of this period, such as `15m`. */
                 window?: string;
                 /** @description The most revisions to list, from 1 to 5000. The default is 100. */
-                limit?: string;
+                limit?: number;
                 /** @description Lets a server without a leader respond from its own state. */
                 stale?: true;
                 /** @description Makes the read linearizable. */
@@ -1585,7 +1609,7 @@ export interface operations {
                 /** @description The number or name of the revision to restore. The default is the one before the newest. */
                 to?: string;
                 /** @description The number that the newest revision must still have. Otherwise the status is 409. */
-                cas?: string;
+                cas?: number;
                 /** @description A name for what this request writes. It has at most 128 characters, and is not a number. */
                 "revision-name"?: string;
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
@@ -1863,7 +1887,7 @@ export interface operations {
         parameters: {
             query: {
                 /** @description `abort` restores the previous revisions, and `promote` keeps the change. */
-                action: string;
+                action: "abort" | "promote";
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
                 ns?: components["parameters"]["ns"];
                 /** @description The datacenter that handles the request. By default it is the server's own. */
@@ -1896,13 +1920,11 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description Only paths with this prefix are returned. It may be repeated. */
-                prefix?: string;
+                prefix?: string[];
                 /** @description The response waits for a change after this `X-Consul-Index`. */
-                index?: string;
+                index?: number;
                 /** @description This is the longest time to wait, such as `5m`. */
                 wait?: string;
-                /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
-                ns?: components["parameters"]["ns"];
                 /** @description The datacenter that handles the request. By default it is the server's own. */
                 dc?: components["parameters"]["dc"];
                 /** @description Indents the JSON. */
@@ -1935,7 +1957,7 @@ export interface operations {
                 from?: string;
                 /** @description Only calls to this service count. */
                 to?: string;
-                /** @description This is how far back to look, from `1s` to `1h`. The default is `1m`. */
+                /** @description This is how far back to look, at least `1s`. Statistics cover at most an hour. The default is `1m`. */
                 window?: string;
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
                 ns?: components["parameters"]["ns"];
@@ -1971,7 +1993,7 @@ export interface operations {
                 from?: string;
                 /** @description Only calls to this service count. */
                 to?: string;
-                /** @description This is how far back to look, from `1s` to `1h`. The default is `1m`. */
+                /** @description This is how far back to look, at least `1s`. Statistics cover at most an hour. The default is `1m`. */
                 window?: string;
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
                 ns?: components["parameters"]["ns"];
@@ -2009,7 +2031,7 @@ export interface operations {
                 to?: string;
                 /** @description Only calls to this subset of `to` count, as reported by the callers that the token may read. */
                 subset?: string;
-                /** @description This is how far back to look, from `1s` to `1h`. The default is `15m`. */
+                /** @description This is how far back to look, at least `1s`. Statistics cover at most an hour. The default is `15m`. */
                 window?: string;
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
                 ns?: components["parameters"]["ns"];
@@ -2048,8 +2070,8 @@ export interface operations {
                 /** @description This is the ID of a group to open. */
                 group?: string;
                 /** @description This is the maximum number of nodes, from 4 to 5000. The default is 500. */
-                limit?: string;
-                /** @description This is how far back to look, from `1s` to `1h`. The default is `1m`. */
+                limit?: number;
+                /** @description This is how far back to look, at least `1s`. Statistics cover at most an hour. The default is `1m`. */
                 window?: string;
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
                 ns?: components["parameters"]["ns"];
@@ -2082,10 +2104,10 @@ export interface operations {
                 /** @description This is the called service. */
                 service: string;
                 /** @description This is `route`, `status` or `instance`. */
-                by: string;
+                by: "route" | "status" | "instance";
                 /** @description Only calls from this service count. */
                 from?: string;
-                /** @description This is how far back to look, from `1s` to `1h`. The default is `1m`. */
+                /** @description This is how far back to look, at least `1s`. Statistics cover at most an hour. The default is `1m`. */
                 window?: string;
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
                 ns?: components["parameters"]["ns"];
@@ -2126,9 +2148,9 @@ export interface operations {
                 /** @description Only paths with this prefix are sampled. */
                 path?: string;
                 /** @description Only this status or a higher one is sampled, from 100 to 599. Failed gRPC calls and connections count as 500, and denied ones as 403. */
-                "min-status"?: string;
+                "min-status"?: number;
                 /** @description This is the maximum number of requests per second, from 1 to 500. The default is 50. */
-                rate?: string;
+                rate?: number;
                 /** @description The request headers are included. */
                 headers?: true;
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */

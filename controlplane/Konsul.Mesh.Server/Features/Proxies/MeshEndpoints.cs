@@ -17,7 +17,8 @@ internal sealed class MeshEndpoints(
     DiscoveryService discovery, Func<ReadOnlyMemory<byte>, CancellationToken, Task<IReadOnlyList<ReadOnlyMemory<byte>>>> queryPeers)
     : IEndpoints
 {
-    public IEnumerable<ApiRoute> Routes => [new ApiRoute(ProxyRoutes.List.Path).Get(RouteRule.Filtered, ProxiesAsync)];
+    public IEnumerable<ApiRoute> Routes =>
+        [new ApiRoute(ProxyRoutes.List.Path) { AllNamespaces = true }.Get(RouteRule.Filtered, ProxiesAsync)];
 
     private async Task ProxiesAsync(ApiContext context)
     {
@@ -25,11 +26,16 @@ internal sealed class MeshEndpoints(
         var peerLists = await queryPeers(Encoding.UTF8.GetBytes(only), context.Aborted);
         var proxies = ConnectedProxyResponse.Of(discovery, only)
             .Concat(peerLists.SelectMany(ConnectedProxyResponse.FromJson))
+            .Where(proxy => IsListed(context, proxy))
             .Where(proxy => Sees(context, proxy, withVersions: only.Length > 0))
             .OrderBy(proxy => proxy.ProxyId, StringComparer.Ordinal)
             .ToList();
         await context.JsonAsync(proxies, MeshJson.Default.IReadOnlyListProxyConnection);
     }
+
+    /// <summary>The default namespace lists the proxies of all namespaces, as released clients expect.</summary>
+    private static bool IsListed(ApiContext context, ProxyConnection proxy) =>
+        context.Namespace.Length == 0 || context.Includes(QualifiedName.NamespaceOf(proxy.Service));
 
     private static bool Sees(ApiContext context, ProxyConnection proxy, bool withVersions)
     {

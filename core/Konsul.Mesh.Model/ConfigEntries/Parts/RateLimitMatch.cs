@@ -16,7 +16,7 @@ public sealed record RateLimitMatch
     public string PathRegex { get; init => field = value ?? ""; } = "";
 
     /// <summary>Matches the requests that have one of these methods.</summary>
-    /// <field default="any method"/>
+    /// <field default="any method" values="GET HEAD POST PUT PATCH DELETE OPTIONS CONNECT TRACE"/>
     public ImmutableArray<string> Methods { get; init => field = HttpMethodNames.Normalize(value); } = [];
 
     /// <summary>Lists tests of headers, which must all pass.</summary>

@@ -26,7 +26,7 @@ public sealed record ServiceRouteDestination
     /// <field default="the proxy's `--request-idle-timeout`, 5 minutes"/>
     public TimeSpan IdleTimeout { get; init; }
 
-    /// <summary>Sets how many attempts may follow the first. More than 1,000 counts as 1,000.</summary>
+    /// <summary>Sets how many attempts may follow the first. 0 means the default, and more than 1,000 counts as 1,000.</summary>
     /// <field default="`2`"/>
     public int NumRetries { get; init; }
 

@@ -25,6 +25,6 @@ public sealed record ServiceRouteHttpMatch
     public ImmutableArray<QueryMatch> QueryParam { get; init => field = value.IsDefault ? [] : value; } = [];
 
     /// <summary>Matches the requests that have one of these methods.</summary>
-    /// <field default="any method"/>
+    /// <field default="any method" values="GET HEAD POST PUT PATCH DELETE OPTIONS CONNECT TRACE"/>
     public ImmutableArray<string> Methods { get; init => field = HttpMethodNames.Normalize(value); } = [];
 }

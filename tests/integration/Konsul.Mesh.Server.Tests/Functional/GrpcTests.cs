@@ -199,6 +199,8 @@ public sealed class GrpcTests
             call.ResponseStream.Current.Resources.Select(r => (r.Name, r.Version)).Order(),
             listeners.GetProperty("Versions").EnumerateObject().Select(v => (v.Name, v.Value.GetString()!)).Order());
         Assert.Empty((await server.SendAsync("GET", "/v1/mesh/proxies?proxy=web", null, headers)).Json.EnumerateArray());
+        Assert.Empty((await server.SendAsync("GET", "/v1/mesh/proxies?ns=prod", null, headers)).Json.EnumerateArray());
+        Assert.Single((await server.SendAsync("GET", "/v1/mesh/proxies?ns=*", null, headers)).Json.EnumerateArray());
     }
 
     [Fact]

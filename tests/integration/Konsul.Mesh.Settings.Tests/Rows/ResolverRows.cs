@@ -65,7 +65,8 @@ internal static class ResolverRows
     /// <summary>They have two instances of api.</summary>
     private static IEnumerable<Row> Balancing() =>
     [
-        Given("!tested Policy: round_robin").Then(Calls(12).AlternateBetween(FirstApi, SecondApi)),
+        // With few calls, the default policy of the control run may alternate by chance.
+        Given("!tested Policy: round_robin").Then(Calls(48).AlternateBetween(FirstApi, SecondApi)),
         Given("Policy: round_robin, !tested SubsetSize: 1").Then(Calls(8).StickToOneInstance()),
         .. Within("Policy: ring_hash, HashPolicies: [...]",
         [

@@ -79,8 +79,9 @@ internal static class Contract
 
         public string Description => Comments.Summary(Property);
 
-        /// <summary>Whether the JSON may leave it out.</summary>
-        public bool IsOptional => Property.GetCustomAttribute<JsonIgnoreAttribute>() is not null;
+        /// <summary>Whether the JSON may leave it out. The server takes a missing field of a request body as empty.</summary>
+        public bool IsOptional => Property.GetCustomAttribute<JsonIgnoreAttribute>() is not null
+            || Routes.Any(route => route.Request?.Type == Json.DeclaringType);
 
         /// <summary>An optional field is left out instead of being null.</summary>
         public bool IsNullable => Json.IsGetNullable && !IsOptional;

@@ -60,11 +60,14 @@ internal static class OpenApiDocument
     private static JsonObject Operation(Contract.Area area, MeshRoute route)
     {
         var own = route.Parameters.Select(parameter => Parameter(parameter, route.Path));
-        var common = CommonParameters.All.Select(parameter => Reference("parameters", parameter.Name));
+        var common = CommonParameters.All
+            .Where(parameter => route.TakesNamespace || parameter.Name != "ns")
+            .Select(parameter => Reference("parameters", parameter.Name));
         var operation = new JsonObject
         {
             ["operationId"] = route.OperationId,
             ["tags"] = new JsonArray(area.Name),
+            ["summary"] = route.Summary.Split(". ")[0].TrimEnd('.'),
             ["description"] = $"{route.Summary}\n\n{route.Permission}",
             ["parameters"] = ArrayOf(own.Concat(common)),
         };
@@ -91,20 +94,25 @@ internal static class OpenApiDocument
     private static JsonObject Parameter(RouteParameter parameter, string path = "")
     {
         var isInPath = path.Contains($"{{{parameter.Name}}}", StringComparison.Ordinal);
-
-        // A flag counts whatever its value, so a generated client must not be able to send false.
-        var schema = parameter.IsFlag
-            ? new JsonObject { ["type"] = "boolean", ["enum"] = new JsonArray(true) }
-            : new JsonObject { ["type"] = "string" };
         return new JsonObject
         {
             ["name"] = parameter.Name,
             ["in"] = isInPath ? "path" : "query",
             ["description"] = parameter.Description,
             ["required"] = isInPath || parameter.IsRequired,
-            ["schema"] = schema,
+            ["schema"] = ParameterSchema(parameter),
         };
     }
+
+    private static JsonObject ParameterSchema(RouteParameter parameter) => parameter switch
+    {
+        // A flag counts whatever its value, so a generated client must not be able to send false.
+        { IsFlag: true } => new JsonObject { ["type"] = "boolean", ["enum"] = new JsonArray(true) },
+        { IsInteger: true } => ScalarSchema(typeof(long)),
+        { IsRepeatable: true } => new JsonObject { ["type"] = "array", ["items"] = ScalarSchema(typeof(string)) },
+        { Values.Count: > 0 } => new JsonObject { ["type"] = "string", ["enum"] = ArrayOf(parameter.Values.Select(v => (JsonNode)v)) },
+        _ => ScalarSchema(typeof(string)),
+    };
 
     private static JsonObject Components()
     {

@@ -9,6 +9,9 @@ internal sealed class IntentionStep(MeshFacts facts, ResolvedCall call, RoutedCa
 
     public Finding Explain(ObservedCalls observed)
     {
+        if (routed.IsPreflight)
+            return RoutedCall.NotForwarded;
+
         var access = new AccessFindings(facts, call.Source, observed.All);
         var hops = routed.HopsInThisMesh;
         var findings = new List<Finding>();

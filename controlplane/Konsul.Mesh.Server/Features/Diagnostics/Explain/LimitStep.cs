@@ -15,6 +15,9 @@ internal sealed class LimitStep(MeshFacts facts, ResolvedCall call, RoutedCall r
 
     public Finding Explain(ObservedCalls observed)
     {
+        if (routed.IsPreflight)
+            return RoutedCall.NotForwarded;
+
         var rejected = observed.All.Flags.GetValueOrDefault(RateLimitedFlag);
         var findings = new List<Finding>();
         if (call.Ingress is not null)
@@ -25,7 +28,7 @@ internal sealed class LimitStep(MeshFacts facts, ResolvedCall call, RoutedCall r
             var hasLimits = gateway.Details.Count > 0;
             if (hasLimits)
                 findings.Add(gateway);
-            if (gateway.Status == Outcome.Error)
+            if (gateway.Status >= Outcome.Warning)
                 rejected = rejectedByDestinations;
         }
 

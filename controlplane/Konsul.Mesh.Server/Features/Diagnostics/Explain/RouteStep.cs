@@ -31,10 +31,12 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
         return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies]);
     }
 
-    /// <summary>In the order in which a proxy applies them: an abort, a response of its own, a delay, and forwarding.</summary>
+    /// <summary>In the order in which a proxy applies them: a preflight, an abort, a response of its own, a delay, and forwarding.</summary>
     private Finding ActionOfRoute()
     {
         var (route, fix) = NameAndFix();
+        if (routed.IsPreflight)
+            return Finding.Ok($"{route} responds to the CORS preflight request itself.");
 
         // Proxyless clients inject no faults.
         var fault = call.IsProxyless ? null : _rule.Fault;

@@ -17,13 +17,18 @@ internal sealed record RoutedCall(SimulatedRequest? Request, RouteRule Rule, Lis
     /// <summary>The hops to which this mesh's intentions and rate limits apply: their proxy is ours, and accepts the request.</summary>
     public List<Hop> HopsInThisMesh => Hops.FindAll(hop => !hop.IsAtPeer && hop.Request?.OwnResponse is null);
 
+    /// <summary>Whether the source's proxy responds to a CORS preflight request, before it asks for a JWT or counts a limit.</summary>
+    public bool IsPreflight { get; private init; }
+
     public static RoutedCall Of(MeshFacts facts, ResolvedCall call)
     {
-        // An ingress gateway edits the headers before it routes.
-        var request = call.Ingress?.Host is { } host ? call.Request?.Admit(host) : call.Request;
-        var defaultRule = call.Path.Rules[^1];
-        var rule = call.Path.Rules.FirstOrDefault(candidate => Matches(candidate, request, call.IsProxyless), defaultRule);
+        // A preflight request is recognized as it arrives. Any other is routed after an ingress gateway has edited its headers.
+        var ruleOnArrival = RuleFor(call.Request, call);
+        if (RespondsToPreflight(ruleOnArrival, call.Request, call))
+            return new RoutedCall(call.Request, ruleOnArrival, Hops: []) { IsPreflight = true };
 
+        var request = call.Ingress?.Host is { } host ? call.Request?.Admit(host) : call.Request;
+        var rule = RuleFor(request, call);
         var paths = new PathFindings(facts);
         var hops = new List<Hop>();
         foreach (var share in rule.Shares.Where(share => share.Parts > 0))
@@ -44,6 +49,15 @@ internal sealed record RoutedCall(SimulatedRequest? Request, RouteRule Rule, Lis
     public IEnumerable<Finding> ReferralsToPeers(string source) => Hops
         .Where(hop => hop.IsAtPeer)
         .Select(hop => Finding.Skipped($"{hop.Target.Peer} decides: explain the call there, from {source}@PEER to {hop.Target.Service}."));
+
+    private static RouteRule RuleFor(SimulatedRequest? request, ResolvedCall call)
+    {
+        var defaultRule = call.Path.Rules[^1];
+        return call.Path.Rules.FirstOrDefault(rule => Matches(rule, request, call.IsProxyless), defaultRule);
+    }
+
+    private static bool RespondsToPreflight(RouteRule rule, SimulatedRequest? request, ResolvedCall call) =>
+        rule.Cors is not null && !call.IsProxyless && request is not null && CorsPreflight.Matches(request.Http);
 
     private static bool Matches(RouteRule rule, SimulatedRequest? request, bool isProxyless)
     {

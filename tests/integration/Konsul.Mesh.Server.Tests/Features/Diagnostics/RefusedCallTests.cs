@@ -27,6 +27,47 @@ public sealed class RefusedCallTests
     }
 
     [Fact]
+    public async Task Explain_CorsPreflight_SucceedsLikeTheRealOne()
+    {
+        await using var mesh = await LiveMesh.StartAsync();
+        await mesh.ApplyAsync(
+            "{'Kind':'service-router','Name':'api','Routes':[{'CORS':{'AllowOrigins':['https://a.test'],'AllowMethods':['PUT']}}]}",
+            mesh.Ingress("{'Name':'api','Hosts':['site.test'],'JWT':{'Providers':[{'Name':'idp'}]}}"));
+        var preflight = new MeshCall("edge", "OPTIONS", "/", "Host:site.test Origin:https://a.test Access-Control-Request-Method:PUT");
+        var ordinary = preflight with { Headers = "Host:site.test Origin:https://a.test" };
+
+        var steps = await mesh.ExplainAsync(preflight);
+
+        Assert.Equal(204, (await mesh.SendAsync(preflight)).Status);
+        Assert.StartsWith("ok Routes[0] responds to the CORS preflight request itself.", steps["route"], StringComparison.Ordinal);
+        Assert.DoesNotContain(steps.Values, step => step.StartsWith("error", StringComparison.Ordinal));
+        Assert.Equal(401, (await mesh.SendAsync(ordinary)).Status);
+        Assert.StartsWith("error The JWT requirement of edge", (await mesh.ExplainAsync(ordinary))["intention"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Explain_RejectedByAGatewaysLimitPerHeader_DoesNotBlameTheDestination()
+    {
+        await using var mesh = await LiveMesh.StartAsync();
+        await mesh.ApplyAsync(
+            LiveMesh.Allow("api"),
+            "{'Kind':'rate-limit','Name':'edge','Limits':[{'Name':'one','Limit':1,'Window':'1h','Mode':'local','Key':['header:x-user']}]}",
+            "{'Kind':'rate-limit','Name':'api','Limits':[{'Name':'many','Limit':100,'Window':'1h','Mode':'local'}]}");
+        var call = new MeshCall("edge", "GET", "/", "Host:site.test x-user:ann", Role: "ops");
+        Assert.Equal(200, (await mesh.SendAsync(call)).Status);
+        Assert.Equal(429, (await mesh.SendAsync(call)).Status);
+
+        var limit = "";
+        await Eventually.HoldsAsync("the rejection is reported", async () =>
+        {
+            limit = (await mesh.ExplainAsync(call))["limit"];
+            return limit.Contains("A rate limit of edge rejected 1 calls", StringComparison.Ordinal) ? null : limit;
+        });
+
+        Assert.Contains("The rate limits of api rejected no call", limit, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task ExplainAndSuggest_DestinationDown_KnowTheServiceAndItsCalls()
     {
         await using var mesh = await LiveMesh.StartAsync();
