@@ -31,7 +31,7 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
         return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies]);
     }
 
-    /// <summary>In the order in which a proxy applies them: a preflight, an abort, a response of its own, a delay, and forwarding.</summary>
+    /// <summary>A proxy tries these in order: a preflight, an abort, a response of its own, a delay, and forwarding.</summary>
     private Finding ActionOfRoute()
     {
         var (route, fix) = NameAndFix();
