@@ -10,7 +10,7 @@ public sealed record RevisionStamp(
 {
     /// <summary>
     /// Whether two stamps belong to the same release, which is what one token wrote under one name. A release includes the steps of its
-    /// rollouts, whoever promoted them.
+    /// rollouts, even if another token promoted them.
     /// </summary>
     public bool IsSameRelease(RevisionStamp other) =>
         Name == other.Name && (Actor == other.Actor || (Rollout.Length > 0 && Rollout == other.Rollout));

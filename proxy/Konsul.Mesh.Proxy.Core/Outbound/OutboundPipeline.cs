@@ -80,7 +80,7 @@ internal sealed class OutboundPipeline(
         return plan.Steps is null && filter is null ? sender.SendAsync(request, plan.Policy) : RunStepsAsync(request, plan, filter);
     }
 
-    /// <summary>Has the response, whoever sends it, get the rule's CORS headers.</summary>
+    /// <summary>Adds the rule's CORS headers to the response, whether the upstream or this proxy sends it.</summary>
     /// <returns>The reply to a preflight request; null for any other request.</returns>
     public static LocalReply? ApplyCors(ProxyRequest request, RuleModel? rule)
     {

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Joining;
 
 /// <summary>
 /// Gets a member into the catalog, without which the servers sign no certificate for it. With <c>--service</c> it registers itself. With
-/// <c>--sidecar-for</c> somebody else does, and on Kubernetes it waits for that.
+/// <c>--sidecar-for</c> an operator or a scheduler registers it. On Kubernetes it waits for the controller to do so.
 /// </summary>
 internal sealed class CatalogPresence(
     SidecarOptions options, ProxyNode node, ServerConnection servers, SidecarState state, TimeProvider time, ILogger log)

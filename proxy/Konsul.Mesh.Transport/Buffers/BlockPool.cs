@@ -90,7 +90,7 @@ public sealed class BlockPool(BufferBudget? budget = null) : MemoryPool<byte>
 
     protected override void Dispose(bool disposing)
     {
-        // The blocks are managed memory, and connections may outlive whoever disposes the pool.
+        // The blocks are managed memory, and open connections may still use them after the pool is disposed.
     }
 
     private BlockFreeList FreeList(int order) => _freeLists[((EventLoop.Current?.Index ?? 0) % Stripes * Sizes) + order];

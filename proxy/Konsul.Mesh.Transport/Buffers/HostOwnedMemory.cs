@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Transport.Buffers;
 
-/// <summary>The memory of a process that belongs to somebody else. It is not measured, and no collection is ever forced.</summary>
+/// <summary>The memory of an app that hosts the engine. It is not measured, and no collection is ever forced.</summary>
 public sealed class HostOwnedMemory : IProcessMemory
 {
     public long PrivateBytes() => 0;
