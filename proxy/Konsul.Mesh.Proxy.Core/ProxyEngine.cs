@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Management;
+using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
@@ -74,6 +75,9 @@ public sealed class ProxyEngine : IAsyncDisposable
     }
 
     public ListenerHandover Handover { get; }
+
+    /// <summary>The way in for an app in this process.</summary>
+    public InProcessDialer InProcess => _paths.InProcess;
 
     public RateLimitModule RateLimits => _parts.RateLimits;
 
@@ -241,6 +245,7 @@ public sealed class ProxyEngine : IAsyncDisposable
                 listener.Stop();
             }
 
+            _paths.InProcess.Stop();
             _listeners.BeginDrain();
         }
 

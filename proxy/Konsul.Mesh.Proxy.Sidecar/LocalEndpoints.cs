@@ -7,7 +7,6 @@ using Konsul.Mesh.Proxy.Sidecar.Health;
 using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Restart;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Sidecar;
@@ -21,10 +20,10 @@ internal sealed class LocalEndpoints : IAsyncDisposable
     public LocalEndpoints(ProgramContext context, SidecarOptions options, ServerPool servers, SidecarState state, ILogger log)
     {
         var browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host, options.AgentAddress.Host]);
-        Admin = new AdminEndpoint(
-            context.Admin(options.AdminAddress, options.DrainTimeout) with { WriteFrom = options.AdminWriteFrom, Browsers = browsers });
-        Admin.MapGet("/healthz", LivenessAsync);
-        Admin.MapGet("/health", LivenessAsync);
+        var host = context.Admin(options.AdminAddress, options.DrainTimeout);
+        Admin = new AdminEndpoint(host with { WriteFrom = options.AdminWriteFrom, Browsers = browsers });
+        Admin.MapGet("/healthz", state.WriteLivenessAsync);
+        Admin.MapGet("/health", state.WriteLivenessAsync);
         var reads = new ResumableReads(servers, lease: null, context.Time);
         var relay = new AgentRelay(servers, reads, lendsToken: options.Login is null, log)
         {
@@ -36,11 +35,7 @@ internal sealed class LocalEndpoints : IAsyncDisposable
         };
         var frontend = new AgentFrontend(servers, () => state.Discovery.Connected, browsers, relay.HandleAsync);
         _agent = new AgentEndpoint(options.AgentAddress, frontend.HandleAsync, context.Logging);
-        _health = new HealthEndpoint(context, options, LivenessAsync, state.Serving);
-
-        Task LivenessAsync(HttpContext http) => state.LivenessFailure is { } reason
-            ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
-            : PlainResponse.WriteAsync(http, "alive\n");
+        _health = new HealthEndpoint(host, options, state.WriteLivenessAsync, state.Serving, context.Time);
     }
 
     public AdminEndpoint Admin { get; }

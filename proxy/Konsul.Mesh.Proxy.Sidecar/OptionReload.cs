@@ -1,4 +1,3 @@
-using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Snapshots;
@@ -11,7 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Sidecar;
 
 /// <summary>Applies reloadable options, and logs the changes that need a restart.</summary>
-internal sealed class OptionReload(ProgramContext context, ServerPool servers, ServerTrust trust, SidecarState state, ILogger log)
+/// <param name="initial">The options that the process started with.</param>
+internal sealed class OptionReload(OptionValues initial, ServerPool servers, ServerTrust trust, SidecarState state, ILogger log)
 {
     private static readonly string[] Reloadable = [CommonOptions.LogLevel, "token", "upstream", "protocol"];
 
@@ -20,14 +20,17 @@ internal sealed class OptionReload(ProgramContext context, ServerPool servers, S
     /// <summary>Null until the engine exists.</summary>
     public ProxyEngine? Engine { get; set; }
 
+    /// <summary>An option's name as the user writes it.</summary>
+    public Func<string, string> Spell { get; init; } = name => $"--{name}";
+
     public IEnumerable<SettingError> Errors =>
-        _late.Select(name => new SettingError(SettingError.Restart, $"the changed option --{name}", "It is read only at startup."));
+        _late.Select(name => new SettingError(SettingError.Restart, $"the changed option {Spell(name)}", "It is read only at startup."));
 
     /// <exception cref="StartupException">The options are inconsistent; nothing was changed.</exception>
     public void Apply(OptionValues values)
     {
         var next = SidecarOptions.From(values);
-        if (context.Values.TextOrNull("login-method") is null && next.Token != servers.Credential.Secret)
+        if (initial.TextOrNull("login-method") is null && next.Token != servers.Credential.Secret)
         {
             servers.UseToken(next.Token);
         }
@@ -42,7 +45,7 @@ internal sealed class OptionReload(ProgramContext context, ServerPool servers, S
             state.Registration?.Change(service.Protocol, service.Upstreams);
         }
 
-        var changed = values.DifferingFrom(context.Values).Except(Reloadable);
+        var changed = values.DifferingFrom(initial).Except(Reloadable);
         if (next.Redis is { } redis && Engine?.RateLimits.TryReconfigureRedis(redis) == true)
         {
             changed = changed.Except(RedisOptionsReader.Options.Select(option => option.Name));
@@ -51,7 +54,7 @@ internal sealed class OptionReload(ProgramContext context, ServerPool servers, S
         var late = _late = changed.Order().ToList();
         if (late.Count > 0)
         {
-            log.LogWarning("Changed options that require a restart: {Options}", string.Join(", ", late.Select(name => $"--{name}")));
+            log.LogWarning("Changed options that require a restart: {Options}", string.Join(", ", late.Select(Spell)));
         }
     }
 }

@@ -13,7 +13,7 @@ internal sealed class DirectoryCaller
     {
         (View, Spec, Access) = (view, spec, access);
         Upstreams = view.Config.Defaults(spec.Service)?.UpstreamConfig;
-        Profile = (spec.IsPod, spec.RoutesByHost, spec.Options.Cluster, spec.GatewayMode, Upstreams?.Defaults);
+        Profile = (spec.IsPod, spec.RoutesByHost, spec.IsInProcess, spec.Options.Cluster, spec.GatewayMode, Upstreams?.Defaults);
         ProfileHash = Profile.GetHashCode();
         Visibility = new ServiceVisibility(view, spec.Service, access, spec.Options, cache);
     }
@@ -27,7 +27,7 @@ internal sealed class DirectoryCaller
     public UpstreamDefaults? Upstreams { get; }
 
     /// <summary>The settings that apply to every service.</summary>
-    public (bool IsPod, bool RoutesByHost, string Cluster, string GatewayMode, UpstreamSettings? Defaults) Profile { get; }
+    public (bool IsPod, bool RoutesByHost, bool IsInProcess, string Cluster, string GatewayMode, UpstreamSettings? Defaults) Profile { get; }
 
     public int ProfileHash { get; }
 

@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Discovery.Directories;
 /// <summary>A service translated for one caller, and valid for every caller that agrees on all that the translation read of it.</summary>
 internal sealed class SharedEntry
 {
-    private readonly (bool, bool, string, string, UpstreamSettings?) _profile;
+    private readonly (bool, bool, bool, string, string, UpstreamSettings?) _profile;
     private readonly (string Service, UpstreamSettings? Override, ServiceFacts Facts)[] _targets;
     private readonly (VisibilityCheck Check, bool Result)[] _checks;
     private readonly TrackedEntries _chainEntries;
@@ -34,8 +34,9 @@ internal sealed class SharedEntry
         // A namespace with a consumer route gets an entry of its own.
         _consumerRoutes = [.. cache.Attached(view, options).ConsumerRoutes[service]];
         Array.ForEach(_consumerRoutes, route => visibility.IsForeign(route.Name));
-        if ((!visibility.IsForeign(service) && CaptureScope.IsWhole(QualifiedName.NamespaceOf(service), spec.IsPod))
-            || visibility.MayCall(chain))
+        var isListedAnyway = !visibility.IsForeign(service) && (CaptureScope.IsWhole(QualifiedName.NamespaceOf(service), spec.IsPod)
+            || (spec.IsInProcess && visibility.Check(new(VisibilityCheck.Kinds.ReadsService, service))));
+        if (isListedAnyway || visibility.MayCall(chain))
         {
             var reached = new ReachableServices(spec.Service, visibility);
             reached.Add(chain, chain.ProtocolWith(cache.Facts(view, service).Protocol));

@@ -61,7 +61,8 @@ internal sealed class DirectoryTracker : IDisposable
         if (changed is { Count: 0 })
             return;
 
-        var excluded = spec.IsProxyless || CaptureScope.IsWhole(QualifiedName.NamespaceOf(spec.Service), spec.IsPod) ? null : spec.Service;
+        var callsItself = spec.IsProxyless || spec.IsInProcess || CaptureScope.IsWhole(QualifiedName.NamespaceOf(spec.Service), spec.IsPod);
+        var excluded = callsItself ? null : spec.Service;
         var (notable, reads) = (changed is null ? _notable.Clear() : _notable, Memoize(access));
         DirectoryCaller? caller = null;
         var current = Current;

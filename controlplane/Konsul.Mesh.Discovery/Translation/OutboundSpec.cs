@@ -23,6 +23,12 @@ internal sealed record OutboundSpec(
     /// <summary>It cannot declare upstreams, so its directory includes its own service.</summary>
     public bool IsProxyless { get; init; }
 
+    /// <summary>
+    /// A name that its app's library does not know goes to DNS. So its directory includes what its token can read in its own namespace, and
+    /// a denied call is refused by its destination with the reason.
+    /// </summary>
+    public bool IsInProcess { get; init; }
+
     public static OutboundSpec Of(ProxyRegistration proxy, bool isPod, bool captures, DiscoveryOptions options)
     {
         var settings = ProxyConfigValues.Upstreams(proxy).ToList();
@@ -34,7 +40,7 @@ internal sealed record OutboundSpec(
 
     public bool Equals(OutboundSpec? other) =>
         other is not null && Upstreams.SequenceEqual(other.Upstreams) && Options == other.Options
-        && CapturesDestinations == other.CapturesDestinations && IsProxyless == other.IsProxyless
+        && CapturesDestinations == other.CapturesDestinations && IsProxyless == other.IsProxyless && IsInProcess == other.IsInProcess
         && (Service, IsPod, Captures, GatewayMode) == (other.Service, other.IsPod, other.Captures, other.GatewayMode);
 
     public override int GetHashCode() => HashCode.Combine(Service, Upstreams.Length, Upstreams.FirstOrDefault()?.Port);

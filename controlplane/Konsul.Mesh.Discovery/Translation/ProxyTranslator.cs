@@ -54,6 +54,7 @@ public static class ProxyTranslator
         {
             CapturesDestinations = capture is not null,
             IsProxyless = sidecar.IsProxyless(),
+            IsInProcess = sidecar.IsInProcess(),
         };
         var outbound = cache.Outbound(view, spec, domain, access, remote);
         capture = capture is null ? null : capture with { Destinations = outbound.Destinations };

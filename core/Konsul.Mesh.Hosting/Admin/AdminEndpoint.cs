@@ -27,13 +27,16 @@ public sealed class AdminEndpoint : IAsyncDisposable
     public AdminEndpoint(AdminOptions options)
     {
         _options = options;
-        _log = options.Logging.Factory.CreateLogger<AdminEndpoint>();
+        _log = options.Logging.CreateLogger(typeof(AdminEndpoint).FullName!);
         _gets["/metrics"] = new MetricsHandler(options.Metrics).HandleAsync;
         _gets["/healthz"] = context => PlainResponse.WriteAsync(context, "alive\n");
         _gets["/ready"] = new ReadinessHandler(options.Readiness, () => options.Drain.IsDraining).HandleAsync;
-        _gets["/log-level"] = context => PlainResponse.WriteAsync(context, LogLevels.NameOf(options.Logging.Level) + "\n");
-        _posts["/log-level"] = SetLogLevelAsync;
         _posts["/drain"] = DrainAsync;
+        if (options.Logging is LoggingSetup logging)
+        {
+            _gets["/log-level"] = context => PlainResponse.WriteAsync(context, LogLevels.NameOf(logging.Level) + "\n");
+            _posts["/log-level"] = context => SetLogLevelAsync(context, logging);
+        }
     }
 
     /// <summary>The bound port, after <see cref="StartAsync"/>.</summary>
@@ -137,7 +140,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
             : $"POST {path} is not allowed from {client}; see the proxy's --admin-allow-write-from";
     }
 
-    private async Task SetLogLevelAsync(HttpContext context)
+    private static async Task SetLogLevelAsync(HttpContext context, LoggingSetup logging)
     {
         var text = context.Request.Query["level"].ToString();
         if (text.Length == 0)
@@ -152,7 +155,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
             return;
         }
 
-        _options.Logging.Level = level;
+        logging.Level = level;
         await PlainResponse.WriteAsync(context, LogLevels.NameOf(level) + "\n");
     }
 

@@ -1,10 +1,10 @@
 using Konsul.Mesh.Net;
-using Konsul.Mesh.Telemetry.Logging;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Hosting.Lifecycle;
 
@@ -13,10 +13,10 @@ public static class BareHost
 {
     /// <summary>Set the listeners with <c>builder.WebHost.ConfigureKestrel</c>.</summary>
     /// <param name="port">The transport of its only listener; null for Kestrel's own sockets.</param>
-    public static WebApplicationBuilder CreateBuilder(LoggingSetup logging, InheritableListener? port = null)
+    public static WebApplicationBuilder CreateBuilder(ILoggerProvider logging, InheritableListener? port = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        logging.AddTo(builder.Logging);
+        builder.Logging.ClearProviders().SetMinimumLevel(LogLevel.Trace).AddProvider(logging);
         builder.WebHost.UseKestrelCore();
         builder.WebHost.ConfigureKestrel(kestrel =>
         {

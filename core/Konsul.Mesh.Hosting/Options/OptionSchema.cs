@@ -65,10 +65,10 @@ public sealed class OptionSchema(string program, string summary, string version)
     /// print.</exception>
     public OptionParseResult Parse(ProcessEnvironment environment) => new OptionParser(this, environment).Parse();
 
-    internal bool RequiresValue(OptionSpec option) => _valueRequired.Contains(option.Name);
-
-    internal IReadOnlyList<OptionSpec> OptionsOf(string verb) =>
+    public IReadOnlyList<OptionSpec> OptionsOf(string verb) =>
         [.. _options, .. _verbs.Where(v => v.Name == verb).SelectMany(v => v.Options)];
+
+    public bool RequiresValue(OptionSpec option) => _valueRequired.Contains(option.Name);
 
     private static void EnsureNew(OptionSpec option, IEnumerable<OptionSpec> known)
     {

@@ -52,7 +52,7 @@ public sealed class LoggingSetup : ILoggerProvider
     internal void Leave(LogSubscription subscription) => ImmutableInterlocked.Update(ref _subscriptions, static (list, one) => list.Remove(one), subscription);
 
     /// <summary>Makes a host log here and nowhere else.</summary>
-    public void AddTo(ILoggingBuilder builder)
+    private void AddTo(ILoggingBuilder builder)
     {
         builder.ClearProviders();
         builder.SetMinimumLevel(LogLevel.Trace);

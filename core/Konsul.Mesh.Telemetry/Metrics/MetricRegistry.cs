@@ -119,6 +119,10 @@ public sealed class MetricRegistry : IDisposable
             if (!_families.TryGetValue(key, out var family))
             {
                 _families[key] = family = create();
+                if (Options.Meter is { } meter)
+                {
+                    MeterPublisher.Publish(family, meter, Read);
+                }
             }
 
             return family is TFamily same && same.Descriptor.SameShape(descriptor)
@@ -137,6 +141,16 @@ public sealed class MetricRegistry : IDisposable
         }
 
         return GetOrAdd(descriptor.ExposedName, descriptor, () => create(descriptor));
+    }
+
+    private List<MetricReading> Read(MetricFamily family)
+    {
+        lock (_bridges)
+        {
+            family.Refresh();
+        }
+
+        return [.. family.Read()];
     }
 
     private void Refresh()

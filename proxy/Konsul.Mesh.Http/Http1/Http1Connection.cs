@@ -172,8 +172,13 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes, BlockPool p
         }
     }
 
-    private ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes) =>
-        stream is LoopStream loop ? loop.SendSomeAsync(bytes) : _socket!.RuntimeSocket!.SendAsync(bytes, SocketFlags.None);
+    /// <summary>Fails only if nothing was sent.</summary>
+    private ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes) => stream switch
+    {
+        LoopStream loop => loop.SendSomeAsync(bytes),
+        MemorySocket memory => memory.SendSomeAsync(bytes),
+        _ => _socket!.RuntimeSocket!.SendAsync(bytes, SocketFlags.None),
+    };
 
     private ResponseHead CreateHead()
     {

@@ -197,6 +197,15 @@ public sealed record ProxyEngineOptions
     /// <summary>Null for no tracing, the default.</summary>
     public TracingOptions? Tracing { get; init; }
 
+    /// <summary>Null, the default, for an app that listens on a socket.</summary>
+    public IHostedApp? HostedApp { get; init; }
+
+    /// <summary>
+    /// Whether connections share OpenSSL contexts, which makes handshakes cheaper. It relies on internals of the runtime, so it is only for
+    /// a program that ships its own. Default true.
+    /// </summary>
+    public bool SharesTlsContexts { get; init; } = true;
+
     public PeakEwmaOptions Balancing { get; init; } = new();
 
     /// <summary>The budgets that all kmux links share. They are derived from <see cref="Buffers"/>.</summary>

@@ -29,6 +29,9 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     /// <summary>Why the last connection attempt to a listed port failed; empty if it succeeded.</summary>
     public string LastError => _lastError;
 
+    /// <summary>Whether its requests come from the inbound pipeline, so that a hosted app may trust the caller that they name.</summary>
+    public bool IsForPeers { get; init; }
+
     /// <summary>For connections that are opened from now on.</summary>
     public TimeSpan ConnectTimeout { get; set; } = options.LocalConnectTimeout;
 
@@ -39,6 +42,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     /// <summary>Whether a request reaches the app over HTTP/2. Without a declared protocol, the app may be probed.</summary>
     public ValueTask<bool> UsesHttp2Async(InboundListener inbound, bool isGrpc, bool isFromHttp2, CancellationToken cancellation) =>
         isGrpc || inbound.Protocol is ServiceProtocol.Http2 or ServiceProtocol.Grpc ? new(true)
+        : options.HostedApp is not null ? new(isFromHttp2)
         : inbound.Protocol == ServiceProtocol.Auto && isFromHttp2 ? For(inbound).Http2Probe.IsSupportedAsync(cancellation)
         : new(false);
 
@@ -49,6 +53,12 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     /// <exception cref="DialException">The connection was refused or timed out.</exception>
     public async ValueTask<SocketStream> ConnectAsync(string address, int port, CancellationToken cancellation)
     {
+        if (options.HostedApp is { } hosted)
+        {
+            // Raw bytes could name any caller.
+            return ConnectInMemory(hosted, port, isHttp2: false, isFromPeers: false);
+        }
+
         EndPoint target = address.StartsWith('/') ? new UnixDomainSocketEndPoint(address)
             : IPAddress.TryParse(address, out var ip) ? new IPEndPoint(ip, port) : new DnsEndPoint(address, port);
         for (var attempt = 1; ; attempt++)
@@ -90,6 +100,21 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     }
 
     public void Dispose() => Array.ForEach(_pairs, pair => pair.Dispose());
+
+    private async ValueTask<Stream> ConnectForRequestsAsync(string address, int port, bool isHttp2, CancellationToken cancellation) =>
+        options.HostedApp is { } hosted
+            ? ConnectInMemory(hosted, port, isHttp2, IsForPeers)
+            : LoopAffinity.Stay(await ConnectAsync(address, port, cancellation));
+
+    private MemorySocket ConnectInMemory(IHostedApp hosted, int port, bool isHttp2, bool isFromPeers)
+    {
+        const string NotServing = "Cannot connect to the app: its HTTP server is not running";
+        var (own, appEnd) = MemorySocket.CreatePair(
+            new IPEndPoint(IPAddress.Loopback, 0), new IPEndPoint(IPAddress.Loopback, port), options.Buffers);
+        var isAccepted = hosted.TryAccept(appEnd, isHttp2, isFromPeers);
+        Report(port, isAccepted ? "" : NotServing);
+        return isAccepted ? own : throw new DialException(NotServing, new SocketException((int)SocketError.ConnectionRefused));
+    }
 
     private async ValueTask<SocketStream> ConnectEitherFamilyAsync(EndPoint target, CancellationToken cancellation)
     {
@@ -155,15 +180,18 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         public Pair(string address, int port, AppPool pool, ProxyEngineOptions options, TimeProvider time)
         {
             (Address, Port) = (address, port);
-            Http1Pool = new Http1ConnectionPool(options.ToPoolOptions(), DialAsync, time);
+            Http1Pool = new Http1ConnectionPool(options.ToPoolOptions(), DialHttp1Async, time);
             Http11 = new AppClient(Http1Pool);
             var idle = options.LocalIdleTimeout;
-            Http2Pool = new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialAsync, time) { IdleTimeout = idle };
+            Http2Pool = new Http2ConnectionPool(options.ToPoolOptions(), options.EventLoops, DialHttp2Async, time) { IdleTimeout = idle };
             Http2 = new AppClient(Http2Pool);
             Http2Probe = new Http2Probe(Http2Pool, time);
 
-            async ValueTask<Stream> DialAsync(CancellationToken cancellation) =>
-                LoopAffinity.Stay(await pool.ConnectAsync(address, port, cancellation));
+            ValueTask<Stream> DialHttp1Async(CancellationToken cancellation) =>
+                pool.ConnectForRequestsAsync(address, port, isHttp2: false, cancellation);
+
+            ValueTask<Stream> DialHttp2Async(CancellationToken cancellation) =>
+                pool.ConnectForRequestsAsync(address, port, isHttp2: true, cancellation);
         }
 
         public string Address { get; }

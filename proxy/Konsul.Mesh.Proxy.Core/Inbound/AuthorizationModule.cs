@@ -28,7 +28,7 @@ internal sealed class AuthorizationModule : IDisposable
     {
         var time = context.Time;
         _relays = relays;
-        _localAuthorizers = new AppPool(context.Options with { MaxLocalConnections = int.MaxValue }, sockets, time);
+        _localAuthorizers = new AppPool(context.Options with { MaxLocalConnections = int.MaxValue, HostedApp = null }, sockets, time);
         Intentions = new ConnectionAuthorizer(identity, time);
 
         var sender = new CheckSender(route, LocalAuthorizerOf, new RetryingSender(identity, time), time);

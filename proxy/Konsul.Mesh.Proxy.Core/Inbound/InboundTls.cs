@@ -117,7 +117,7 @@ internal sealed class InboundTls(
         SslServerAuthenticationOptions Rules(PeerCredentials own, ServiceProtocol protocol, bool isCounted)
         {
             var rules = TlsRules.Server(own, Protocols(protocol, isCounted), validator.Validate);
-            context = SharedTlsContext.Lease(rules, _warn);
+            context = options.SharesTlsContexts ? SharedTlsContext.Lease(rules, _warn) : null;
             return rules;
         }
     }

@@ -19,7 +19,7 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 internal sealed class ListenerState
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(50);
-    private readonly Socket _socket;
+    private readonly Socket? _socket;
     private readonly TimeProvider _time;
     private readonly int _maxConnections;
     private readonly int _maxCanceledRequests;
@@ -45,8 +45,9 @@ internal sealed class ListenerState
     private readonly LinkLimiter _links;
 
     /// <summary>Takes a listening socket. Clients wait in its backlog until <see cref="Start"/>.</summary>
+    /// <param name="socket">Null for a listener that gets all its connections from <see cref="TryAcceptInMemory"/>.</param>
     public ListenerState(
-        Socket socket, ListenerModel model, ProxyEngineOptions options, SocketTransport sockets,
+        Socket? socket, ListenerModel model, ProxyEngineOptions options, SocketTransport sockets,
         PendingConnections pending, MemoryLimiter memory, ConnectionShares shares, BoundMetrics bounds, TimeProvider time, ILogger log)
     {
         _socket = socket;
@@ -64,8 +65,11 @@ internal sealed class ListenerState
         Gate = new MemoryGate(options.Buffers, shares, bounds, time);
         _log = log;
         _model = model;
-        Address = (IPEndPoint)socket.LocalEndPoint!;
-        SocketTuning.ApplyToListener(socket);
+        Address = (IPEndPoint?)socket?.LocalEndPoint ?? new IPEndPoint(IPAddress.Loopback, 0);
+        if (socket is not null)
+        {
+            SocketTuning.ApplyToListener(socket);
+        }
     }
 
     public IPEndPoint Address { get; }
@@ -104,6 +108,25 @@ internal sealed class ListenerState
         {
             Accepting = AcceptAsync();
         }
+    }
+
+    /// <summary>Serves a new connection from the app in this process.</summary>
+    /// <returns>The app's end; null when the listener has stopped or is at its connection limit.</returns>
+    public MemorySocket? TryAcceptInMemory(IConnectionHandler handler, object state)
+    {
+        if (_stopped || !TryEnter(hasBuffers: true))
+        {
+            return null;
+        }
+
+        var (client, appEnd) = MemorySocket.CreatePair(Address, Address, _buffers);
+        client.State = state;
+        var arrival = _arrivals.Add();
+
+        // Leaves the caller's execution context behind, because the connection outlives its first request.
+        ThreadPool.UnsafeQueueUserWorkItem(
+            own => _ = ServeAsync(handler, own, arrival, ConnectionShares.Untracked, hasInherited: true), client, preferLocal: false);
+        return appEnd;
     }
 
     /// <summary>Serves a multiplexed link without counting it against the connection limit.</summary>
@@ -159,14 +182,14 @@ internal sealed class ListenerState
     public Socket Share()
     {
         _isShared = true;
-        return _socket;
+        return _socket!;
     }
 
     /// <summary>Marks the socket as no longer shared.</summary>
     public void Unshare() => _isShared = false;
 
     /// <summary>Lets another socket of this process bind the same port, as a wildcard address and a specific one overlap.</summary>
-    public void ReusePort(bool isOn) => TcpOptions.ReusePort(_socket, isOn);
+    public void ReusePort(bool isOn) => TcpOptions.ReusePort(_socket!, isOn);
 
     /// <summary>Stops a listener that the configuration no longer has.</summary>
     /// <param name="successor">The same listener on another address, whose model then applies to the open connections.</param>
@@ -195,7 +218,7 @@ internal sealed class ListenerState
         }
 
         _acceptor?.Dispose();
-        _socket.Dispose();
+        _socket?.Dispose();
         _endAccepting?.Invoke();
     }
 
@@ -203,7 +226,7 @@ internal sealed class ListenerState
     {
         // Not disposed: Stop may cancel it after this loop has ended.
         var accepting = new CancellationTokenSource();
-        using var acceptor = _acceptor = _sockets.AcceptFrom(_socket);
+        using var acceptor = _acceptor = _sockets.AcceptFrom(_socket!);
         _endAccepting = accepting.Cancel;
         var descriptors = new DescriptorGuard();
         while (!_stopped)

@@ -31,6 +31,7 @@ internal sealed class ClusterModule : IDisposable
         _meshGateways = new GatewayMonitor(MeshGatewaysInUse, context.Time, context.Random, context.Log);
         Dialer = new MeshDialer(sockets, context.Options.PeerAckTimeout, context.Time, new TlsOrigination(files), _meshGateways)
         {
+            SharesTlsContexts = context.Options.SharesTlsContexts,
             Network = context.Options.Network,
             IsOwnListener = address => PeeringGuard.IsOwnListener(address, model.Listeners),
             Warn = warning => context.Log.LogWarning("{Warning}", warning),

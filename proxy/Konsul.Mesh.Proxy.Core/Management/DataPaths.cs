@@ -46,7 +46,7 @@ internal sealed class DataPaths : IDisposable
         var external = parts.Authorization.External;
         var hosts = parts.Clusters.DestinationHosts;
         var drain = new DrainState(options.Buffers);
-        App = new AppPool(options, parts.Sockets, time);
+        App = new AppPool(options, parts.Sockets, time) { IsForPeers = true };
         _exposedApps = new AppPool(options, parts.Sockets, time);
 
         // Requests. The inbound pipeline of a terminating gateway and the ingress pipeline both end in the outbound one.
@@ -73,6 +73,7 @@ internal sealed class DataPaths : IDisposable
             time, hosts);
         _outbound = new OutboundHandler(
             Http, outbound, ingress, tcp, parts.Egress.Router, parts.Relays, options, metrics.Bounds, time, log);
+        InProcess = new InProcessDialer(CreateListener(socket: null, ListenerModel.Removed), _outbound, host => model.Current.Route(host));
         _ingress = new IngressHandler(_outbound, identity, options, time);
         _sniPassthrough = new SniPassthroughHandler(tcp, parts.Relays, options.HandshakeTimeout, time, log);
     }
@@ -83,6 +84,8 @@ internal sealed class DataPaths : IDisposable
     /// <summary>Serves the HTTP connections of all listeners.</summary>
     public KestrelHost Http { get; }
 
+    public InProcessDialer InProcess { get; }
+
     public InboundTls InboundTls { get; }
 
     public ServiceProvider YarpServices { get; }
@@ -92,7 +95,7 @@ internal sealed class DataPaths : IDisposable
 
     public Task StartAsync(CancellationToken cancellation) => Http.StartAsync(_dispatcher, cancellation);
 
-    public ListenerState CreateListener(Socket socket, ListenerModel model)
+    public ListenerState CreateListener(Socket? socket, ListenerModel model)
     {
         var (options, metrics, time, _, log) = _parts.Context;
         var memory = _parts.Memory.Limiter;

@@ -76,7 +76,7 @@ internal sealed class SnapshotApplier(EngineParts parts, DataPaths paths, Listen
             return (null, routeRefusal);
         }
 
-        return (new SnapshotPlan(next, clusters, routes, wanted, [.. gatewayPorts.Select(port => port.Model)]), null);
+        return (new SnapshotPlan(next, clusters, routes, wanted, [.. gatewayPorts.Select(port => port.Model)], capture), null);
     }
 
     /// <returns>Null outside of pods.</returns>
@@ -125,6 +125,7 @@ internal sealed class SnapshotApplier(EngineParts parts, DataPaths paths, Listen
             listener.Model = model;
         }
 
+        paths.InProcess.Publish(next, plan.Capture);
         parts.Model.Current = new EngineModel(next, plan.Clusters, bound.ByKey);
         foreach (var (listener, model) in bound.Models)
         {
@@ -159,7 +160,8 @@ internal sealed class SnapshotApplier(EngineParts parts, DataPaths paths, Listen
         ImmutableDictionary<string, RoutedCluster> Clusters,
         Dictionary<string, RouteTableModel>? Routes,
         ListenerPlan Listeners,
-        IReadOnlyList<ListenerModel> GatewayPorts);
+        IReadOnlyList<ListenerModel> GatewayPorts,
+        CaptureModel? Capture);
 
     /// <param name="Models">Each listener with the model that it gets on publication.</param>
     private sealed record BoundListeners(

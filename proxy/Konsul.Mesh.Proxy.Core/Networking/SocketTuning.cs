@@ -17,7 +17,7 @@ internal static class SocketTuning
 
     public static void Apply(SocketStream connection)
     {
-        if (connection.RemoteEndPoint is not IPEndPoint peer)
+        if (connection is MemorySocket || connection.RemoteEndPoint is not IPEndPoint peer)
         {
             return;
         }

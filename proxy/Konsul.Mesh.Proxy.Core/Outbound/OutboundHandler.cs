@@ -53,7 +53,8 @@ internal sealed class OutboundHandler(
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         var model = listener.Model;
-        var destination = model.Capture is null ? null : options.Network.OriginalDestinationOf(client);
+        var inProcess = InProcessTarget.Of(client);
+        var destination = inProcess is not null ? inProcess.Address : CapturedDestinationOf(model, client);
 
         // The source address of a connection to a local address is that address. Traffic within a pod needs no intention.
         var isOwnPod = destination is not null && model.Capture!.IsPod
@@ -71,6 +72,11 @@ internal sealed class OutboundHandler(
         }
 
         var cluster = destination is null ? model.Cluster : isOwnPod ? null : model.Capture!.FindForConnection(destination);
+        if (inProcess?.Host is { } host)
+        {
+            cluster = outbound.Find(host);
+        }
+
         if (destination is not null && cluster is null)
         {
             pending.Dispose();
@@ -90,6 +96,12 @@ internal sealed class OutboundHandler(
         if (declared == ServiceProtocol.Auto && cluster is not null)
         {
             declared = cluster.Model.Config.Protocol;
+        }
+
+        // Detection would take a client that is slow to send its first request for TCP.
+        if (declared == ServiceProtocol.Auto && inProcess is not null)
+        {
+            declared = inProcess.IsHttp ? ServiceProtocol.Http : ServiceProtocol.Tcp;
         }
 
         var protocol = await ProtocolOfAsync(declared, LoopAffinity.Stay(client));
@@ -127,6 +139,9 @@ internal sealed class OutboundHandler(
     public Task ServeAsync(
         ListenerState listener, SocketStream client, Stream stream, DetectedProtocol protocol, PendingConnections.Entry pending) =>
         ServeAsync(listener, client, stream, protocol, listener.Model.Cluster, destination: null, pending);
+
+    private IPEndPoint? CapturedDestinationOf(ListenerModel model, SocketStream client) =>
+        model.Capture is null ? null : options.Network.OriginalDestinationOf(client);
 
     private Task ServeAsync(
         ListenerState listener, SocketStream client, Stream stream, DetectedProtocol protocol, RoutedCluster? cluster,
@@ -223,6 +238,7 @@ internal sealed class OutboundHandler(
         {
             Pending = pending,
             Destination = destination,
+            InProcess = InProcessTarget.Of(client),
             IsEgress = isEgress,
             ServerName = stream is SslStream tls ? HostSpelling.ToAscii(tls.TargetHostName) : null,
         };

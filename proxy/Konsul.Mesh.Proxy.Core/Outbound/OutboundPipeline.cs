@@ -30,8 +30,11 @@ internal sealed class OutboundPipeline(
         return new(request.Connection.IsEgress ? EgressRequests.FindDestination(request)
             : request.Connection.Destination is { } address
             ? listener.Capture?.Find(address)
-            : listener.Cluster ?? byHost(HostName.Of(request.Header("Host"))));
+            : listener.Cluster ?? byHost(HostOf(request)));
     }
+
+    /// <param name="host">Normalized.</param>
+    public RoutedCluster? Find(string host) => byHost(host);
 
     /// <summary>Whether the destination may be a service that is not loaded yet.</summary>
     public static bool MayNeedLoading(ProxyRequest request) =>
@@ -40,7 +43,7 @@ internal sealed class OutboundPipeline(
     public static ValueTask<bool> LoadAsync(ProxyRequest request) =>
         request.Connection.Listener.Model.Capture?.Loader is not { } loader ? default
         : request.Connection.Destination is { } destination ? loader.LoadAsync(destination.Address)
-        : loader.LoadAsync(HostName.Of(request.Header("Host")));
+        : loader.LoadAsync(HostOf(request));
 
     /// <summary>The routes of a service that is not loaded may need the general path.</summary>
     public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
@@ -53,6 +56,12 @@ internal sealed class OutboundPipeline(
     /// <param name="filter">Null sends the request as it is.</param>
     public PooledTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter)
     {
+        if (request.Connection.InProcess is not null && request.Header(InProcessDialer.RepeatHeader).Count > 0)
+        {
+            request.IsRepeat = true;
+            request.EditHeaders().Remove(InProcessDialer.RepeatHeader);
+        }
+
         if (request.Destination.Cluster is not { } cluster)
         {
             return new(Unroutable(request));
@@ -155,6 +164,9 @@ internal sealed class OutboundPipeline(
         await filter(plan, () => sender.SendAsync(request, plan.Policy));
         return null;
     }
+
+    /// <summary>The app in this process reaches the host that it dialed, even if it overrides the Host header.</summary>
+    private static string HostOf(ProxyRequest request) => request.Connection.InProcess?.Host ?? HostName.Of(request.Header("Host"));
 
     private static RequestPlan Split(RuleModel rule, ConnectionAffinity? affinity) =>
         (affinity is null ? null : rule.Find(affinity.IsPinnedTo)) ?? rule.Next();

@@ -46,6 +46,9 @@ internal sealed class ConnectionState
     /// <summary>Where a captured connection was meant to go; null on all others.</summary>
     public IPEndPoint? Destination { get; init; }
 
+    /// <summary>Null unless the client is the app in this process.</summary>
+    public InProcessTarget? InProcess { get; init; }
+
     /// <summary>Null on outbound connections: the local app has no identity but its address.</summary>
     public SpiffeId? Peer { get; init; }
 

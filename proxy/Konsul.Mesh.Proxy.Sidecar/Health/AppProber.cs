@@ -1,15 +1,20 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Sidecar.Options;
+using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Health;
 
 /// <summary>Runs a probe against the app as the kubelet would, on a new connection each time.</summary>
-internal static class AppProber
+/// <param name="hosted">Null to connect over sockets.</param>
+internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
 {
     private const int MaxRedirects = 10;
     private const int Serving = 1;
@@ -20,9 +25,11 @@ internal static class AppProber
         Marshallers.Create(request => request.ToByteArray(), StringValue.Parser.ParseFrom),
         Marshallers.Create(response => response.ToByteArray(), Int32Value.Parser.ParseFrom));
 
+    public static AppProber OverSockets { get; } = new(hosted: null, buffers: null);
+
     /// <param name="userAgent">The kubelet's, by which apps recognize probes.</param>
     /// <returns>Null on success, else the reason. It never includes the app's response, since anyone may ask.</returns>
-    public static async Task<string?> RunAsync(ProbeOptions probe, string userAgent, TimeProvider time, CancellationToken cancellation)
+    public async Task<string?> RunAsync(ProbeOptions probe, string userAgent, TimeProvider time, CancellationToken cancellation)
     {
         using var deadline = new CancellationTokenSource(probe.Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
@@ -45,16 +52,22 @@ internal static class AppProber
         }
     }
 
-    private static async Task<string?> ConnectAsync(ProbeOptions probe, CancellationToken cancellation)
+    private async Task<string?> ConnectAsync(ProbeOptions probe, CancellationToken cancellation)
     {
+        if (hosted is not null)
+        {
+            using var connection = ConnectInMemory(probe);
+            return null;
+        }
+
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(probe.Target.IdnHost, probe.Target.Port, cancellation);
         return null;
     }
 
-    private static async Task<string?> CheckAsync(ProbeOptions probe, CancellationToken cancellation)
+    private async Task<string?> CheckAsync(ProbeOptions probe, CancellationToken cancellation)
     {
-        var options = new GrpcChannelOptions { HttpHandler = NewHandler(), DisposeHttpClient = true };
+        var options = new GrpcChannelOptions { HttpHandler = NewHandler(probe), DisposeHttpClient = true };
         using var channel = GrpcChannel.ForAddress(probe.Target, options);
         using var call = channel.CreateCallInvoker().AsyncUnaryCall(
             HealthCheck, null, new CallOptions(cancellationToken: cancellation), new StringValue { Value = probe.Service });
@@ -62,9 +75,9 @@ internal static class AppProber
     }
 
     /// <summary>200 to 399 is a success. Redirects are followed on the same host; one to another host is a success.</summary>
-    private static async Task<string?> GetAsync(ProbeOptions probe, string userAgent, CancellationToken cancellation)
+    private async Task<string?> GetAsync(ProbeOptions probe, string userAgent, CancellationToken cancellation)
     {
-        using var client = new HttpMessageInvoker(NewHandler());
+        using var client = new HttpMessageInvoker(NewHandler(probe));
         var target = probe.Target;
         for (var requests = 0; requests < MaxRedirects; requests++)
         {
@@ -92,9 +105,20 @@ internal static class AppProber
         return $"stopped after {MaxRedirects} redirects";
     }
 
-    /// <summary>Like the kubelet, it does not verify the app's certificate.</summary>
-    private static SocketsHttpHandler NewHandler() => new()
+    /// <exception cref="SocketException">The app is not serving.</exception>
+    private MemorySocket ConnectInMemory(ProbeOptions probe)
     {
+        var (own, appEnd) = MemorySocket.CreatePair(
+            new IPEndPoint(IPAddress.Loopback, 0), new IPEndPoint(IPAddress.Loopback, probe.Target.Port), buffers!);
+        return hosted!.TryAccept(appEnd, isHttp2: probe.Kind == ProbeOptions.Grpc, isFromPeers: false)
+            ? own
+            : throw new SocketException((int)SocketError.ConnectionRefused);
+    }
+
+    /// <summary>Like the kubelet, it does not verify the app's certificate. An app serves HTTPS only on a socket of its own.</summary>
+    private SocketsHttpHandler NewHandler(ProbeOptions probe) => new()
+    {
+        ConnectCallback = hosted is null || probe.Target.Scheme == "https" ? null : (_, _) => new(ConnectInMemory(probe)),
         AllowAutoRedirect = false,
         UseCookies = false,
         UseProxy = false,

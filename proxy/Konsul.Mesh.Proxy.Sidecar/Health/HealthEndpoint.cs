@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Net;
@@ -15,7 +14,8 @@ namespace Konsul.Mesh.Proxy.Sidecar.Health;
 
 /// <summary>--health-addr: probes and metrics for the kubelet and Prometheus, without the rest of the admin API.</summary>
 /// <param name="serving">Completes when the proxy can first take traffic.</param>
-internal sealed class HealthEndpoint(ProgramContext context, SidecarOptions options, RequestDelegate liveness, Task serving)
+/// <param name="host">Supplies the metrics, the readiness, the drain and the logging.</param>
+internal sealed class HealthEndpoint(AdminOptions host, SidecarOptions options, RequestDelegate liveness, Task serving, TimeProvider time)
     : IAsyncDisposable
 {
     private const string AppHealth = "/app-health/";
@@ -23,10 +23,12 @@ internal sealed class HealthEndpoint(ProgramContext context, SidecarOptions opti
     /// <summary>How long <c>/ready?wait</c> holds a request while the proxy starts.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    private readonly ReadinessHandler _readiness = new(context.Readiness, () => context.Drain.IsDraining);
-    private readonly MetricsHandler _metrics = new(context.Metrics);
-    private readonly ILogger _log = context.Logging.Factory.CreateLogger(LogCategories.HealthEndpoint);
+    private readonly ReadinessHandler _readiness = new(host.Readiness, () => host.Drain.IsDraining);
+    private readonly MetricsHandler _metrics = new(host.Metrics);
+    private readonly ILogger _log = host.Logging.CreateLogger(LogCategories.HealthEndpoint);
     private WebApplication? _app;
+
+    public AppProber Prober { get; init; } = AppProber.OverSockets;
 
     /// <exception cref="StartupException">Cannot listen (69).</exception>
     public async Task StartAsync(InheritableListener port)
@@ -37,7 +39,7 @@ internal sealed class HealthEndpoint(ProgramContext context, SidecarOptions opti
         if (endPoint.Address.Equals(IPAddress.Any))
             endPoint.Address = DualStack.Bindable(IPAddress.IPv6Any);
         var connections = new ConnectionEvictor(maxConnections: 128);
-        var builder = BareHost.CreateBuilder(context.Logging, port);
+        var builder = BareHost.CreateBuilder(host.Logging, port);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxRequestBodySize = 0;
@@ -82,14 +84,14 @@ internal sealed class HealthEndpoint(ProgramContext context, SidecarOptions opti
     private async Task ReadyAsync(HttpContext http)
     {
         if (http.Request.Query.ContainsKey("wait"))
-            await serving.WaitAsync(MaxWait, context.Time, http.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await serving.WaitAsync(MaxWait, time, http.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _readiness.HandleAsync(http);
     }
 
     private async Task ProbeAsync(HttpContext http, string name)
     {
         var userAgent = http.Request.Headers.UserAgent.ToString();
-        var failure = await AppProber.RunAsync(options.AppProbes[name], userAgent, context.Time, http.RequestAborted);
+        var failure = await Prober.RunAsync(options.AppProbes[name], userAgent, time, http.RequestAborted);
 
         // A lifecycle hook's name ends in /TOKEN, which is a secret.
         if (failure is not null)

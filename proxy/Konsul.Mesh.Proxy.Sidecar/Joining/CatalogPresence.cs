@@ -19,7 +19,7 @@ internal sealed class CatalogPresence(
     public Task Registered => _registered.Task;
 
     /// <summary>Sets the node's proxy ID, and creates the state's registration if the member has its own. It needs no server.</summary>
-    public async Task PrepareAsync(IDataPlane plane, bool hasPredecessor, CancellationToken cancellation)
+    public async Task PrepareAsync(IDataPlane plane, MemberHooks hooks, CancellationToken cancellation)
     {
         if (options.Service is not { } service)
         {
@@ -33,7 +33,7 @@ internal sealed class CatalogPresence(
 
         // Until this process serves, the one before it takes the traffic. A proxyless app serves without it.
         var proxyless = plane.CreateProbe(service, address);
-        var isServedByAnother = hasPredecessor || proxyless is not null;
+        var isServedByAnother = hooks.HasPredecessor || proxyless is not null;
         var port = plane.Inbound?.Port ?? service.Gateway?.Listen.Port ?? 0;
         state.Registration = new SelfRegistration(service, id, address, port, servers.Api, time, log)
         {
@@ -47,6 +47,10 @@ internal sealed class CatalogPresence(
         if (proxyless is not null)
         {
             state.Registration.Probe = proxyless.CheckAsync;
+        }
+        else if (hooks.AppProblem is { } appProblem)
+        {
+            state.Registration.Probe = (_, _, _) => Task.FromResult(appProblem());
         }
     }
 

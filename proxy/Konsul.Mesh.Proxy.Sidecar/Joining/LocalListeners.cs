@@ -53,6 +53,9 @@ internal sealed class LocalListeners
         _listener = Listener(Name, endPoint.Address, endPoint.Port);
     }
 
+    /// <summary>Whether traffic is redirected to this proxy in transparent mode. An app in the same process connects in memory.</summary>
+    public bool Captures { get; init; } = true;
+
     /// <summary>Reuses the array for equal input, to preserve reference equality. An upstream on the same port takes precedence.</summary>
     public ProxySnapshot AddTo(ProxySnapshot snapshot)
     {
@@ -61,7 +64,7 @@ internal sealed class LocalListeners
         {
             var own = new List<OutboundListener>();
             Add(own, snapshot, _listener);
-            if (capture is not null)
+            if (capture is not null && Captures)
             {
                 Add(own, snapshot, Listener("capture", IPAddress.Loopback, capture.Port));
                 Add(own, snapshot, _hasIpv6 ? Listener("capture-ipv6", IPAddress.IPv6Loopback, capture.Port) : null);

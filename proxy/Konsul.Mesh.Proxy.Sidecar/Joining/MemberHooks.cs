@@ -15,6 +15,12 @@ internal sealed record MemberHooks
     /// <summary>Whether a successor has taken over. Leaving then does not log out.</summary>
     public Func<bool> IsReplaced { get; init; } = () => false;
 
+    /// <summary>Why the app is unhealthy, or null, for a host that knows. It wakes the registration when that changes.</summary>
+    public Func<string?>? AppProblem { get; init; }
+
+    /// <summary>Runs while leaving, once callers have turned away. The app can still call others until it completes.</summary>
+    public Func<Task> BeforeDrain { get; init; } = () => Task.CompletedTask;
+
     /// <summary>The host's own settings that have no effect, which the servers are told.</summary>
     public Func<IEnumerable<SettingError>> FindSettingErrors { get; init; } = () => [];
 

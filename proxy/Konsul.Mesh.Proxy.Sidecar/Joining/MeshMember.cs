@@ -117,7 +117,7 @@ internal sealed class MeshMember : IDisposable
     /// <summary>Runs the background loops until they are stopped. Each waits by itself for the steps before it.</summary>
     private async Task JoinAsync(IDataPlane plane, MemberHooks hooks, TrafficReporter reporter)
     {
-        await _presence.PrepareAsync(plane, hooks.HasPredecessor, Stopping);
+        await _presence.PrepareAsync(plane, hooks, Stopping);
         var renewing = RenewAsync();
         var discovery = CreateDiscovery(plane, hooks);
         Servers.Api.Discovery = discovery;
@@ -242,6 +242,7 @@ internal sealed class MeshMember : IDisposable
             await Task.Delay(pause, _time, forced).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        await hooks.BeforeDrain();
         var login = hooks.IsReplaced() ? null : Servers.Login;
         var draining = plane.DrainAsync(TimeLeft(TimeSpan.Zero), forced);
 

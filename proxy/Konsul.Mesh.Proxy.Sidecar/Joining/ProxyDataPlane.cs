@@ -19,6 +19,9 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
     private readonly SidecarOptions _options;
     private readonly ILogger _log;
 
+    /// <summary>Null unless the app is in this process.</summary>
+    private readonly HostedInbound? _hosted;
+
     /// <summary>Null until it has started.</summary>
     private LocalListeners? _local;
 
@@ -29,6 +32,7 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
         _options = member.Options;
         _log = loggers.CreateLogger(LogCategories.Sidecar);
         Engine = new ProxyEngine(_options.Engine, member.Identity, loggers, metrics, time, outside: member.LinkedIdentities);
+        _hosted = _options.Limits.HostedApp is null ? null : new HostedInbound();
         Reports = new EngineReports(Engine);
     }
 
@@ -37,6 +41,9 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
     public IPEndPoint? Inbound { get; private set; }
 
     public IReportSource Reports { get; }
+
+    /// <summary>Called with each snapshot before any traffic can meet it. The engine may still reject it.</summary>
+    public Action<ProxySnapshot>? OnApplying { get; init; }
 
     /// <summary>Called with each snapshot that the engine accepts before the member leaves.</summary>
     public Action<ProxySnapshot>? OnAccepted { get; init; }
@@ -48,7 +55,7 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
         await Engine.StartAsync(_member.Stopping);
         var outbound = _options.OutboundAddress;
         var isInherited = outbound is { } address && Engine.Handover.Inherits(LocalListeners.Name, address.ToEndPoint());
-        _local = new LocalListeners(outbound, _options.OutboundRequired, _log, isInherited);
+        _local = new LocalListeners(outbound, _options.OutboundRequired, _log, isInherited) { Captures = _hosted is null };
         Inbound = ReserveInbound() ?? Engine.Handover.InheritedInbound;
     }
 
@@ -57,6 +64,8 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
     public async Task<string?> ApplyAsync(ProxySnapshot snapshot)
     {
         var local = _local ?? throw new InvalidOperationException("The data plane has not started.");
+        snapshot = _hosted?.Adapt(snapshot) ?? snapshot;
+        OnApplying?.Invoke(snapshot);
         if (_member.Stopping.IsCancellationRequested)
         {
             // Services are loaded until the drain ends.
@@ -82,7 +91,7 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
         return refusal;
     }
 
-    public IEnumerable<SettingError> FindSettingErrors() => Engine.FindSettingErrors();
+    public IEnumerable<SettingError> FindSettingErrors() => [.. Engine.FindSettingErrors(), .. _hosted?.Errors ?? []];
 
     public ProxylessProbe? CreateProbe(ServiceOptions service, string address) => null;
 

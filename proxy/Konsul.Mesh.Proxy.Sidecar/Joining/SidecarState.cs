@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Sidecar.Gateways;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
 using Konsul.Mesh.Proxy.Sidecar.Reporting;
 using Konsul.Mesh.Wire.Streaming;
+using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Joining;
 
@@ -48,6 +49,10 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
         : null;
 
     public DiscoveryState Discovery => _discovery?.State ?? DiscoveryState.Initial;
+
+    public Task WriteLivenessAsync(HttpContext http) => LivenessFailure is { } reason
+        ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
+        : PlainResponse.WriteAsync(http, "alive\n");
 
     /// <summary>Takes the instance out of its callers' load balancing, for good. Listeners stay open.</summary>
     public void Withdraw()

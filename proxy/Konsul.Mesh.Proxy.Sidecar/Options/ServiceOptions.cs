@@ -27,4 +27,7 @@ internal sealed record ServiceOptions(
 
     /// <summary>The app speaks mTLS itself. Its port is 0 if it only calls others.</summary>
     public bool IsProxyless { get; init; }
+
+    /// <summary>The app runs the engine in its own process. It has no port of its own, so <see cref="Port"/> is only nominal.</summary>
+    public bool IsInProcess { get; init; }
 }

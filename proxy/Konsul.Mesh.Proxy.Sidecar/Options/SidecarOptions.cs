@@ -197,6 +197,14 @@ internal sealed record SidecarOptions
         };
     }
 
+    /// <summary>The same for an app that runs the engine in its own process, and so needs no outbound port unless it asks.</summary>
+    public SidecarOptions InProcess(IHostedApp app) => this with
+    {
+        Service = Service is null ? null : Service with { IsInProcess = true },
+        OutboundAddress = OutboundRequired ? OutboundAddress : null,
+        Limits = Limits with { HostedApp = app, SharesTlsContexts = false },
+    };
+
     private static SidecarOptions Common(OptionValues values) => new()
     {
         Servers = [.. values.List("server").Select(text => HostPort.TryParse(text, out var address) ? address : default)],

@@ -116,6 +116,17 @@ internal static class RegistrationBody
             agent["Proxy"]!["Mode"] = "transparent";
         }
 
+        if (service.IsInProcess)
+        {
+            var proxy = app["Connect"]!["SidecarService"]!;
+            app["Port"] = 0;
+            app["Check"]!["Name"] = "App passes its health checks";
+            proxy["Meta"] = new JsonObject { [InProcessProxy.MetaKey] = InProcessProxy.AspNetCore };
+
+            // As above.
+            proxy["Proxy"]!["Mode"] = "transparent";
+        }
+
         return app;
     }
 

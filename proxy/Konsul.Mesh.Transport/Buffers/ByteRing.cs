@@ -78,6 +78,24 @@ public sealed class ByteRing : BufferHolder
         return total;
     }
 
+    /// <summary>Copies the first bytes without taking them.</summary>
+    /// <returns>How many were copied.</returns>
+    public int Peek(Span<byte> destination)
+    {
+        var total = Math.Min(Count, destination.Length);
+        var start = _start;
+        destination = destination[..total];
+        for (var block = _head; !destination.IsEmpty; block = block.Next)
+        {
+            var count = Math.Min(destination.Length, block!.Bytes.Length - start);
+            block.Bytes.AsSpan(start, count).CopyTo(destination);
+            destination = destination[count..];
+            start = 0;
+        }
+
+        return total;
+    }
+
     public void Clear()
     {
         while (_head is not null)

@@ -53,7 +53,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
         _waitsWithoutBlock = waitsWithoutBlock;
         _pool = pool;
         _unread = new ReadChain(pool);
-        _lazy = waitsWithoutBlock && stream is LoopStream or MuxStream or TlsStream ? pool.RentLazily() : null;
+        _lazy = waitsWithoutBlock && stream is LoopStream or MuxStream or TlsStream or MemorySocket ? pool.RentLazily() : null;
         _ended = ended;
         _onReceived = OnReceived;
     }

@@ -76,7 +76,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
             onLoop.StaysOnLoop = true;
         }
 
-        var waitsWithoutBlock = onLoop is not null || socket is null;
+        var waitsWithoutBlock = socket is LoopStream or MemorySocket or null;
         _input = new PrefetchPipeReader(input ?? stream, waitsWithoutBlock, Pool, OnInputEnded)
         {
             Movable = shared || input is not null ? null : onLoop,
@@ -145,6 +145,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     public void BeginTunnel() => _isTunnel = true;
 
     public void EndRequest() => _input.HalfClose?.EndRequest();
+
+    /// <summary>Cancels <see cref="ConnectionClosed"/> now, for a transport that learns of the end before its bytes have been read.</summary>
+    public void SignalClosed() => OnEnded(null);
 
     public override void Abort(ConnectionAbortedException abortReason) => Abort();
 

@@ -32,6 +32,8 @@ internal sealed class MeshDialer(
     /// <summary>A peered mesh chooses its gateways' addresses, and could otherwise make the proxy call itself without end.</summary>
     public Func<IPEndPoint, bool> IsOwnListener { get; init; } = _ => false;
 
+    public bool SharesTlsContexts { get; init; } = true;
+
     /// <summary>Logs that TLS contexts cannot be shared.</summary>
     public Action<string>? Warn { get; init; }
 
@@ -128,7 +130,7 @@ internal sealed class MeshDialer(
             }
 
             var rules = TlsRules.Client(credentials, target.Sni, Offer(protocol, preferred), validator.Validate);
-            using var context = SharedTlsContext.Lease(rules, Warn);
+            using var context = SharesTlsContexts ? SharedTlsContext.Lease(rules, Warn) : null;
             await tls.AuthenticateAsClientAsync(rules, either.Token);
 
             // Envoy and Consul's built-in proxy select no protocol for a TCP service.

@@ -34,6 +34,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     public bool IsOverdue { get; set; }
 
+    /// <summary>Whether the client says that this is its own retry of a request. The proxy's retries would multiply with those.</summary>
+    public bool IsRepeat { get; set; }
+
     /// <summary>The timestamp at which the request arrived.</summary>
     public long Started { get; private set; }
 
@@ -229,6 +232,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         (Started, Lane, Flag, PeerFlag) = (services.Time.GetTimestamp(), Lane.Reject, ResponseFlag.None, ResponseFlag.None);
         (Cluster, Tokens, BytesRelayed, TrailingGrpcStatus) = (null, null, null, null);
         (_hasResponse, IsOverdue) = (false, false);
+        IsRepeat = false;
         connection.Requests.Enter(this);
         connection.Pending.Dispose();
     }

@@ -87,7 +87,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
     }
 
     /// <summary>Only the first attempt of a safe request without a body may be hedged.</summary>
-    private bool MayHedge => _tried.Count == 1 && Idempotency == Idempotency.Safe && request.BodyLength == 0;
+    private bool MayHedge => _tried.Count == 1 && Idempotency == Idempotency.Safe && request.BodyLength == 0 && !request.IsRepeat;
 
     /// <returns>The hedge's endpoint, now marked as tried; null if there is none or the retry budget is exhausted.</returns>
     public EndpointState? TryHedge()
@@ -176,7 +176,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         var retries = nothingDone ? Math.Max(own, Rules.MaxRetries ?? 0) : Rules.MaxRetries ?? own;
         ReleaseRetry();
         var isExtra = _tried.Count > retries;
-        if ((isExtra && !nothingDone) || !Rules.Allow(outcome, Idempotency) || !request.CanReplay)
+        if (((isExtra || request.IsRepeat) && !nothingDone) || !Rules.Allow(outcome, Idempotency) || !request.CanReplay)
         {
             return false;
         }

@@ -1,0 +1,34 @@
+using System.Text.RegularExpressions;
+
+namespace Konsul.Mesh.AspNetCore.Configuration;
+
+/// <summary>Converts the names of the sidecar's options to configuration keys, and knows those that a library cannot have.</summary>
+internal static partial class SettingNames
+{
+    /// <summary><c>token-file</c> becomes <c>TokenFile</c>.</summary>
+    public static string KeyOf(string option) => string.Concat(option.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
+
+    public static string PathOf(string option) => $"Konsul:Mesh:{KeyOf(option)}";
+
+    /// <summary>Rewrites a message about the sidecar's flags in terms of configuration keys.</summary>
+    public static string Translate(string message) => Flag().Replace(message, match => PathOf(match.Groups[1].Value));
+
+    /// <returns>Null if the option applies to the library.</returns>
+    public static string? WhyNotApplicable(string option) => option switch
+    {
+        "config" or "redis-from-env" => "the app's own configuration sources take its place",
+        "log-level" or "log-format" => "the mesh logs through the app's ILogger, under the category Konsul",
+        "service-port" or "app-probe-host" => "calls reach the app in memory",
+        "check-http" => "the app's own health checks are used",
+        "agent-addr" => "the library has no agent API",
+        "hot-restart" or "ports-file" or "max-memory-mib" or "pin-event-loops" => "it concerns the whole process, which is the app's",
+        "spiffe-socket" or "file-mode" => "the library has no Workload API",
+        "max-early-resets" or "max-useless-frames" => "it is for ingress gateways",
+        _ when option.StartsWith("secrets-", StringComparison.Ordinal) => "the library writes no secret files",
+        _ when option.StartsWith("trace-", StringComparison.Ordinal) => "the app's own tracing covers its calls",
+        _ => null,
+    };
+
+    [GeneratedRegex(@"(?:\boptions? )?(?<![\w""-])--([a-z]+(?:-[a-z]+)*)")]
+    private static partial Regex Flag();
+}
