@@ -137,6 +137,9 @@ bench-sidecar: ## benchmark sidecars: added latency, faults, many endpoints and 
 bench-proxyless: ## benchmark proxyless gRPC against direct mTLS and a sidecar pair
 	@eng/bench.sh proxyless
 
+bench-library: ## benchmark the .NET library against direct mTLS, a sidecar pair and an HAProxy pair
+	@eng/bench.sh library
+
 bench-rollout: ## benchmark how long a bad guarded change stays in effect
 	@eng/bench.sh rollout
 

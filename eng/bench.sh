@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds what is measured, installs missing peers (Debian, as root), runs the benchmark.
-# bench.sh [pairs|figures|all|cluster|control|restore|sidecar|proxyless|rollout|wan]
+# bench.sh [pairs|figures|all|cluster|control|restore|sidecar|proxyless|library|rollout|wan]
 #   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder COUNT=folder (bench/README.md)
 #   figures: CHANGES=10; all: pairs and figures
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="comparison failover followers transfer state"
@@ -9,6 +9,7 @@
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
 #   wan: ROUNDS=3 PARTS="gateways failover replication trust peering"
 #   proxyless: ROUNDS=15 DURATION=1 WARMUP=4 PARTS="python node"
+#   library: ROUNDS=9 DURATION=1 WARMUP=20 PARTS="http grpc"
 #   rollout: ROUNDS=5 WARMUP=30 PARTS="broken leader errors"
 #   restore: KEYS=1000000 VALUE_BYTES=1000 BEFORE=folder (another build, run alternately with this one)
 #   KONSUL_BIN=folder   measures programs built elsewhere instead of building dist/bin
@@ -25,6 +26,7 @@ ulimit -n "$(ulimit -Hn)"
 [ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux [h2load]=nghttp2-client)
 [ "${1:-}" = sidecar ] && package=([haproxy]=haproxy [nginx]=nginx-light [openssl]=openssl [curl]=curl [wrk]=wrk [redis-server]=redis-server [redis-cli]=redis-tools)
 [ "${1:-}" = proxyless ] && package=([node]=nodejs [npm]=npm [openssl]=openssl)
+[ "${1:-}" = library ] && package=([haproxy]=haproxy [openssl]=openssl)
 [ "${1:-}" = wan ] && package=([nginx]=nginx-light [ip]=iproute2 [nft]=nftables)
 [[ "${1:-}" =~ ^(restore|rollout)$ ]] && package=()
 missing=()
@@ -57,10 +59,11 @@ if [[ "${1:-pairs}" =~ ^(pairs|all)$ && "${PAIRS:-traefik}" == *traefik* && "${L
   conda_tool traefik traefik traefik=3 || echo "could not install traefik"
 fi
 
-if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* ]] || [[ "${1:-}" =~ ^(figures|cluster|control|restore|sidecar|proxyless|rollout|wan)$ ]]; }; then
+if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* ]] || [[ "${1:-}" =~ ^(figures|cluster|control|restore|sidecar|proxyless|library|rollout|wan)$ ]]; }; then
   eng/dist.sh
 fi
 eng/dotnet.sh build bench/Konsul.Mesh.Bench -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
+[ "${1:-}" != library ] || eng/dotnet.sh build bench/Konsul.Mesh.Bench.App -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
 # The simulator holds the heaps of 10,000 sidecars. OpenSSL's own defaults choose the key exchange, as in the images.
 if [ "${1:-}" = control ]; then
   printf -v DOTNET_GCgen0size %x $(((2 << 30) / $(getconf _NPROCESSORS_ONLN)))

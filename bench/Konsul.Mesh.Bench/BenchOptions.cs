@@ -92,6 +92,8 @@ public sealed record BenchOptions
 
     public bool RunProxyless { get; init; }
 
+    public bool RunLibrary { get; init; }
+
     public bool RunRollout { get; init; }
 
     /// <summary>The selected server or sidecar parts; empty for all.</summary>
@@ -123,9 +125,10 @@ public sealed record BenchOptions
     {
         var what = arguments.Count == 0 ? "pairs" : arguments[0];
         if (arguments.Count > 1 || what is not
-            ("all" or "pairs" or "figures" or "cluster" or "control" or "restore" or "sidecar" or "proxyless" or "rollout" or "wan"))
+            ("all" or "pairs" or "figures" or "cluster" or "control" or "restore" or "sidecar" or "proxyless" or "rollout" or "wan"
+                or "library"))
         {
-            throw new BenchException("usage: bench [all|pairs|figures|cluster|control|restore|sidecar|proxyless|rollout|wan]", 64);
+            throw new BenchException("usage: bench [all|pairs|figures|cluster|control|restore|sidecar|proxyless|rollout|wan|library]", 64);
         }
 
         // Pairs are compared in many short rounds, because a ratio is only as good as its two samples are close in time.
@@ -133,6 +136,7 @@ public sealed record BenchOptions
         {
             "all" or "pairs" => new BenchOptions { Rounds = 5, Duration = TimeSpan.FromSeconds(2), Warmup = TimeSpan.FromSeconds(1) },
             "proxyless" => new BenchOptions { Rounds = 15, Duration = TimeSpan.FromSeconds(1), Warmup = TimeSpan.FromSeconds(4) },
+            "library" => new BenchOptions { Rounds = 9, Duration = TimeSpan.FromSeconds(1), Warmup = TimeSpan.FromSeconds(20) },
             "rollout" => new BenchOptions { Rounds = 5, Warmup = TimeSpan.FromSeconds(30) },
             _ => new BenchOptions(),
         };
@@ -187,6 +191,7 @@ public sealed record BenchOptions
             RunControl = what == "control",
             RunSidecar = what == "sidecar",
             RunProxyless = what == "proxyless",
+            RunLibrary = what == "library",
             RunRollout = what == "rollout",
             RunWan = what == "wan",
             NamedParts = environment("PARTS")?.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) ?? [],

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Konsul.Mesh.Bench;
 using Konsul.Mesh.Bench.Cluster;
 using Konsul.Mesh.Bench.Control;
+using Konsul.Mesh.Bench.Library;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Proxyless;
@@ -74,6 +75,8 @@ try
             new PartRunner("Sidecar benchmarks", SidecarParts.All, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunProxyless: true } =>
             new PartRunner("Proxyless benchmarks", ProxylessFigures.Parts, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
+        { RunLibrary: true } =>
+            new PartRunner("Library benchmarks", LibraryFigures.Parts, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunRollout: true } =>
             new PartRunner("Rollout benchmarks", RolloutFigures.Parts, options, TimeProvider.System, Console.Out).RunAsync(stop.Token),
         { RunWan: true } =>

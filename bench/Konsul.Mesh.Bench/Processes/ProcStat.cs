@@ -19,9 +19,14 @@ internal static partial class ProcStat
             : 0);
 
     /// <summary>RssAnon, in bytes: memory that belongs to the process alone and cannot be dropped.</summary>
-    public static long PrivateBytes(int pid) => Tree(pid).Sum(p =>
+    public static long PrivateBytes(int pid) => StatusBytes(pid, "RssAnon:");
+
+    /// <summary>RssShmem, in bytes. The JIT keeps its code there, although no other process shares it.</summary>
+    public static long CompiledCodeBytes(int pid) => StatusBytes(pid, "RssShmem:");
+
+    private static long StatusBytes(int pid, string field) => Tree(pid).Sum(p =>
     {
-        var line = ReadLines($"/proc/{p}/status").FirstOrDefault(l => l.StartsWith("RssAnon:", StringComparison.Ordinal));
+        var line = ReadLines($"/proc/{p}/status").FirstOrDefault(l => l.StartsWith(field, StringComparison.Ordinal));
         return line is null ? 0 : long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[^2], CultureInfo.InvariantCulture) * 1024;
     });
 
