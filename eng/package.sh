@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make package: writes dist/konsul-mesh-VERSION-OS-ARCH.tar.gz, dist/Konsul.Mesh.Client.VERSION.nupkg and dist/SHA256SUMS.
+# make package: writes dist/konsul-mesh-VERSION-OS-ARCH.tar.gz, the NuGet packages dist/*.nupkg and dist/SHA256SUMS.
 # Unlike make release, it needs no container tools. NO_BUILD=1 packs dist/bin as it is.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -12,11 +12,11 @@ for folder in dist/bin dist/notices; do
   [ -d $folder ] || { echo "package: $folder is missing; run make dist" >&2; exit 1; }
 done
 
-rm -f dist/konsul-mesh-*.tar.gz dist/Konsul.Mesh.Client.*.nupkg dist/SHA256SUMS
+rm -f dist/konsul-mesh-*.tar.gz dist/Konsul.Mesh.*.nupkg dist/SHA256SUMS
 os=$(uname -s | tr '[:upper:]' '[:lower:]')
 write_tarball dist "$os-$(oci_arch "${ARCH:-$host_arch}")" dist
 write_nuget_packages dist
 cd dist
-files=(konsul-mesh-*.tar.gz Konsul.Mesh.Client.*.nupkg)
+files=(konsul-mesh-*.tar.gz Konsul.Mesh.*.nupkg)
 checksums "${files[@]}" >SHA256SUMS
-echo "Wrote dist/${files[0]}, dist/${files[1]} and dist/SHA256SUMS"
+printf 'Wrote dist/%s\n' "${files[@]}" SHA256SUMS

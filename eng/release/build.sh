@@ -2,7 +2,7 @@
 # make release: writes every file of a release to dist/release; docs/guides/install.md lists them. It publishes nothing.
 #   ARCH="amd64 arm64"     the architectures (default: both)
 #   REGISTRY=konsul-mesh   where the images will be published. The archives, the chart and the Compose file name it
-#   SOURCE_URL             the repository's address, for the images' labels and the NuGet package
+#   SOURCE_URL             the repository's address, for the images' labels and the NuGet packages
 #   BASES, AOT             see eng/images/build.sh
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -59,11 +59,12 @@ for arch in $ARCH; do
   write_tarball "$work/$arch" "linux-$arch" "$out"
 done
 
+write_nuget_packages "$out"
+describe_library "$work/$licenses" "$out"
 cp NOTICE "$work/$licenses/"
 tar -C "$work" --owner 0 --group 0 --numeric-owner -czf "$out/$licenses.tar.gz" "$licenses"
 stage_deployments "$work/stage"
 helm package "$work/stage/deploy/k8s/chart" --destination "$out" >/dev/null
-write_nuget_packages "$out"
 (cd "$out" && files=(*) && checksums "${files[@]}" >SHA256SUMS)
 
 rm -rf dist/release

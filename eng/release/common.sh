@@ -35,8 +35,21 @@ write_tarball() {
 
 # OUTPUT: its own artifacts folder keeps this apart from builds and tests that run at the same time.
 write_nuget_packages() {
-  eng/dotnet.sh pack client/Konsul.Mesh.Client -v q -nologo --artifacts-path artifacts/pack -p:RunAnalyzers=false \
-    ${SOURCE_URL:+"-p:RepositoryUrl=$SOURCE_URL"} -o "$1"
+  local project
+  for project in Client AspNetCore; do
+    eng/dotnet.sh pack client/Konsul.Mesh.$project -v q -nologo --artifacts-path artifacts/pack -p:RunAnalyzers=false \
+      ${SOURCE_URL:+"-p:RepositoryUrl=$SOURCE_URL"} -o "$1"
+  done
+}
+
+# LICENSES OUTPUT: after write_nuget_packages, writes the SBOM of Konsul.Mesh.AspNetCore and the licenses of what it brings into an app.
+describe_library() {
+  local name=Konsul.Mesh.AspNetCore packages
+  packages=$(dotnet msbuild client/$name -getProperty:NuGetPackageRoot -p:ArtifactsPath="$PWD/artifacts/pack")
+  eng/dotnet.sh run --file eng/notices/Notices.cs -- "$1" "$packages" artifacts/pack/bin/$name/release/$name.deps.json
+  SYFT_CHECK_FOR_APP_UPDATE=false syft scan -q "dir:$1/$name" --source-name $name --source-version "$version" \
+    -o "spdx-json=$2/$name.$version.spdx.json"
+  rm "$1/$name/$name.deps.json"
 }
 
 # FILE...
