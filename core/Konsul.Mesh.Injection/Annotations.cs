@@ -30,11 +30,17 @@ public static class Annotations
     /// <summary>Comma-separated [NAMESPACE/]SERVICE:LOCAL_PORT[:DATACENTER].</summary>
     public const string Upstreams = "konsul.io/upstreams";
 
-    /// <summary>"true" or "false": whether traffic is captured. The injector sets it unless the pod is proxyless.</summary>
+    /// <summary>"true" or "false": whether traffic is captured. The injector sets it if the pod gets a sidecar.</summary>
     public const string TransparentProxy = "konsul.io/transparent-proxy";
 
     /// <summary>"true" or "false": whether the pod gets the xDS agent for gRPC instead of the sidecar.</summary>
     public const string Proxyless = "konsul.io/proxyless";
+
+    /// <summary>"true" or "false": whether the app runs the mesh itself, with the .NET library, and the pod gets no sidecar.</summary>
+    public const string Library = "konsul.io/library";
+
+    /// <summary>The container that uses the library. A pod with several must name it; the injector sets it for the others.</summary>
+    public const string LibraryContainer = "konsul.io/library-container";
 
     /// <summary>"true" or "false": whether the app containers get the SPIFFE Workload API.</summary>
     public const string SpiffeSocket = "konsul.io/spiffe-socket";

@@ -3,11 +3,13 @@ using System.Text.Json.Nodes;
 
 namespace Konsul.Mesh.Injection;
 
-/// <summary>Adds the sidecar to a pod or pod template. Fields that it does not know are left as they are.</summary>
+/// <summary>
+/// Adds the sidecar to a pod or pod template, or the settings of the .NET library. Fields that it does not know are left as they are.
+/// </summary>
 public static class PodInjector
 {
     public static bool IsInjected(JsonObject pod) =>
-        pod.Annotation(Annotations.Status) == SidecarDefaults.Injected && PodSpec.Sidecar(pod) is not null;
+        pod.Annotation(Annotations.Status) == SidecarDefaults.Injected && (PodSpec.Sidecar(pod) ?? LibraryContainer.Find(pod)) is not null;
 
     /// <summary>
     /// Modifies <paramref name="pod"/>, which <see cref="InjectionPolicy"/> must not skip. A pod that is already injected keeps its
@@ -29,30 +31,39 @@ public static class PodInjector
         var settings = PodSettings.Read(pod, context, config, warnings);
         if (IsInjected(pod))
         {
-            CheckSidecar(pod, settings);
+            CheckUnchanged(pod, settings);
         }
         else
         {
             // A copy of an injected pod may have lost its init containers, as with kubectl debug.
             RemoveSidecar(pod);
-            AddContainers(pod, settings, SidecarResources.For(pod, context, config), config);
+            CheckReservedNames(pod);
+
+            // This goes by the app's own ports and probes, so it precedes the library's.
             AddPreStopSleep(pod, settings.PreStopSeconds, hasService: context.Services.Count > 0);
+            if (settings.Library is null)
+                AddContainers(pod, settings, SidecarResources.For(pod, context, config), config);
+            else
+                LibraryContainer.Add(pod, settings, config, warnings);
             AddMetadata(pod, settings, config);
         }
 
         settings.Workload.Mount(pod, warnings);
         if (settings.Redirect is { } rules)
             ProbeRewriter.Apply(pod, PodSpec.Sidecar(pod)!, rules.OpenInboundPorts);
+        if (settings.Library is { } library)
+            LibraryContainer.RewriteProbes(pod, library, warnings);
         return warnings;
     }
 
-    /// <summary>Removes the containers and volumes of an earlier injection, so that the next one applies current settings.</summary>
+    /// <summary>Removes what an earlier injection added, so that the next one applies current settings.</summary>
     public static void RemoveSidecar(JsonObject pod)
     {
         if (pod.Annotation(Annotations.Status) != SidecarDefaults.Injected)
             return;
         if (PodSpec.Sidecar(pod) is { } sidecar)
             ProbeRewriter.Undo(pod, sidecar);
+        LibraryContainer.Remove(pod);
         (pod.At("spec", "initContainers") as JsonArray)?.RemoveAll(PodSpec.IsMeshContainer);
         (pod.At("spec", "volumes") as JsonArray)?.RemoveAll(SidecarContainers.IsOwnVolume);
         SecretVolume.Unmount(pod);
@@ -60,8 +71,17 @@ public static class PodInjector
     }
 
     /// <summary>The catalog follows the annotations, so a sidecar that was made for others would never become ready.</summary>
-    private static void CheckSidecar(JsonObject pod, PodSettings settings)
+    private static void CheckUnchanged(JsonObject pod, PodSettings settings)
     {
+        var container = PodSpec.Sidecar(pod) is null ? LibraryContainer.Find(pod) : null;
+        Check(Annotations.Library, container is null == settings.Library is null);
+        if (settings.Library is { } library)
+        {
+            Check(Annotations.LibraryContainer, container.TextAt("name") == library.Container);
+            Check(Annotations.ServiceName, LibraryVariables.ServiceName(container) == settings.ServiceName);
+            return;
+        }
+
         var (arguments, workload) = (PodSpec.SidecarArguments(pod), WorkloadVolume.OfSidecar(pod));
         var secrets = arguments.Where(argument => argument.StartsWith(SecretVolume.ArgumentPrefix, StringComparison.Ordinal));
         Check(Annotations.ServiceName, arguments.Contains(SidecarContainers.ServiceArgument(settings)));
@@ -79,13 +99,22 @@ public static class PodInjector
         }
     }
 
+    private static void CheckReservedNames(JsonObject pod)
+    {
+        if (PodSpec.HasContainer(pod, SidecarDefaults.InitContainerName))
+            throw new InjectionException($"the container name {SidecarDefaults.InitContainerName} is reserved for the mesh");
+        if (pod.ObjectsAt("spec", "volumes").FirstOrDefault(SidecarContainers.IsOwnVolume).TextAt("name") is { } taken)
+            throw new InjectionException($"the volume name {taken} is reserved for the mesh");
+        if (LibraryContainer.Find(pod) is { } container)
+        {
+            throw new InjectionException(
+                $"container {container.TextAt("name")} sets {LibraryVariables.Pod}, which is reserved for the injector");
+        }
+    }
+
     private static void AddContainers(JsonObject pod, PodSettings settings, JsonObject resources, InjectorConfig config)
     {
         var spec = pod.EnsureObject("spec");
-        if (PodSpec.HasContainer(pod, SidecarDefaults.InitContainerName))
-            throw new InjectionException($"the container name {SidecarDefaults.InitContainerName} is reserved for the mesh");
-        if (spec.ObjectsAt("volumes").FirstOrDefault(SidecarContainers.IsOwnVolume).TextAt("name") is { } taken)
-            throw new InjectionException($"the volume name {taken} is reserved for the mesh");
 
         // First, so that the app's own init containers can use the network.
         var initContainers = spec.EnsureArray("initContainers");
@@ -122,7 +151,9 @@ public static class PodInjector
         var annotations = metadata.EnsureObject("annotations");
         annotations[Annotations.Status] = SidecarDefaults.Injected;
         annotations[Annotations.ServiceName] = settings.ServiceName;
-        if (!settings.IsProxyless)
+        if (settings.Library is { } library)
+            annotations[Annotations.LibraryContainer] = library.Container;
+        else if (!settings.IsProxyless)
             annotations[Annotations.TransparentProxy] = settings.Redirect is null ? "false" : "true";
         if (settings.Redirect is not null)
             annotations.TryAdd(Annotations.UnlistedPorts, "true");

@@ -6,12 +6,13 @@ using Konsul.Mesh.Model.Text;
 namespace Konsul.Mesh.Injection;
 
 /// <summary>The validated annotations of a pod, with the defaults of its namespace and the injector.</summary>
-/// <param name="Redirect">Null when the pod is proxyless or uses explicit upstreams only.</param>
+/// <param name="Redirect">Null when the pod has no sidecar or uses explicit upstreams only.</param>
 internal sealed record PodSettings(
     string ServiceName, RedirectRules? Redirect, string LogLevel, int PreStopSeconds, SecretVolume? Secrets, WorkloadVolume Workload)
 {
     private static readonly int[] ControlPorts = [SidecarDefaults.AdminPort, SidecarDefaults.HealthPort, SidecarDefaults.AgentPort];
     private static readonly int[] SidecarPorts = [SidecarDefaults.InboundPort, SidecarDefaults.OutboundPort, .. ControlPorts];
+    private static readonly int[] LibraryPorts = [SidecarDefaults.InboundPort, SidecarDefaults.HealthPort];
 
     private static readonly string[] CaptureAnnotations =
     [
@@ -25,11 +26,15 @@ internal sealed record PodSettings(
         Annotations.ServiceName, Annotations.ServicePort, Annotations.ServiceTags, Annotations.Upstreams, Annotations.TransparentProxy,
         Annotations.MutualTlsMode, Annotations.PreStopSeconds, Annotations.ProxyLogLevel, Annotations.ProxyCpuRequest,
         Annotations.ProxyCpuLimit, Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit, Annotations.Secrets,
-        Annotations.HookToken, Annotations.Proxyless, Annotations.SpiffeSocket, .. SecretVolume.Settings,
+        Annotations.HookToken, Annotations.Proxyless, Annotations.SpiffeSocket, Annotations.Library, Annotations.LibraryContainer,
+        .. SecretVolume.Settings,
     ];
 
     /// <summary>The sidecar's user ID.</summary>
     public required int User { get; init; }
+
+    /// <summary>Null unless the app runs the mesh itself.</summary>
+    public required LibrarySettings? Library { get; init; }
 
     public bool IsProxyless => Workload.HasXds;
 
@@ -39,7 +44,11 @@ internal sealed record PodSettings(
         warnings.AddRange(keys.Where(key => key.StartsWith("konsul.io/", StringComparison.Ordinal)).Except(KnownAnnotations)
             .Select(key => $"unknown annotation {DisplayText.Of(key)} is ignored"));
         var workload = WorkloadVolume.Read(pod);
-        CheckPorts(pod, workload.HasXds ? ControlPorts : SidecarPorts);
+        var library = LibrarySettings.Read(pod, warnings);
+        if (library is null)
+            CheckPorts(pod, workload.HasXds ? ControlPorts : SidecarPorts, "the sidecar");
+        else
+            CheckPorts(pod, LibraryPorts, "the library");
         if (pod.Annotation(Annotations.MutualTlsMode) is { } mode)
             InjectorConfig.OneOf(Annotations.MutualTlsMode, mode, ["strict", "permissive"]);
         if (pod.Annotation(Annotations.UnlistedPorts) is { } unlisted && AnnotationValues.Switch(unlisted) is null)
@@ -49,10 +58,8 @@ internal sealed record PodSettings(
         RedirectRules? redirect = null;
         if (workload.HasXds)
             CheckProxyless(pod, warnings);
-        else if (IsTransparent(pod, context, config, warnings))
-            redirect = Rules(pod, context, user);
-        else
-            warnings.AddRange(CaptureAnnotations.Intersect(keys).Select(key => $"{key} has no effect without transparent proxy"));
+        else if (library is null)
+            redirect = ReadRedirect(pod, context, config, user, warnings);
         return new PodSettings(
             ServiceIdentity.Choose(pod, context),
             redirect,
@@ -66,7 +73,18 @@ internal sealed record PodSettings(
             workload)
         {
             User = user,
+            Library = library,
         };
+    }
+
+    private static RedirectRules? ReadRedirect(
+        JsonObject pod, InjectionContext context, InjectorConfig config, int sidecarUser, List<string> warnings)
+    {
+        if (IsTransparent(pod, context, config, warnings))
+            return Rules(pod, context, sidecarUser);
+        var inert = CaptureAnnotations.Where(key => pod.Annotation(key) is not null);
+        warnings.AddRange(inert.Select(key => $"{key} has no effect without transparent proxy"));
+        return null;
     }
 
     /// <summary>Refuses the annotations without which the app would fail or be exposed, and warns of the other inert ones.</summary>
@@ -77,7 +95,7 @@ internal sealed record PodSettings(
         if (AnnotationValues.Switch(pod.Annotation(Annotations.UnlistedPorts)) == false)
             throw new InjectionException($"{Annotations.UnlistedPorts}: a proxyless pod cannot close ports; use a NetworkPolicy");
         foreach (var port in AnnotationValues.List(pod.Annotation(Annotations.ExcludeInboundPorts)))
-            _ = AppPort(pod, Annotations.ExcludeInboundPorts, port);
+            _ = PodSpec.AppPort(pod, Annotations.ExcludeInboundPorts, port);
 
         var inert = CaptureAnnotations.Append(Annotations.HookToken)
             .Where(key => key != Annotations.ExcludeInboundPorts && pod.Annotation(key) is not null).ToList();
@@ -107,7 +125,7 @@ internal sealed record PodSettings(
         return new RedirectRules((uint)sidecarUser, SidecarDefaults.InboundPort, SidecarDefaults.OutboundPort)
         {
             OpenInboundPorts =
-                [SidecarDefaults.HealthPort, .. Each(Annotations.ExcludeInboundPorts, (key, item) => AppPort(pod, key, item))],
+                [SidecarDefaults.HealthPort, .. Each(Annotations.ExcludeInboundPorts, (key, item) => PodSpec.AppPort(pod, key, item))],
             OpenOutboundPorts = Each(Annotations.ExcludeOutboundPorts, (key, item) =>
                 AnnotationValues.Port(item) ?? throw AnnotationValues.Invalid(key, item, "must be a port between 1 and 65535")),
             OpenNetworks = Each(Annotations.ExcludeOutboundCidrs, (key, item) =>
@@ -121,17 +139,20 @@ internal sealed record PodSettings(
     }
 
     /// <summary>The containers of a pod share one network namespace, so each port can have one listener.</summary>
-    private static void CheckPorts(JsonObject pod, int[] sidecarPorts)
+    /// <param name="member">What listens on <paramref name="meshPorts"/>.</param>
+    private static void CheckPorts(JsonObject pod, int[] meshPorts, string member)
     {
-        var owners = sidecarPorts.ToDictionary(port => (long)port, _ => "the sidecar");
+        var owners = meshPorts.ToDictionary(port => (long)port, _ => member);
+        var library = LibraryContainer.Find(pod);
         foreach (var container in PodSpec.AppContainers(pod))
         {
-            foreach (var port in PodSpec.TcpPorts(container).Select(p => p.NumberAt("containerPort")).OfType<long>())
+            var appPorts = PodSpec.TcpPorts(container).Where(port => container != library || !LibraryContainer.IsOwnPort(port));
+            foreach (var port in appPorts.Select(p => p.NumberAt("containerPort")).OfType<long>())
                 AddAppPort(port, $"container {container.TextAt("name")}");
         }
 
         if (pod.Annotation(Annotations.ServicePort) is { } servicePort)
-            AddAppPort(AppPort(pod, Annotations.ServicePort, servicePort), Annotations.ServicePort);
+            AddAppPort(PodSpec.AppPort(pod, Annotations.ServicePort, servicePort), Annotations.ServicePort);
         var upstreams = UpstreamAnnotation.Parse(pod.Annotation(Annotations.Upstreams), Names.DefaultNamespace);
         foreach (var port in upstreams.Select(upstream => upstream.LocalBindPort))
         {
@@ -139,14 +160,11 @@ internal sealed record PodSettings(
                 throw new InjectionException($"{Annotations.Upstreams}: local port {port} is already used by {owner}");
         }
 
-        void AddAppPort(long port, string owner) => owners[port] = sidecarPorts.Any(reserved => reserved == port)
+        void AddAppPort(long port, string owner) => owners[port] = meshPorts.Any(reserved => reserved == port)
             ? throw new InjectionException(
-                $"{owner} uses port {port}, but the sidecar listens on {string.Join(", ", sidecarPorts.Order())}")
+                $"{owner} uses port {port}, but {member} listens on {string.Join(", ", meshPorts.Order())}")
             : owner;
     }
-
-    private static int AppPort(JsonObject pod, string key, string text) => PodSpec.ResolvePort(text, PodSpec.AppContainers(pod))
-        ?? throw AnnotationValues.Invalid(key, text, "must be a port between 1 and 65535, or the name of a container's TCP port");
 
     private static uint? Unsigned(string text) =>
         uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var n) ? n : null;

@@ -23,8 +23,10 @@ internal static class PodSpec
         (Sidecar(pod).At("args") as JsonArray ?? []).Select(argument => argument.TextAt()).OfType<string>();
 
     /// <summary>Describes an app's mount at or below a path. No mount point can be created inside a read-only volume.</summary>
-    public static string? MountWithin(JsonObject pod, string path, string except) => (
-        from container in AppContainers(pod)
+    public static string? MountWithin(JsonObject pod, string path, string except) => MountWithin(AppContainers(pod), path, except);
+
+    public static string? MountWithin(IEnumerable<JsonObject> containers, string path, string except) => (
+        from container in containers
         from mount in container.ObjectsAt("volumeMounts")
         where mount.TextAt("name") != except && $"{mount.TextAt("mountPath")}/".StartsWith(path + "/", StringComparison.Ordinal)
         select $"volume {mount.TextAt("name")} of container {container.TextAt("name")}").FirstOrDefault();
@@ -37,6 +39,10 @@ internal static class PodSpec
         ? null
         : AnnotationValues.Port(port)
             ?? AnnotationValues.Port(containers.SelectMany(TcpPorts).FirstOrDefault(p => p.TextAt("name") == port).TextAt("containerPort"));
+
+    /// <summary>The port that the annotation <paramref name="key"/> gives by number or name.</summary>
+    public static int AppPort(JsonObject pod, string key, string text) => ResolvePort(text, AppContainers(pod))
+        ?? throw AnnotationValues.Invalid(key, text, "must be a port between 1 and 65535, or the name of a container's TCP port");
 
     /// <summary>Kubernetes' default applies to templates, which the API server has not defaulted yet.</summary>
     public static long GracePeriodSeconds(JsonObject pod) => pod.NumberAt("spec", "terminationGracePeriodSeconds") ?? 30;

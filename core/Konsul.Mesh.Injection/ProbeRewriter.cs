@@ -16,41 +16,47 @@ internal static class ProbeRewriter
     /// <summary>The kubelet puts no timeout of its own on an HTTP hook.</summary>
     private const int HookTimeoutSeconds = 3600;
 
-    /// <summary>Handlers that were rewritten before are skipped, because the health port is among the excluded ports.</summary>
+    /// <summary>Rewrites the handlers of all app containers, and passes the originals to the sidecar.</summary>
     public static void Apply(JsonObject pod, JsonObject sidecar, IReadOnlyList<int> excludedPorts)
     {
         var previous = ProbesArgument(sidecar);
-        var probes = ParseProbes(previous);
+        var probes = ParseArgument(previous);
+        if (!Rewrite(pod, PodSpec.AppContainers(pod), probes, excludedPorts))
+            return;
+        var arguments = sidecar.EnsureArray("args");
+        if (previous is null)
+            arguments.Add((JsonNode)"--app-probe-host=$(POD_IP)");
+        else
+            arguments.Remove(previous);
+        arguments.Add((JsonNode)(ProbesFlag + Format(probes)));
+    }
+
+    /// <summary>Handlers that were rewritten before are skipped, because the health port is among the excluded ports.</summary>
+    /// <param name="probes">The original handlers by name. Those that this call rewrites are added.</param>
+    /// <returns>Whether it rewrote any.</returns>
+    public static bool Rewrite(JsonObject pod, IEnumerable<JsonObject> containers, JsonObject probes, IReadOnlyList<int> excludedPorts)
+    {
         var added = new List<(string Name, JsonObject Handler)>();
-        foreach (var container in PodSpec.AppContainers(pod))
+        foreach (var container in containers)
         {
             foreach (var (kind, handler, timeoutSeconds) in Handlers(container))
             {
                 // A template from an earlier release has hooks without a token.
                 if (IsHook(kind) && EntryName(handler) is { } name && name == $"{container.TextAt("name")}.{kind}")
                 {
-                    Restore(handler, probes);
+                    RestoreHandler(handler, probes);
                     probes.Remove(name);
                 }
 
-                Rewrite(container, kind, handler, timeoutSeconds);
+                RewriteHandler(container, kind, handler, timeoutSeconds);
             }
         }
 
-        if (added.Count == 0)
-            return;
-        var arguments = sidecar.EnsureArray("args");
         foreach (var (name, handler) in added)
             probes[name] = handler;
-        if (previous is null)
-            arguments.Add((JsonNode)"--app-probe-host=$(POD_IP)");
-        else
-            arguments.Remove(previous);
+        return added.Count > 0;
 
-        // The kubelet expands $(NAME) and $$ in arguments.
-        arguments.Add((JsonNode)(ProbesFlag + probes.ToJsonString().Replace("$", "\\u0024", StringComparison.Ordinal)));
-
-        void Rewrite(JsonObject container, string kind, JsonNode? node, long timeoutSeconds)
+        void RewriteHandler(JsonObject container, string kind, JsonNode? node, long timeoutSeconds)
         {
             if (node is not JsonObject handler || handler.FirstOrDefault(IsNetworkAction) is not { Value: JsonObject action, Key: var type }
                 || action.TextAt("host") is { Length: > 0 })
@@ -72,15 +78,35 @@ internal static class ProbeRewriter
         }
     }
 
+    /// <summary>Undoes <see cref="Apply"/>.</summary>
+    public static void Undo(JsonObject pod, JsonObject sidecar) =>
+        Restore(PodSpec.AppContainers(pod), ParseArgument(ProbesArgument(sidecar)));
+
     /// <summary>Puts the original handlers back, with named ports as numbers.</summary>
-    public static void Undo(JsonObject pod, JsonObject sidecar)
+    public static void Restore(IEnumerable<JsonObject> containers, JsonObject probes)
     {
-        var probes = ParseProbes(ProbesArgument(sidecar));
-        foreach (var (_, handler, _) in PodSpec.AppContainers(pod).SelectMany(Handlers))
-            Restore(handler, probes);
+        foreach (var (_, handler, _) in containers.SelectMany(Handlers))
+            RestoreHandler(handler, probes);
     }
 
-    private static void Restore(JsonNode? node, JsonObject probes)
+    /// <summary>Hides each $ from the kubelet, which expands $(NAME) and $$ in arguments and variables.</summary>
+    public static string Format(JsonObject probes) => probes.ToJsonString().Replace("$", "\\u0024", StringComparison.Ordinal);
+
+    /// <param name="json">From <see cref="Format"/>; null for no handlers.</param>
+    /// <param name="source">Where the text is in the pod, for the error message.</param>
+    public static JsonObject Parse(string? json, string source)
+    {
+        try
+        {
+            return json is null ? [] : JsonSerializer.Deserialize<JsonObject>(json) ?? [];
+        }
+        catch (JsonException)
+        {
+            throw new InjectionException($"{source} is not a JSON object");
+        }
+    }
+
+    private static void RestoreHandler(JsonNode? node, JsonObject probes)
     {
         if (node is JsonObject handler && EntryName(handler) is { } name
             && (probes[name] as JsonObject)?.FirstOrDefault(IsNetworkAction) is { Value: { } action, Key: var type })
@@ -125,15 +151,6 @@ internal static class ProbeRewriter
     private static bool IsNetworkAction(KeyValuePair<string, JsonNode?> field) =>
         field is { Key: "httpGet" or "tcpSocket" or "grpc", Value: not null };
 
-    private static JsonObject ParseProbes(JsonNode? argument)
-    {
-        try
-        {
-            return argument is null ? [] : JsonSerializer.Deserialize<JsonObject>(argument.TextAt()![ProbesFlag.Length..]) ?? [];
-        }
-        catch (JsonException)
-        {
-            throw new InjectionException($"the {ProbesFlag.TrimEnd('=')} argument of {SidecarDefaults.ContainerName} is not a JSON object");
-        }
-    }
+    private static JsonObject ParseArgument(JsonNode? argument) =>
+        Parse(argument.TextAt()?[ProbesFlag.Length..], $"the {ProbesFlag.TrimEnd('=')} argument of {SidecarDefaults.ContainerName}");
 }

@@ -10,10 +10,13 @@ internal static class SidecarContainers
     /// <summary>The namespace is left to the kubelet, because a template may be applied to any.</summary>
     public const string ServicePrefix = "--sidecar-for=$(POD_NAMESPACE)/";
 
+    public const string DataPath = "/var/lib/konsul";
+    public const string RootsFile = $"{IdentityPath}/{SidecarDefaults.RootsKey}";
+    public const string TokenFile = $"{IdentityPath}/token";
+
     private const string DataVolume = "konsul-data";
     private const string TempVolume = "konsul-tmp";
     private const string IdentityVolume = "konsul-identity";
-    private const string DataPath = "/var/lib/konsul";
     private const string IdentityPath = "/var/run/konsul";
 
     public static JsonObject Init(RedirectRules rules, JsonObject resources, InjectorConfig config)
@@ -44,8 +47,8 @@ internal static class SidecarContainers
         container["env"] = Environment(resources, config, carriesTraffic: !settings.IsProxyless);
         var ports = container.EnsureArray("ports");
         if (!settings.IsProxyless)
-            ports.Add((JsonNode)new JsonObject { ["name"] = "konsul-inbound", ["containerPort"] = SidecarDefaults.InboundPort });
-        ports.Add((JsonNode)new JsonObject { ["name"] = "konsul-health", ["containerPort"] = SidecarDefaults.HealthPort });
+            ports.Add(Port(SidecarDefaults.InboundPortName, SidecarDefaults.InboundPort));
+        ports.Add(Port(SidecarDefaults.HealthPortName, SidecarDefaults.HealthPort));
 
         // The kubelet starts the next container once this hook returns. A startup probe would add up to a probe period to that.
         var wait = Strings("/opt/konsul/konsul-proxy", "wait", $"--health-addr=127.0.0.1:{SidecarDefaults.HealthPort}", "--timeout=2m");
@@ -58,11 +61,11 @@ internal static class SidecarContainers
 
     public static string[] CommonArguments(InjectorConfig config)
     {
-        string[] login = [$"--login-method={config.AuthMethod}", $"--login-bearer-token-file={IdentityPath}/token"];
+        string[] login = [$"--login-method={config.AuthMethod}", $"--login-bearer-token-file={TokenFile}"];
         return
         [
             $"--server={config.Server}",
-            $"--ca-cert={IdentityPath}/{SidecarDefaults.RootsKey}",
+            $"--ca-cert={RootsFile}",
             .. config.AuthMethod.Length == 0 ? [] : login,
             $"--admin-addr=127.0.0.1:{SidecarDefaults.AdminPort}",
             $"--agent-addr=127.0.0.1:{SidecarDefaults.AgentPort}",
@@ -71,12 +74,22 @@ internal static class SidecarContainers
         ];
     }
 
-    public static JsonArray Mounts() => new(
-        new JsonObject { ["name"] = IdentityVolume, ["mountPath"] = IdentityPath, ["readOnly"] = true },
-        new JsonObject { ["name"] = DataVolume, ["mountPath"] = DataPath },
-        new JsonObject { ["name"] = TempVolume, ["mountPath"] = "/tmp" });
+    public static JsonNode Port(string name, int number) => new JsonObject { ["name"] = name, ["containerPort"] = number };
 
-    public static JsonObject[] Volumes(InjectorConfig config)
+    public static JsonArray Mounts() => new([.. MemberMounts(), new JsonObject { ["name"] = TempVolume, ["mountPath"] = "/tmp" }]);
+
+    public static JsonObject[] Volumes(InjectorConfig config) =>
+        [.. MemberVolumes(config), new() { ["name"] = TempVolume, ["emptyDir"] = new JsonObject { ["medium"] = "Memory" } }];
+
+    /// <summary>The mounts of <see cref="MemberVolumes"/>.</summary>
+    public static JsonObject[] MemberMounts() =>
+    [
+        new() { ["name"] = IdentityVolume, ["mountPath"] = IdentityPath, ["readOnly"] = true },
+        new() { ["name"] = DataVolume, ["mountPath"] = DataPath },
+    ];
+
+    /// <summary>What every member of the mesh needs, be it a proxy or the library: its credentials and its cache.</summary>
+    public static JsonObject[] MemberVolumes(InjectorConfig config)
     {
         var sources = new JsonArray(new JsonObject { ["configMap"] = new JsonObject { ["name"] = SidecarDefaults.RootsConfigMap } });
         if (config.AuthMethod.Length > 0)
@@ -90,15 +103,15 @@ internal static class SidecarContainers
         [
             new() { ["name"] = IdentityVolume, ["projected"] = new JsonObject { ["sources"] = sources } },
             new() { ["name"] = DataVolume, ["emptyDir"] = new JsonObject { ["medium"] = "Memory" } },
-            new() { ["name"] = TempVolume, ["emptyDir"] = new JsonObject { ["medium"] = "Memory" } },
         ];
     }
 
     public static bool IsOwnVolume(JsonNode? volume) =>
         volume.TextAt("name") is IdentityVolume or DataVolume or TempVolume or SecretVolume.Name or WorkloadVolume.Name;
 
-    public static bool HasVolumes(JsonObject pod) =>
-        pod.ObjectsAt("spec", "volumes").Select(v => v.TextAt("name")).ToHashSet().IsSupersetOf([IdentityVolume, DataVolume, TempVolume]);
+    public static bool HasVolumes(JsonObject pod) => HasMemberVolumes(pod) && HasVolume(pod, TempVolume);
+
+    public static bool HasMemberVolumes(JsonObject pod) => HasVolume(pod, IdentityVolume) && HasVolume(pod, DataVolume);
 
     public static string ServiceArgument(PodSettings settings) => ServicePrefix + settings.ServiceName;
 
@@ -133,7 +146,11 @@ internal static class SidecarContainers
         if (carriesTraffic && resources.At("limits", "cpu") is null)
             values["KONSUL_EVENT_LOOPS"] = "2";
         List<JsonNode> variables =
-            [Field("POD_NAME", "metadata.name"), Field("POD_NAMESPACE", "metadata.namespace"), Field("POD_IP", "status.podIP")];
+        [
+            EnvironmentVariable.FromField("POD_NAME", "metadata.name"),
+            EnvironmentVariable.FromField("POD_NAMESPACE", "metadata.namespace"),
+            EnvironmentVariable.FromField("POD_IP", "status.podIP"),
+        ];
         if (carriesTraffic && config.Redis is { Address.Length: > 0 } redis)
         {
             values["KONSUL_REDIS"] = redis.Address;
@@ -142,9 +159,9 @@ internal static class SidecarContainers
             if (redis.User.Length > 0)
                 values["KONSUL_REDIS_USER"] = redis.User;
             if (redis.UserSecret.Length > 0)
-                variables.Add(Secret("KONSUL_REDIS_USER", redis.UserSecret, SidecarDefaults.RedisUserKey));
+                variables.Add(EnvironmentVariable.FromSecret("KONSUL_REDIS_USER", redis.UserSecret, SidecarDefaults.RedisUserKey));
             if ((redis.UserSecret.Length > 0 ? redis.UserSecret : redis.PasswordSecret) is { Length: > 0 } secret)
-                variables.Add(Secret("KONSUL_REDIS_PASSWORD", secret, SidecarDefaults.RedisPasswordKey));
+                variables.Add(EnvironmentVariable.FromSecret("KONSUL_REDIS_PASSWORD", secret, SidecarDefaults.RedisPasswordKey));
         }
 
         if (carriesTraffic && config.Tracing is { Endpoint.Length: > 0 } tracing)
@@ -160,13 +177,7 @@ internal static class SidecarContainers
             values[name] = value;
         if (config.Redis.UserSecret.Length > 0)
             values.Remove("KONSUL_REDIS_USER");
-        return new JsonArray([.. variables, .. values.Select(v => new JsonObject { ["name"] = v.Key, ["value"] = v.Value })]);
-
-        static JsonObject Field(string name, string path) => From(name, "fieldRef", new() { ["fieldPath"] = path });
-        static JsonObject Secret(string name, string secret, string key) =>
-            From(name, "secretKeyRef", new() { ["name"] = secret, ["key"] = key });
-        static JsonObject From(string name, string kind, JsonObject source) =>
-            new() { ["name"] = name, ["valueFrom"] = new JsonObject { [kind] = source } };
+        return new JsonArray([.. variables, .. values.Select(v => EnvironmentVariable.Of(v.Key, v.Value))]);
     }
 
     public static JsonObject Probe(string path, int periodSeconds, int failureThreshold) => new()
@@ -178,4 +189,6 @@ internal static class SidecarContainers
     };
 
     public static JsonArray Strings(params string[] values) => new([.. values.Select(value => (JsonNode)value)]);
+
+    private static bool HasVolume(JsonObject pod, string name) => pod.ObjectsAt("spec", "volumes").Any(v => v.TextAt("name") == name);
 }

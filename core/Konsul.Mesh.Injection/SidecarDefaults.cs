@@ -24,8 +24,14 @@ public static class SidecarDefaults
     /// <summary>The first argument of the container in a proxyless pod.</summary>
     public const string XdsVerb = "xds";
 
+    /// <summary>The environment variable that marks the app container of a library pod.</summary>
+    public const string LibraryPodVariable = "Konsul__Mesh__Pod";
+
     /// <summary>Unless the namespace has a range of its own; see <see cref="ProxyUser"/>.</summary>
     public const int UserId = 5995;
+
+    public const string InboundPortName = "konsul-inbound";
+    public const string HealthPortName = "konsul-health";
 
     public const int InboundPort = 21000;
     public const int OutboundPort = 15001;

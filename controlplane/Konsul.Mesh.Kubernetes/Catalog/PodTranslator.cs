@@ -59,11 +59,13 @@ internal sealed class PodTranslator
         var targets = Targets();
         if (_pod.IsProxyless())
             AuditProxyless(targets.FindAll(target => IsXdsPort(target.Port)));
+        if (IsPermissiveLibrary(targets))
+            _warn(SyncWarning.On(_pod, "InvalidAnnotation", $"{Annotations.MutualTlsMode} has no effect: the library is strict"));
         foreach (var target in targets)
         {
             var instance = new CatalogService(target.Name, target.Name, ns) { Port = target.Port, Tags = tags, Meta = labels };
             records.AddRange(instance, Check(instance, target.Problem));
-            var needsProxy = !_pod.IsProxyless() || target.Name == _identity || IsXdsPort(target.Port);
+            var needsProxy = target.Name == _identity || IsMeshPort(target.Port);
             if (HasSidecar && needsProxy && Proxy(instance, target) is var proxy)
                 records.AddRange(proxy, Check(proxy, target.Problem));
         }
@@ -130,7 +132,17 @@ internal sealed class PodTranslator
     }
 
     private bool RefusesPlaintext(int port) =>
-        IsXdsPort(port) || (_pod.IsCaptured() && !_pod.ExcludedPorts().Contains(port) && !IsPermissive);
+        IsXdsPort(port) || _pod.IsLibraryPort(port) || (_pod.IsCaptured() && !_pod.ExcludedPorts().Contains(port) && !IsPermissive);
+
+    /// <summary>Whether calls to a port can use mTLS. A sidecar forwards to any port, but an app serves only its own.</summary>
+    private bool IsMeshPort(int port)
+    {
+        if (_pod.IsProxyless())
+            return IsXdsPort(port);
+        return !_pod.UsesLibrary() || _pod.IsLibraryPort(port);
+    }
+
+    private bool IsPermissiveLibrary(List<Target> targets) => targets.Exists(target => _pod.IsLibraryPort(target.Port)) && IsPermissive;
 
     /// <summary>Whether the app itself accepts mTLS on a port. A guess from the port's name could make callers send plaintext.</summary>
     private bool IsXdsPort(int port) => port > 0 && _pod.IsProxyless() && !_pod.ExcludedPorts().Contains(port);
@@ -196,15 +208,17 @@ internal sealed class PodTranslator
         var (isProxyless, isXdsPort) = (_pod.IsProxyless(), IsXdsPort(instance.Port));
         if (isProxyless)
             meta[Proxyless.MetaKey] = isXdsPort ? Proxyless.App : Proxyless.Agent;
+        if (_pod.UsesLibrary())
+            meta[InProcessProxy.MetaKey] = InProcessProxy.AspNetCore;
         if (!own)
             meta[KubernetesCatalog.IdentityKey] = QualifiedName.Of(_pod.Namespace(), _identity!);
-        else if (!isProxyless && _annotations.MutualTlsMode(_services, _inputs.Namespace) is { } mode)
+        else if (!isProxyless && !_pod.UsesLibrary() && _annotations.MutualTlsMode(_services, _inputs.Namespace) is { } mode)
             meta[KubernetesCatalog.MutualTlsModeKey] = mode;
         foreach (var (key, value) in instance.Meta.Take(MaxMetaKeys - meta.Count))
             meta[key] = value;
 
-        // Transparent mode subscribes the xDS agent to every service that its app may dial.
-        var transparent = isProxyless || _pod.IsCaptured();
+        // Transparent mode subscribes the xDS agent or the library to every service that its app may dial.
+        var transparent = isProxyless || _pod.UsesLibrary() || _pod.IsCaptured();
         return instance with
         {
             ID = CatalogService.ProxyName(instance.ID),
@@ -218,7 +232,7 @@ internal sealed class PodTranslator
 
                 // With capture the app listens as it did without the mesh, and what it binds to loopback stays private.
                 LocalServiceAddress = transparent ? Address : "127.0.0.1",
-                LocalServicePort = isProxyless && !isXdsPort ? 0 : instance.Port,
+                LocalServicePort = IsMeshPort(instance.Port) ? instance.Port : 0,
                 Config = new("0.0.0.0", protocol == ServiceProtocol.Auto ? null : protocol.ToString().ToLowerInvariant()),
                 Upstreams = own && !isProxyless ? _annotations.Upstreams() : [],
             },
