@@ -46,6 +46,7 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
         options.Remove("check-interval");
         options.Remove("check-timeout");
 
+        RemoveServiceOfPod(options);
         if (!options.ContainsKey("sidecar-for"))
         {
             options.TryAdd("service", ServiceNameOf(applicationName));
@@ -85,6 +86,20 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
         }
 
         return options;
+    }
+
+    /// <summary>An app that names its service must also run in a pod, where the injector has set the same name in its own way.</summary>
+    private static void RemoveServiceOfPod(Dictionary<string, string> options)
+    {
+        if (!options.ContainsKey("pod") || !options.TryGetValue("sidecar-for", out var ofPod) || !options.Remove("service", out var own))
+        {
+            return;
+        }
+
+        if (QualifiedName.Resolve(QualifiedName.NamespaceOf(ofPod), own) != QualifiedName.Resolve("", ofPod))
+        {
+            throw Usage($"--service is \"{own}\", but the service of this pod is \"{ofPod}\"");
+        }
     }
 
     /// <summary>Accepts .NET's <c>00:00:30</c> beside <c>30s</c>.</summary>

@@ -11,6 +11,9 @@ namespace Konsul.Mesh.AspNetCore.Membership;
 /// <summary>The sidecar's probe port and admin port, each only if the app asks for it. Neither leads to the app's own routes.</summary>
 internal sealed class OwnPorts : IAsyncDisposable
 {
+    /// <summary>The injector names a container's readiness probe CONTAINER.readiness.</summary>
+    private const string ReadinessProbeSuffix = ".readiness";
+
     private readonly HealthEndpoint _health;
     private readonly AdminEndpoint? _admin;
 
@@ -28,6 +31,9 @@ internal sealed class OwnPorts : IAsyncDisposable
         _health = new HealthEndpoint(host, options, state.WriteLivenessAsync, state.Serving, time)
         {
             Prober = new AppProber(options.Limits.HostedApp, options.Limits.Buffers),
+
+            // A container has one readiness probe, and no sidecar's probe keeps this pod unready until it has joined.
+            ProbeObstacle = name => name.EndsWith(ReadinessProbeSuffix, StringComparison.Ordinal) ? state.Unavailability : null,
         };
         if (!settings.Values.IsSet("admin-addr"))
         {

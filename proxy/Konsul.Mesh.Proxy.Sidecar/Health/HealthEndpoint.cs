@@ -30,6 +30,9 @@ internal sealed class HealthEndpoint(AdminOptions host, SidecarOptions options, 
 
     public AppProber Prober { get; init; } = AppProber.OverSockets;
 
+    /// <summary>Given the name of an app probe, why it fails without asking the app; null to run it.</summary>
+    public Func<string, string?> ProbeObstacle { get; init; } = _ => null;
+
     /// <exception cref="StartupException">Cannot listen (69).</exception>
     public async Task StartAsync(InheritableListener port)
     {
@@ -91,7 +94,7 @@ internal sealed class HealthEndpoint(AdminOptions host, SidecarOptions options, 
     private async Task ProbeAsync(HttpContext http, string name)
     {
         var userAgent = http.Request.Headers.UserAgent.ToString();
-        var failure = await Prober.RunAsync(options.AppProbes[name], userAgent, time, http.RequestAborted);
+        var failure = ProbeObstacle(name) ?? await Prober.RunAsync(options.AppProbes[name], userAgent, time, http.RequestAborted);
 
         // A lifecycle hook's name ends in /TOKEN, which is a secret.
         if (failure is not null)
