@@ -40,10 +40,17 @@ internal static class PodRecords
     };
 
     /// <summary>False for an xDS agent, and a pod that only calls others. A port that is the sidecar's own would loop.</summary>
-    public static bool Serves(CatalogView catalog, ServiceInstance instance) =>
-        instance.IsProxyless()
-            ? !instance.IsXdsAgent()
-            : !IsOnPod(catalog, instance) || (LocalPort(catalog, instance) is > 0 and var port && port != instance.Port);
+    public static bool Serves(CatalogView catalog, ServiceInstance instance)
+    {
+        if (instance.IsProxyless())
+            return !instance.IsXdsAgent();
+        if (!IsOnPod(catalog, instance))
+            return true;
+
+        // The instance's port may be another container's, which the library cannot serve.
+        var port = instance.IsInProcess() ? instance.Proxy?.LocalServicePort ?? 0 : LocalPort(catalog, instance);
+        return port > 0 && port != instance.Port;
+    }
 
     /// <summary>Without capture the sidecar forwards to loopback, where only the listed ports may be reached.</summary>
     public static bool AcceptsAnyPort(Node node, ServiceInstance sidecar) =>
@@ -79,10 +86,17 @@ internal static class PodRecords
         catalog.InstancesOn(node).Where(record => record is { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy } && Serves(catalog, record)
             && IdentityOf(catalog, record, proxy.DestinationServiceName) == identity);
 
-    /// <summary>Whether a plain instance is a pod without a sidecar, or a plaintext port of a proxyless one.</summary>
+    /// <summary>Whether a plain instance is a pod without a sidecar, or a plaintext port of a proxyless or library pod.</summary>
     public static bool IsUnmeshed(CatalogView catalog, ServiceInstance instance) =>
         KubernetesCatalog.IsPod(catalog.Node(instance.Node))
-        && !catalog.InstancesOn(instance.Node).Any(
-            i => i.Kind == ServiceKind.ConnectProxy && !i.IsXdsAgent()
-                && (!i.IsProxyless() || i.Proxy!.DestinationServiceId == instance.Id));
+        && !catalog.InstancesOn(instance.Node).Any(record => record.Kind == ServiceKind.ConnectProxy && Covers(catalog, record, instance));
+
+    /// <summary>A sidecar stands in front of its whole pod. An app that speaks mTLS itself does so on the ports of its records.</summary>
+    private static bool Covers(CatalogView catalog, ServiceInstance proxy, ServiceInstance instance)
+    {
+        if (!proxy.IsProxyless() && !proxy.IsInProcess())
+            return true;
+        var onlyCalls = proxy.IsInProcess() && instance.Port == 0;
+        return proxy.Proxy!.DestinationServiceId == instance.Id && (onlyCalls || Serves(catalog, proxy));
+    }
 }
