@@ -20,6 +20,12 @@ internal sealed class DemoMesh : IAsyncDisposable
 
     public int RedisUpstreamPort { get; }
 
+    /// <summary>The local port on which web's sidecar offers orders.</summary>
+    public int OrdersPortOfWeb { get; } = FreePorts.Next();
+
+    /// <summary>The same for the sidecar of api-1.</summary>
+    public int OrdersPortOfApi { get; } = FreePorts.Next();
+
     /// <summary>Calls the web app.</summary>
     public HttpClient Web { get; }
 
@@ -36,11 +42,11 @@ internal sealed class DemoMesh : IAsyncDisposable
         var demo = new DemoMesh(mesh, FreePorts.Next(), FreePorts.Next(), webPort);
         try
         {
-            await demo.StartApiAsync("api-1");
+            await demo.StartApiAsync("api-1", "--upstream", $"orders:{demo.OrdersPortOfApi}");
             await demo.StartApiAsync("api-2");
             demo.Keep(StartApp("Konsul.Samples.Web", "web", webPort, "--api", $"http://127.0.0.1:{demo.ApiUpstreamPort}"));
             await demo.AddSidecarAsync(
-                "web", "web", webPort, "--protocol", "http",
+                "web", "web", webPort, "--protocol", "http", "--upstream", $"orders:{demo.OrdersPortOfWeb}",
                 "--upstream", $"api:{demo.ApiUpstreamPort}", "--upstream", $"redis:{demo.RedisUpstreamPort}");
             await Eventually.HoldsAsync(
                 "web reaches api through the mesh",
@@ -60,11 +66,23 @@ internal sealed class DemoMesh : IAsyncDisposable
     }
 
     /// <summary>Starts one more instance of api with its sidecar, and returns when the sidecar is ready.</summary>
-    public async Task StartApiAsync(string name)
+    public async Task StartApiAsync(string name, params string[] sidecarOptions)
     {
         var port = FreePorts.Next();
         Keep(StartApp("Konsul.Samples.Api", name, port));
-        await AddSidecarAsync(name, "api", port, "--protocol", "http");
+        await AddSidecarAsync(name, "api", port, ["--protocol", "http", .. sidecarOptions]);
+    }
+
+    /// <summary>Starts the app that joins the mesh with the library.</summary>
+    public void StartOrders()
+    {
+        string[] settings =
+        [
+            "--Konsul:Mesh:Service", "orders",
+            "--Konsul:Mesh:Server", Server.GrpcAddress,
+            "--Konsul:Mesh:InboundAddr", "127.0.0.1:0",
+        ];
+        Keep(ProgramProcess.Start("orders", "dotnet", [AssemblyOf("Konsul.Samples.Orders"), .. settings]));
     }
 
     public Task<SidecarProcess> AddSidecarAsync(string id, string service, int port, params string[] options) =>
@@ -89,9 +107,12 @@ internal sealed class DemoMesh : IAsyncDisposable
         await _mesh.DisposeAsync();
     }
 
+    private static string AssemblyOf(string project) =>
+        Path.Combine(Programs.Root, "artifacts", "bin", project, "release", project + ".dll");
+
     private static ProgramProcess StartApp(string project, string name, int port, params string[] options)
     {
-        var assembly = Path.Combine(Programs.Root, "artifacts", "bin", project, "release", project + ".dll");
+        var assembly = AssemblyOf(project);
         return ProgramProcess.Start(
             name, "dotnet", [assembly, "--name", name, "--port", port.ToString(CultureInfo.InvariantCulture), .. options]);
     }

@@ -17,6 +17,7 @@ IDemoStep[] steps =
     new IntentionsStep(),
     new ServiceDiscoveryStep(),
     new TcpServiceStep(),
+    new LibraryStep(),
     new ControlPlaneOutageStep(),
     new MetricsStep(),
     new LiveTrafficStep(),
