@@ -12,6 +12,8 @@ PATH=$PATH:/usr/sbin
 . eng/checks.sh
 # shellcheck source=eng/images/common.sh
 . eng/images/common.sh
+# shellcheck source=eng/release/library-checks.sh
+. eng/release/library-checks.sh
 architectures=${ARCH:-$host_arch}
 skip_suite_if test-release "$(why_no_images)"
 if [ -z "${NO_BUILD:-}" ]; then
@@ -35,6 +37,7 @@ unset ARCH MAKEFLAGS MAKELEVEL
 expected_files() {
   local arch name
   printf '%s\n' "Konsul.Mesh.Client.$version.nupkg" "konsul-mesh-$version.tgz" "konsul-mesh-$version-licenses.tar.gz"
+  printf '%s\n' "Konsul.Mesh.AspNetCore.$version".{nupkg,spdx.json}
   for arch in $architectures; do
     echo "konsul-mesh-$version-linux-$arch.tar.gz"
     for name in "${image_names[@]}"; do printf '%s\n' "$name-$version-linux-$arch".{oci.tar,spdx.json}; done
@@ -130,5 +133,5 @@ publish() {
   contains "appVersion: $version" "$("${inside[@]}" helm show chart --plain-http "oci://$registry/charts/konsul-mesh" --version "$version")"
 }
 
-[ $# -gt 0 ] || set -- checksums programs sbom_and_licenses walkthrough compose helm_install publish
+[ $# -gt 0 ] || set -- checksums programs sbom_and_licenses library_sbom library_api library_native walkthrough compose helm_install publish
 run_checks "$@"
