@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # make e2e-k8s: provides a cluster and the images, then runs compare.sh and the scenarios.
 #   ONLY=gateway             gateway-scenario.sh alone, on the local cluster
+#   ONLY=library             library-scenario.sh alone, on the local cluster
 #   ONLY=platforms           platform-scenario.sh and ipv6-scenario.sh alone, on an IPv6-only local cluster
 #   CLUSTER=local (default)  a one-node cluster in namespaces of its own, removed afterwards
 #   CLUSTER=kubeconfig       scenario.sh on the current context. For kind, Docker builds the images; any other cluster must be able to pull them
@@ -12,7 +13,8 @@ require() {
   for tool; do command -v "$tool" >/dev/null || { echo "CLUSTER=kubeconfig needs $tool on PATH" >&2; exit 69; }; done
 }
 
-[[ ${ONLY:-} =~ ^(gateway|platforms)?$ ]] || { echo "ONLY must be gateway or platforms, not \"$ONLY\"" >&2; exit 64; }
+[[ ${ONLY:-} =~ ^(gateway|library|platforms)?$ ]] ||
+  { echo "ONLY must be gateway, library or platforms, not \"$ONLY\"" >&2; exit 64; }
 case ${CLUSTER:-local} in
   kubeconfig)
     require kubectl jq openssl
@@ -69,16 +71,21 @@ new_cluster() {
   echo "images loaded at $SECONDS s"
 }
 scenario() { eng/k8s/cluster.sh run "$dir" "eng/k8s/$1.sh" "${@:2}" | tee -a "$results"; }
+library_scenario() { eng/k8s/library/image.sh "$dir" >/dev/null && scenario library-scenario; }
 
 if [ "${ONLY:-}" = gateway ]; then
   new_cluster
   scenario gateway-scenario "$(gateway_api_data)" || code=1
+elif [ "${ONLY:-}" = library ]; then
+  new_cluster
+  library_scenario || code=1
 elif [ -z "${ONLY:-}" ]; then
   new_cluster
   if scenario helm-scenario install; then
     eng/k8s/compare.sh "$dir" | tee -a "$results" || code=1
     scenario egress-scenario || code=1
-    { scenario helm-scenario --installed && scenario gateway-scenario "$(gateway_api_data)" && scenario scenario; } || code=1
+    { scenario helm-scenario --installed && library_scenario && scenario gateway-scenario "$(gateway_api_data)" && scenario scenario; } ||
+      code=1
   else
     code=1
   fi

@@ -1,0 +1,6 @@
+#!/usr/bin/env bash
+# Installs the chart and tests pods that use the .NET library. Runs on the node (cluster.sh run), after library/image.sh.
+#   library-scenario.sh [STEP...]   only these steps
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+PYTHONPATH=eng/k8s exec /usr/bin/python3 -Bu -m library "$@"

@@ -1,0 +1,1 @@
+"""The .NET library on real pods. eng/k8s/library-scenario.sh runs it."""

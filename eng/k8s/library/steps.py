@@ -1,0 +1,179 @@
+"""The namespace store has the library's pods. The namespace shop has sidecars: web, which runs curl, and api, which is nginx."""
+
+import json
+import os
+import re
+import subprocess
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from urllib.parse import quote
+
+from gateway_api import kube
+from gateway_api.kube import Json, eventually, expect, run
+
+# Installing and uninstalling delete CRDs and namespaces, which must never happen in someone's own cluster.
+if not (Path.home() / ".cluster").exists() or os.environ.get("KUBECONFIG") != f"{Path.home()}/pki/admin.conf":
+    raise SystemExit("this runs only on the local cluster, within eng/k8s/cluster.sh run")
+
+SYSTEM, STORE, SHOP = "konsul-system", "store", "shop"
+RELEASE = ("konsul", "-n", SYSTEM, "--wait", "--timeout", "5m")
+# The node has two CPUs for all pods.
+VALUES = ("--set=crds.keep=false,injector.resources.requests.cpu=10m,controller.replicas=1,redis.enabled=true",
+          "--set=ingressGateway.enabled=true,ingressGateway.replicas=1")
+CURL = ("curl", "-sS", "-m", "20", "-w", " %{http_code}\n")
+
+
+def mesh_resource(kind: str, namespace: str, name: str, spec: Json) -> Json:
+    return {**kube.resource(kind, namespace, name, spec=spec), "apiVersion": "konsul.io/v1alpha1"}
+
+
+def allow(namespace: str, destination: str, *sources: str) -> None:
+    """Replaces the destination's intentions. A source is NAMESPACE/NAME."""
+    allowed = [{"namespace": ns, "name": name, "action": "allow"} for ns, name in (source.split("/") for source in sources)]
+    kube.apply(mesh_resource("ServiceIntentions", namespace, destination, {"destination": {"name": destination}, "sources": allowed}))
+
+
+def from_web(url: str) -> str:
+    return run("kubectl", "-n", SHOP, "exec", "web", "-c", "web", "--", *CURL, url)
+
+
+def from_billing(url: str) -> str:
+    return from_web(f"http://billing.store:8080/call?url={quote(url, safe='')}")
+
+
+def from_node(url: str) -> str:
+    """The node is outside the mesh."""
+    result = subprocess.run([*CURL, url], capture_output=True, text=True, check=False)
+    return result.stdout + result.stderr
+
+
+def answers(call: Callable[[str], str], url: str, pattern: str) -> None:
+    def check() -> None:
+        reply = call(url)
+        expect(re.search(pattern, reply), f"{call.__name__} {url}: expected /{pattern}/, got {reply!r}")
+
+    eventually(check)
+
+
+def orders_pod() -> Json:
+    return kube.pods(STORE, "app=orders")[0]
+
+
+def install() -> None:
+    run("helm", "install", *RELEASE, "deploy/k8s/chart", "--create-namespace", *VALUES)
+    for namespace in (SHOP, STORE):
+        run("kubectl", "create", "namespace", namespace)
+        run("kubectl", "label", "namespace", namespace, "konsul.io/inject=enabled")
+    run("kubectl", "label", "namespace", STORE, "pod-security.kubernetes.io/enforce=restricted")
+    eventually(lambda: run("kubectl", "-n", SHOP, "apply", "-f", "eng/k8s/apps/shop.yaml"))
+    kube.rolled_out(SHOP, "api-v1")
+    run("kubectl", "-n", SHOP, "wait", "--for=condition=Ready", "--timeout=180s", "pod/web")
+
+
+def restricted_pods_start() -> None:
+    eventually(lambda: run("kubectl", "-n", STORE, "apply", "-f", "eng/k8s/library/apps.yaml"))
+    kube.rolled_out(STORE, "orders")
+    run("kubectl", "-n", STORE, "wait", "--for=condition=Ready", "--timeout=180s", "pod/billing")
+    for pod in kube.pods(STORE, "konsul.io/status=injected"):
+        names = {container["name"] for container in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])}
+        expect(names <= {"app", "exporter"}, f"{pod['metadata']['name']} has the containers {names}")
+
+
+def sidecar_calls_library() -> None:
+    allow(STORE, "orders", "shop/web")
+    allow(STORE, "billing", "shop/web")
+    answers(from_web, "http://orders.store", "^orders-.* called by shop/web 200")
+    answers(from_web, "http://orders.store.svc.cluster.local:9000", "^orders-.* called by shop/web 200")
+    answers(from_web, f"http://{orders_pod()['status']['podIP']}:8080", "^orders-.* called by shop/web 200")
+
+
+def library_calls_library() -> None:
+    answers(from_billing, "http://orders", "^403 ")
+    allow(STORE, "orders", "shop/web", "store/billing")
+    for url in ("http://orders", "http://orders:9000", "http://orders.store", "http://orders.store.svc"):
+        answers(from_billing, url, "^200 orders-.* called by store/billing")
+
+
+def library_calls_sidecar() -> None:
+    allow(SHOP, "api", "store/billing", "store/orders")
+    answers(from_billing, "http://api.shop", "^200 api api-v1.*/ns/store/dc/dc1/svc/billing")
+    answers(from_billing, "http://api.shop.svc.cluster.local:9000", "^200 admin api-v1")
+
+    def from_exporter(url: str) -> str:
+        return run("kubectl", "-n", STORE, "exec", "deployment/orders", "-c", "exporter", "--", *CURL, url)
+
+    answers(from_exporter, "http://127.0.0.1:9191", "^api api-v1.*/ns/store/dc/dc1/svc/orders")
+
+
+def plaintext_ports() -> None:
+    """The image sets HTTP_PORTS, as Microsoft's do, and the app must not open that port."""
+    answers(from_node, f"http://{orders_pod()['status']['podIP']}:8080", r"curl: \(7\)")
+    for call in (from_node, from_web, from_billing):
+        answers(call, "http://orders.store.svc.cluster.local:9100", "exporter")
+
+
+def gateway_calls_library() -> None:
+    listener = {"port": 8080, "protocol": "http", "services": [{"name": "orders", "namespace": STORE, "hosts": ["orders.example"]}]}
+    for resource in (mesh_resource("ServiceDefaults", STORE, "orders", {"protocol": "http"}),
+                     mesh_resource("IngressGateway", SYSTEM, "ingress-gateway", {"listeners": [listener]})):
+        run("kubectl", "apply", "-f", "-", stdin=json.dumps(resource))
+    allow(STORE, "orders", "shop/web", "store/billing", "default/ingress-gateway")
+
+    def from_outside(url: str) -> str:
+        return run(*CURL, "-H", "Host: orders.example", url)
+
+    answers(from_outside, f"http://konsul-ingress-gateway.{SYSTEM}.svc.cluster.local", "called by ingress-gateway 200")
+
+
+def rollout_under_load() -> None:
+    old = orders_pod()
+    replies: list[str] = []
+
+    def replace_pod() -> None:
+        run("kubectl", "-n", STORE, "rollout", "restart", "deployment/orders")
+        kube.rolled_out(STORE, "orders")
+        run("kubectl", "-n", STORE, "wait", "--for=delete", "--timeout=120s", f"pod/{old['metadata']['name']}")
+
+    with ThreadPoolExecutor() as pool:
+        replaced = pool.submit(replace_pod)
+        while not replaced.done():
+            replies += from_web("http://orders.store/?[1-25]").splitlines()
+            replies += from_web("http://billing.store:8080/call?url=http://orders/?[1-25]").splitlines()
+        replaced.result()
+    failures = [reply for reply in replies if not re.fullmatch(r"(200 )?orders-\S+ called by \S+ 200", reply)]
+    expect(not failures, f"{len(failures)} of {len(replies)} calls failed: {failures[:3]}")
+    expect(len({match for reply in replies for match in re.findall(r"orders-\S+", reply)}) == 2, "the calls did not reach both pods")
+
+
+def own_probe_decides_readiness() -> None:
+    from_web("http://orders.store/unready")
+    run("kubectl", "-n", STORE, "wait", "--for=condition=Ready=false", "--timeout=60s", "pod", "-l", "app=orders")
+    answers(from_web, "http://orders.store", " 503")
+    restarts = [status["restartCount"] for status in orders_pod()["status"]["containerStatuses"]]
+    expect(not any(restarts), f"the containers were restarted: {restarts}")
+
+
+def unready_until_joined() -> None:
+    """The app's own probe passes, but the pod cannot join: its name for the servers leads to a closed port."""
+    template = kube.get(kube.resource("Deployment", STORE, "orders"))["spec"]["template"]
+    servers = next(variable["value"] for variable in orders_pod()["spec"]["containers"][1]["env"] if variable["name"].endswith("__Server"))
+    aliases = [{"ip": "127.0.0.1", "hostnames": [server.split(":")[0] for server in servers.split(",")]}]
+    pod = kube.resource("Pod", STORE, "stray", spec={**template["spec"], "hostAliases": aliases})
+    pod["metadata"]["annotations"] = template["metadata"]["annotations"]
+    kube.apply(pod)
+    run("kubectl", "-n", STORE, "wait", "--for=jsonpath={.status.podIP}", "--timeout=120s", "pod/stray")
+    health = f"http://{kube.get(pod)['status']['podIP']}:20200/app-health"
+    answers(from_node, f"{health}/app.liveness", " 200")
+    answers(from_node, f"{health}/app.readiness", " 503")
+    kube.delete(pod)
+
+
+def uninstall() -> None:
+    run("kubectl", "delete", "namespace", SHOP, STORE, "--timeout=120s")
+    run("helm", "uninstall", *RELEASE)
+    run("kubectl", "delete", "namespace", SYSTEM, "--timeout=120s")
+
+
+ALL = [install, restricted_pods_start, sidecar_calls_library, library_calls_library, library_calls_sidecar, plaintext_ports,
+       gateway_calls_library, rollout_under_load, unready_until_joined, own_probe_decides_readiness, uninstall]
