@@ -16,10 +16,10 @@ dist: ## publish the programs to dist/bin
 images: ## build the container images as OCI archives in dist/images (ARCH="amd64 arm64" REGISTRY=konsul-mesh)
 	@eng/images/build.sh
 
-release: ## write the images, chart, tarballs, NuGet package, SBOMs, licenses and checksums to dist/release (ARCH, REGISTRY)
+release: ## write the images, chart, tarballs, NuGet packages, SBOMs, licenses and checksums to dist/release (ARCH, REGISTRY)
 	@eng/release/build.sh
 
-package: ## pack this machine's programs and the NuGet package, without container tools
+package: ## pack this machine's programs and the NuGet packages, without container tools
 	@eng/package.sh
 
 version: ## copy the version in Directory.Build.props to the chart, manifests and image names
