@@ -138,19 +138,25 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
 
     private void WatchSettings(InProcessMember member, IOptionsMonitor<KonsulMeshOptions> options, MeshSettings settings)
     {
-        _watchers.Add(options.OnChange(_ => Reload()));
+        _watchers.Add(options.OnChange(_ => Reload(hasFileChanged: false)));
         foreach (var path in new[] { settings.Sidecar.TokenFile, settings.Sidecar.ServerRootsFile }.OfType<string>())
         {
-            _watchers.Add(new FileWatcher(path, Reload, TimeProvider.System));
+            _watchers.Add(new FileWatcher(path, () => Reload(hasFileChanged: true), TimeProvider.System));
         }
 
-        void Reload()
+        // The app's configuration reports every change, and usually several times.
+        void Reload(bool hasFileChanged)
         {
             try
             {
                 lock (_reloading)
                 {
-                    member.Reload(ReadSettings(options.CurrentValue));
+                    var next = ReadSettings(options.CurrentValue);
+                    if (hasFileChanged || next.Values.DifferingFrom(settings.Values).Any())
+                    {
+                        member.Reload(next);
+                        settings = next;
+                    }
                 }
             }
             catch (StartupException e)

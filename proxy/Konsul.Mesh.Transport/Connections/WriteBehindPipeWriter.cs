@@ -17,10 +17,16 @@ internal sealed class WriteBehindPipeWriter(Stream stream, BlockPool pool, Actio
     private List<(IMemoryOwner<byte> Block, int Count)> _filling = new(1);
     private List<(IMemoryOwner<byte> Block, int Count)> _sending = new(1);
     private Memory<byte> _room;
+    private long _unflushed;
     private TaskCompletionSource? _sent;
     private volatile bool _isSending;
 
     public bool IsSending => _isSending;
+
+    /// <summary>System.Text.Json asks for it when an app in this process writes a response.</summary>
+    public override bool CanGetUnflushedBytes => true;
+
+    public override long UnflushedBytes => _unflushed;
 
     /// <summary>Completes when all flushed data has been sent, or sending has failed.</summary>
     public Task Sent
@@ -54,6 +60,7 @@ internal sealed class WriteBehindPipeWriter(Stream stream, BlockPool pool, Actio
         if (bytes != 0)
         {
             _room = _room[bytes..];
+            _unflushed += bytes;
             _filling[^1] = (_filling[^1].Block, _filling[^1].Count + bytes);
         }
     }
@@ -71,6 +78,7 @@ internal sealed class WriteBehindPipeWriter(Stream stream, BlockPool pool, Actio
         }
 
         (_filling, _sending, _room, _isSending) = (_sending, _filling, default, true);
+        _unflushed = 0;
         _ = SendAsync();
         return default;
     }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Http.Json;
 using System.Security.Claims;
 using Konsul.Mesh.AspNetCore;
 using Konsul.Mesh.TestKit;
@@ -67,7 +68,7 @@ public sealed class InboundTests(InProcessFixture fixture)
             builder => builder.Services.AddAuthorization().AddAuthentication().AddBearerToken());
 
         Assert.Equal(HttpStatusCode.Unauthorized, (await pair.Http.GetAsync("/me")).StatusCode);
-        var token = await System.Net.Http.Json.HttpClientJsonExtensions.GetFromJsonAsync<AccessTokenResponse>(pair.Http, "/login");
+        var token = await pair.Http.GetFromJsonAsync<AccessTokenResponse>("/login");
         pair.Http.DefaultRequestHeaders.Authorization = new("Bearer", token!.AccessToken);
         Assert.Equal($"customer via {pair.WebName}", await pair.Http.GetStringAsync("/me"));
     }
@@ -91,6 +92,23 @@ public sealed class InboundTests(InProcessFixture fixture)
         await Assert.ThrowsAsync<HttpRequestException>(() => plain.GetAsync($"http://127.0.0.1:{ignored}/up"));
         Assert.Equal("nobody", await plain.GetStringAsync($"http://127.0.0.1:{asked}/me"));
         Assert.Equal(1, log.Count(LogLevel.Warning, $"also listens on http://127.0.0.1:{asked}"));
+    }
+
+    [Theory]
+    [InlineData("1.1")]
+    [InlineData("2.0")]
+    public async Task Json_OfAnySize_IsReadAndWritten(string version)
+    {
+        await using var pair = await fixture.StartPairAsync(app => app.MapPost("/reverse", (List<int> numbers) => numbers.AsEnumerable().Reverse()));
+        using var client = ClientOf(pair.Web, pair.ApiName);
+        client.DefaultRequestVersion = Version.Parse(version);
+        client.DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact;
+
+        foreach (var count in new[] { 0, 3, 200_000 })
+        {
+            using var response = await client.PostAsJsonAsync("/reverse", Enumerable.Range(0, count));
+            Assert.Equal(Enumerable.Range(0, count).Reverse(), await response.Content.ReadFromJsonAsync<int[]>());
+        }
     }
 
     [Fact]

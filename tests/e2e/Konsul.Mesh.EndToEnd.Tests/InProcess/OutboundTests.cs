@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Security.Cryptography;
+using System.Text;
 using Grpc.Core;
 using Konsul.Mesh.AspNetCore;
 using Konsul.Mesh.TestKit;
@@ -87,8 +88,8 @@ public sealed class OutboundTests(InProcessFixture fixture)
                 app.MapGet("/home", async context =>
                 {
                     context.Response.Headers.ContentEncoding = "gzip";
-                    await using var writer = new StreamWriter(new GZipStream(context.Response.Body, CompressionLevel.Fastest));
-                    await writer.WriteAsync(context.Request.Cookies["session"]);
+                    await using var compressed = new GZipStream(context.Response.Body, CompressionLevel.Fastest);
+                    await compressed.WriteAsync(Encoding.UTF8.GetBytes(context.Request.Cookies["session"]!));
                 });
             },
             client: (builder, _) => builder.Services.AddHttpClient("own").ConfigurePrimaryHttpMessageHandler(() => isClassic
