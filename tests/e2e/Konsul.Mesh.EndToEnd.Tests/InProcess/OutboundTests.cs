@@ -192,6 +192,7 @@ public sealed class OutboundTests(InProcessFixture fixture)
             }),
             client: (builder, _) => builder.Services.AddHttpClient("resilient")
                 .AddStandardResilienceHandler(options => options.Retry.Delay = TimeSpan.FromMilliseconds(1)));
+        await fixture.Mesh.Server.PutAsync("/v1/config", new { Kind = "service-defaults", Name = pair.ApiName, Protocol = "http" });
         await fixture.Mesh.Server.PutAsync("/v1/config", new
         {
             Kind = "service-router",
