@@ -49,10 +49,10 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
         Proof = new TrustProof(settings.JoinToken, settings.AclEnabled);
         _signed = new SignedClient(settings.Datacenter, Proof, time);
         Role = new PrimaryRole(state, settings.Datacenter, settings.PrimaryDatacenter);
-        Statuses = new StatusClient(state, Directory, _signed, Role);
+        Prober = new DatacenterProber(state, Directory, Client, settings.RetryJoinWan, settings.Wan is not null, time, log);
+        Statuses = new StatusClient(state, Directory, _signed, Role, Prober.Write);
         state.Features.Secondaries = Features = new DatacenterFeatures(state, Directory, Statuses, Role);
         _store = new DirectoryStore(state, Directory, Services, Statuses);
-        Prober = new DatacenterProber(state, Directory, Client, settings.RetryJoinWan, settings.Wan is not null, time, log);
         Replication = new ReplicationControl(state, Directory, Client, Role, time, log);
         _every = (what, round, pause) => new PeriodicTask($"Failed to {what}", round, pause, time, log);
         _tasks =

@@ -6,7 +6,9 @@ using Konsul.Mesh.Model.Versioning;
 namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>Asks other datacenters for their <see cref="DatacenterStatus"/>. That is how word of a failover spreads.</summary>
-internal sealed class StatusClient(ReplicatedState state, DatacenterDirectory directory, SignedClient client, PrimaryRole role)
+/// <param name="announce">This datacenter's <see cref="DatacenterAnnouncement"/>.</param>
+internal sealed class StatusClient(
+    ReplicatedState state, DatacenterDirectory directory, SignedClient client, PrimaryRole role, Func<byte[]> announce)
 {
     public const string Path = "/v1/internal/federation/status";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
@@ -54,7 +56,7 @@ internal sealed class StatusClient(ReplicatedState state, DatacenterDirectory di
     {
         try
         {
-            var question = new TrustRequest { RootId = rootId };
+            var question = new TrustRequest { RootId = rootId, ClusterId = $"{state.View.Ca?.ClusterId}", Announcement = announce() };
             if (await client.QueryAsync(server, Path, question, Timeout, cancellation) is not { } body)
                 return (true, null);
 

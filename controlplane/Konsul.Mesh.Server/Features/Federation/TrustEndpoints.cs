@@ -57,6 +57,11 @@ internal sealed class TrustEndpoints(
     {
         var asker = await ReadAsync(context);
         var ca = state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
+        if (asker.ClusterId == $"{ca.ClusterId}" && links.Directory.Find(asker.Datacenter) is null)
+        {
+            RecallAsker(asker);
+        }
+
         var trustsRoot = ca.Roots.Any(r => r.Id == asker.RootId)
             && await propagation.MissingAsync(ca.Index, context.Aborted) is (0, 0);
         var status = new DatacenterStatus(
@@ -66,6 +71,26 @@ internal sealed class TrustEndpoints(
             Features = [.. state.Features.Enabled],
         };
         await RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(status, FederationJson.Default.DatacenterStatus));
+    }
+
+    /// <summary>
+    /// A primary learns of its replacement only by asking the datacenters that it knows. One that died before it had stored them cannot
+    /// learn them from their greetings either, because it does not trust the new primary's root.
+    /// </summary>
+    private void RecallAsker(TrustRequest asker)
+    {
+        try
+        {
+            var (name, servers) = DatacenterAnnouncement.Read(asker.Announcement.Span)[0];
+            if (name == asker.Datacenter && !servers.IsEmpty)
+            {
+                links.Directory.Recall(name, servers);
+            }
+        }
+        catch (InvalidDataException e)
+        {
+            throw ApiException.BadRequest(e.Message);
+        }
     }
 
     private async Task<TrustRequest> ReadAsync(ApiContext context)

@@ -12,6 +12,8 @@ internal sealed class TrustRequest
         .Add("AskedAt", static (ref r, d, p) => d.AskedAt = JsonValues.UInt64(ref r, p))
         .Add("Root", static (ref r, d, p) => d.Root = JsonValues.Bytes(ref r, p))
         .Add("RootID", static (ref r, d, p) => d.RootId = JsonValues.String(ref r, p))
+        .Add("ClusterID", static (ref r, d, p) => d.ClusterId = JsonValues.String(ref r, p))
+        .Add("Announcement", static (ref r, d, p) => d.Announcement = JsonValues.Bytes(ref r, p))
         .Open();
 
     /// <summary>The calling datacenter.</summary>
@@ -29,6 +31,12 @@ internal sealed class TrustRequest
     /// <summary>In a status request: the root for <see cref="DatacenterStatus.TrustsRoot"/>; empty for none.</summary>
     public string RootId { get; set; } = "";
 
+    /// <summary>In a status request: the cluster ID of the caller's CA. Empty from releases before 0.3.0.</summary>
+    public string ClusterId { get; set; } = "";
+
+    /// <summary>In a status request: the caller's <see cref="DatacenterAnnouncement"/>, so that it can be asked in return.</summary>
+    public ReadOnlyMemory<byte> Announcement { get; set; }
+
     public void Write(Utf8JsonWriter writer)
     {
         writer.WriteStartObject();
@@ -37,6 +45,8 @@ internal sealed class TrustRequest
         writer.WriteNumber(nameof(AskedAt), AskedAt);
         writer.WriteBase64String(nameof(Root), Root.Span);
         writer.WriteString("RootID", RootId);
+        writer.WriteString("ClusterID", ClusterId);
+        writer.WriteBase64String(nameof(Announcement), Announcement.Span);
         writer.WriteEndObject();
     }
 }

@@ -83,6 +83,29 @@ public sealed class FailoverTests
         Assert.Equal("1", (await dc[1].GetAsync("/v1/kv/first?raw")).Text);
     }
 
+    /// <summary>As when it died before it had stored the others. It does not trust the new primary's certificates either.</summary>
+    [Fact]
+    [Trait("Suite", "simulation")]
+    public async Task OldPrimary_ThatRemembersNoOtherDatacenter_IsFencedWhenOneAsksForItsStatus()
+    {
+        await using var dc = await Datacenters.StartAsync(2);
+        await dc.StopAsync(2);
+        await Eventually.HoldsAsync("dc1 forgets dc2", async () =>
+            (await dc[1].SendAsync("DELETE", "/v1/operator/datacenter/dc2")).Status == HttpStatusCode.OK);
+        await dc.StopAsync(1);
+        await dc.StartOneAsync(2);
+        var oldRoot = dc[2].Server.State.Ca!.Active.Id;
+        Assert.Equal(HttpStatusCode.OK, (await dc.FailOverAsync(2)).Status);
+        await Eventually.TrueAsync(() => dc[2].Server.State.Ca!.Active.Id != oldRoot, () => "dc2 has no root of its own yet");
+        await dc.StopAsync(2);
+        await dc.StartOneAsync(2);
+
+        await dc.StartOneAsync(1);
+
+        var fenced = Path.Combine(dc[1].DataDirectory, "fenced-1.snap");
+        await Eventually.TrueAsync(() => File.Exists(fenced), () => "dc1 still takes itself for the primary");
+    }
+
     private static void AssertRefused(Reply reply, string reason)
     {
         Assert.Equal(HttpStatusCode.Conflict, reply.Status);
