@@ -3,6 +3,7 @@ using Konsul.Mesh.Http.Frames;
 using Konsul.Mesh.Http.Streams;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Http.Http2;
 
@@ -25,6 +26,9 @@ public abstract partial class Http2Connection
     // The highest stream ID before and after the last flush.
     private int _flushedBefore;
     private int _flushedThrough;
+
+    /// <summary>Whether it leads to the app in this process, so that a flush makes no system call and need not wait for others.</summary>
+    private bool IsInMemory => _stream is MemorySocket or ISocketWrapper { Socket: MemorySocket };
 
     /// <summary>The connection error that this end has reported.</summary>
     private protected Http2Exception? Error { get; private set; }
@@ -174,6 +178,10 @@ public abstract partial class Http2Connection
         if (_loop is { } loop)
         {
             loop.AtTurnEnd(this);
+        }
+        else if (IsInMemory)
+        {
+            PoolTurn.Flush(this);
         }
         else
         {

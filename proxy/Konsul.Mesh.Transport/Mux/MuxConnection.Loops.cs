@@ -8,6 +8,11 @@ namespace Konsul.Mesh.Transport.Mux;
 /// <summary>The receive loop, event dispatch, flushing and the keepalive timer.</summary>
 public sealed partial class MuxConnection
 {
+    /// <summary>After so many reads in a row with one event each, the link seems to carry one call at a time, and has nothing to batch.</summary>
+    private const int QuietAfter = 8;
+
+    private int _quietReads;
+
     private static bool IsConnectionFailure(Exception e) => e is IOException or SocketException or ObjectDisposedException or InvalidOperationException;
 
     private async Task ReceiveAsync()
@@ -34,12 +39,13 @@ public sealed partial class MuxConnection
             {
                 // TLS returns one record per read. Dispatching several together forwards them to the client in one system call.
                 var waiting = _stream.ReadAsync(Memory<byte>.Empty);
-                if ((!waiting.IsCompletedSuccessfully || count == BlockPool.BulkBlock) && !TryReceive(ref block, ref count))
+                IThreadPoolWorkItem? appWork = null;
+                if ((!waiting.IsCompletedSuccessfully || count == BlockPool.BulkBlock) && !TryReceiveInTurn(ref block, ref count, out appWork))
                 {
                     return;
                 }
 
-                await waiting;
+                await new WaitThenRun(waiting, appWork);
                 block ??= _options.Limits.Buffers.Pool.Rent(BlockPool.BulkBlock);
                 var read = await _stream.ReadAsync(block.Memory[count..]);
                 (count, isEnd) = (count + read, read == 0);
@@ -54,6 +60,27 @@ public sealed partial class MuxConnection
         {
             throw new MuxException(MuxCode.Lost);
         }
+    }
+
+    /// <summary>Without an event loop, the thread that receives also makes the flushes, and may go on to serve one call of the app.</summary>
+    private bool TryReceiveInTurn(ref IMemoryOwner<byte>? block, ref int count, out IThreadPoolWorkItem? appWork)
+    {
+        var turn = EventLoop.Current is null ? PoolTurn.Begin(takesAppWork: true) : null;
+        var isOpen = false;
+        try
+        {
+            isOpen = TryReceive(ref block, ref count);
+        }
+        finally
+        {
+            appWork = turn?.End();
+            if (appWork is not null && !isOpen)
+            {
+                ThreadPool.UnsafeQueueUserWorkItem(appWork, preferLocal: false);
+            }
+        }
+
+        return isOpen;
     }
 
     /// <summary>Processes any received data, returns its block and flushes the resulting output.</summary>
@@ -72,6 +99,7 @@ public sealed partial class MuxConnection
 
             block.Dispose();
             (block, count) = (null, 0);
+            _quietReads = _received.Count > 1 ? 0 : Math.Min(_quietReads + 1, QuietAfter);
         }
 
         Volatile.Write(ref _dispatchingThread, Environment.CurrentManagedThreadId);
@@ -143,8 +171,13 @@ public sealed partial class MuxConnection
         {
             loop.AtTurnEnd(this);
         }
+        else if (_quietReads == QuietAfter)
+        {
+            PoolTurn.Flush(this);
+        }
         else
         {
+            // While the flush waits for a thread, other calls add their bytes to it.
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
     }

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
 using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
@@ -12,7 +13,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// Continuations run outside the lock.
 /// </remarks>
 /// <param name="readsInline">Whether a waiting read may continue on the writer's thread. The reader must then never block.</param>
-internal sealed class MemoryPipe(BlockPool pool, bool readsInline) : IValueTaskSource<int>, IValueTaskSource
+internal sealed class MemoryPipe(BlockPool pool, bool readsInline) : IValueTaskSource<int>, IValueTaskSource, IThreadPoolWorkItem
 {
     public const int Capacity = BlockPool.BulkBlock;
 
@@ -22,6 +23,10 @@ internal sealed class MemoryPipe(BlockPool pool, bool readsInline) : IValueTaskS
     private ManualResetValueTaskSourceCore<bool> _write = new() { RunContinuationsAsynchronously = true };
     private Memory<byte> _readBuffer;
     private ReadOnlyMemory<byte> _unwritten;
+
+    /// <summary>That of an inline reader's first wait. The reader continues in it, so that it never sees the writer's async locals.</summary>
+    private ExecutionContext? _readerContext;
+    private int _delivered;
     private bool _isReadWaiting;
     private bool _isWriteWaiting;
     private bool _hasWriterEnded;
@@ -109,8 +114,7 @@ internal sealed class MemoryPipe(BlockPool pool, bool readsInline) : IValueTaskS
 
         if (delivered is { } count)
         {
-            _read.RunContinuationsAsynchronously = !(readsInline && IsPlainThread);
-            _read.SetResult(count);
+            CompleteRead(count);
         }
 
         return cancellation.CanBeCanceled && !written.IsCompleted ? CancelableAsync(written, cancellation) : written;
@@ -188,11 +192,10 @@ internal sealed class MemoryPipe(BlockPool pool, bool readsInline) : IValueTaskS
 
     ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _read.GetStatus(token);
 
-    /// <summary>A reader that continues inline keeps its own execution context, so that it never sees the writer's async locals.</summary>
     void IValueTaskSource<int>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
     {
-        var ownContext = readsInline ? ValueTaskSourceOnCompletedFlags.FlowExecutionContext : default;
-        _read.OnCompleted(continuation, state, token, flags | ownContext);
+        _readerContext ??= readsInline ? ExecutionContext.Capture() : null;
+        _read.OnCompleted(continuation, state, token, flags);
     }
 
     void IValueTaskSource.GetResult(short token) => _write.GetResult(token);
@@ -201,6 +204,26 @@ internal sealed class MemoryPipe(BlockPool pool, bool readsInline) : IValueTaskS
 
     void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _write.OnCompleted(continuation, state, token, flags);
+
+    /// <summary>Continues the read on this thread.</summary>
+    void IThreadPoolWorkItem.Execute()
+    {
+        _read.RunContinuationsAsynchronously = false;
+        _read.SetResult(_delivered);
+    }
+
+    private static void ReadInTurn(object? pipe)
+    {
+        var turn = PoolTurn.Begin(takesAppWork: false);
+        try
+        {
+            ((IThreadPoolWorkItem)pipe!).Execute();
+        }
+        finally
+        {
+            turn.End();
+        }
+    }
 
     private static IOException Failure(SocketError error)
     {
@@ -258,6 +281,19 @@ internal sealed class MemoryPipe(BlockPool pool, bool readsInline) : IValueTaskS
         _isWriteWaiting = false;
         _unwritten = default;
         return wasWaiting;
+    }
+
+    private void CompleteRead(int count)
+    {
+        _delivered = count;
+        if (_readerContext is { } context && IsPlainThread)
+        {
+            ExecutionContext.Run(context, ReadInTurn, this);
+        }
+        else if (readsInline || !PoolTurn.TryTakeAppWork(this))
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        }
     }
 
     /// <summary>Never inline, because whoever closes or cancels may hold locks.</summary>

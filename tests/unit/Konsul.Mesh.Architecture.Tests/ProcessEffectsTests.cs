@@ -9,7 +9,7 @@ public sealed partial class ProcessEffectsTests
     private const string Sidecar = "Konsul.Mesh.Proxy.Sidecar";
 
     /// <summary>The parts of the sidecar's project that a member uses. The rest is the program.</summary>
-    private static readonly string[] MemberFolders = ["Joining", "Registration", "Reporting", "Gateways", "Options"];
+    private static readonly string[] MemberFolders = ["Joining", "Registration", "Reporting", "Gateways", "Options", "Health", "Admin"];
 
     /// <summary>These implement the program's effects. Creating one is an effect itself.</summary>
     private static readonly string[] ProgramTools = ["ProcessMemory", "BufferMonitor", "IdleTrimmer", "HomeDirectory"];
@@ -23,7 +23,7 @@ public sealed partial class ProcessEffectsTests
     public static TheoryData<string> Libraries =>
     [
         "Konsul.Mesh.Net", "Konsul.Mesh.Identity", "Konsul.Mesh.Wire", "Konsul.Mesh.Transport", "Konsul.Mesh.Http",
-        "Konsul.Mesh.Proxy.Core", "Konsul.Mesh.Proxy.Control", Sidecar,
+        "Konsul.Mesh.Proxy.Core", "Konsul.Mesh.Proxy.Control", Sidecar, "Konsul.Mesh.AspNetCore",
     ];
 
     [Theory]

@@ -14,12 +14,14 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 /// <param name="client">Owned.</param>
 /// <param name="stream">The plaintext or decrypted stream; not owned.</param>
 /// <param name="input">Used instead of <paramref name="stream"/> when the traffic is inspected.</param>
-internal sealed class Http2Socket(SocketStream client, Stream stream, Stream? input) : DuplexStream
+internal sealed class Http2Socket(SocketStream client, Stream stream, Stream? input) : DuplexStream, ISocketWrapper
 {
     private readonly Stream _input = input ?? stream;
     private readonly TaskCompletionSource _inputEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public SocketStream Client => client;
+
+    SocketStream ISocketWrapper.Socket => client;
 
     public EventLoop? Loop => (client as LoopStream)?.Loop;
 
