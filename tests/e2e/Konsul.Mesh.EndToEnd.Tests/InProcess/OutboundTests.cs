@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Security.Cryptography;
+using System.Text;
 using Grpc.Core;
 using Konsul.Mesh.AspNetCore;
 using Konsul.Mesh.TestKit;
@@ -87,8 +88,8 @@ public sealed class OutboundTests(InProcessFixture fixture)
                 app.MapGet("/home", async context =>
                 {
                     context.Response.Headers.ContentEncoding = "gzip";
-                    await using var writer = new StreamWriter(new GZipStream(context.Response.Body, CompressionLevel.Fastest));
-                    await writer.WriteAsync(context.Request.Cookies["session"]);
+                    await using var compressed = new GZipStream(context.Response.Body, CompressionLevel.Fastest);
+                    await compressed.WriteAsync(Encoding.UTF8.GetBytes(context.Request.Cookies["session"]!));
                 });
             },
             client: (builder, _) => builder.Services.AddHttpClient("own").ConfigurePrimaryHttpMessageHandler(() => isClassic
@@ -191,6 +192,7 @@ public sealed class OutboundTests(InProcessFixture fixture)
             }),
             client: (builder, _) => builder.Services.AddHttpClient("resilient")
                 .AddStandardResilienceHandler(options => options.Retry.Delay = TimeSpan.FromMilliseconds(1)));
+        await fixture.Mesh.Server.PutAsync("/v1/config", new { Kind = "service-defaults", Name = pair.ApiName, Protocol = "http" });
         await fixture.Mesh.Server.PutAsync("/v1/config", new
         {
             Kind = "service-router",
