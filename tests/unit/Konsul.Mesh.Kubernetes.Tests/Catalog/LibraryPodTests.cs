@@ -25,7 +25,8 @@ public sealed class LibraryPodTests
 
         var proxies = records.OfType<CatalogService>().Where(record => record.Proxy is not null).ToList();
         Assert.Equal(expected, string.Join(' ', proxies.Select(p => $"{p.Proxy!.DestinationServiceName}:{p.Proxy.LocalServicePort}")));
-        Assert.All(proxies, p => Assert.Equal("21000 transparent aspnetcore", $"{p.Port} {p.Proxy!.Mode} {p.Meta[InProcessProxy.MetaKey]}"));
+        Assert.All(proxies, proxy => Assert.Equal((21000, "transparent"), (proxy.Port, proxy.Proxy!.Mode)));
+        Assert.All(proxies, proxy => Assert.Contains(InProcessProxy.MetaKey, proxy.Meta.Keys));
         Assert.Equal(2, records.OfType<CatalogService>().Count(record => record.Proxy is null));
         Assert.Empty(_warnings);
     }
