@@ -19,8 +19,8 @@ if not (Path.home() / ".cluster").exists() or os.environ.get("KUBECONFIG") != f"
 SYSTEM, STORE, SHOP = "konsul-system", "store", "shop"
 RELEASE = ("konsul", "-n", SYSTEM, "--wait", "--timeout", "5m")
 # The node has two CPUs for all pods.
-VALUES = ("--set=crds.keep=false,injector.resources.requests.cpu=10m,controller.replicas=1,redis.enabled=true",
-          "--set=ingressGateway.enabled=true,ingressGateway.replicas=1")
+VALUES = ("--set=crds.keep=false,injector.resources.requests.cpu=10m,cluster.enabled=false,controller.replicas=1",
+          "--set=redis.enabled=true,ingressGateway.enabled=true,ingressGateway.replicas=1")
 CURL = ("curl", "-sS", "-m", "20", "-w", " %{http_code}\n")
 
 
@@ -92,7 +92,7 @@ def library_calls_library() -> None:
     answers(from_billing, "http://orders", "^403 ")
     allow(STORE, "orders", "shop/web", "store/billing")
     for url in ("http://orders", "http://orders:9000", "http://orders.store", "http://orders.store.svc"):
-        answers(from_billing, url, "^200 orders-.* called by store/billing")
+        answers(from_billing, url, "^200 orders-.* called by billing")
 
 
 def library_calls_sidecar() -> None:
@@ -123,7 +123,7 @@ def gateway_calls_library() -> None:
     def from_outside(url: str) -> str:
         return run(*CURL, "-H", "Host: orders.example", url)
 
-    answers(from_outside, f"http://konsul-ingress-gateway.{SYSTEM}.svc.cluster.local", "called by ingress-gateway 200")
+    answers(from_outside, f"http://konsul-ingress-gateway.{SYSTEM}.svc.cluster.local", "called by default/ingress-gateway 200")
 
 
 def rollout_under_load() -> None:
