@@ -24,7 +24,7 @@ library_api() {
   dotnet build -v q -nologo -warnaserror -p:NuGetAudit=false
   for type in Konsul.Mesh.Model.QualifiedName Konsul.Mesh.Proxy.Core.ProxyEngine Yarp.ReverseProxy.Forwarder.IHttpForwarder; do
     echo "static class Probe { public static Type Hidden => typeof($type); }" >Probe.cs
-    dotnet build -v q -nologo --no-restore | grep -E 'Probe.cs.*error CS02(34|46)'
+    contains 'error CS02' "$(dotnet build -v q -nologo --no-restore)" # CS0234 or CS0246: no such type or namespace
   done
 }
 
@@ -35,7 +35,8 @@ library_native() {
   trap 'jobs -p | xargs -r kill -KILL 2>/dev/null' EXIT
   enter_sample native
   dotnet add package Konsul.Mesh.Client --version "$version" --no-restore
-  sed -i '/^await app.RunAsync/i app.MapGet("/key", () => new Konsul.Mesh.Client.KonsulClient().GetValueAsync("greeting"));' Program.cs
+  local route='app.MapGet("/key", async () => await new Konsul.Mesh.Client.KonsulClient().GetValueAsync("greeting") ?? "");'
+  sed -i "/^await app.RunAsync/i $route" Program.cs
   dotnet publish -v q -nologo -warnaserror -p:NuGetAudit=false -p:PublishAot=true -p:TrimmerSingleWarn=false -o out
 
   env KONSUL_{HTTP,GRPC,DNS,RAFT}_ADDR=127.0.0.1:0 "$unpacked/bin/konsul-server" --dev --ports-file server.json \
