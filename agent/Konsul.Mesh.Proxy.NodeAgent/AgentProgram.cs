@@ -1,6 +1,7 @@
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.NodeAgent.Configuration;
 
@@ -25,7 +26,9 @@ internal static class AgentProgram
         return ProgramRunner.RunAsync(
             AgentSchema.Create(),
             own with { Arguments = WithLogOptions(own, consul), ReadArguments = () => WithLogOptions(own, consul) },
-            values => new AgentOptions(values, consul),
+            values => Platform.IsLinux
+                ? new AgentOptions(values, consul)
+                : throw new StartupException(ExitCode.Usage, $"the node agent is not supported on {Platform.Name}"),
             async (context, options) =>
             {
                 using var directory = new AgentDirectory(options.Directory);

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Identity;
 
@@ -57,7 +57,7 @@ internal sealed class LeafRequest : IDisposable
         var id = Verify(bare, others, signed.Bundle, now, SvidUsage.Server);
         Verify(bare, others, signed.Bundle, now, SvidUsage.Client);
         var leaf = bare.CopyWithPrivateKey(_key);
-        return new WorkloadIdentity(id, leaf, SslStreamCertificateContext.Create(leaf, others, offline: true), signed.Bundle);
+        return new WorkloadIdentity(id, leaf, TlsCertificate.CreateContext(leaf, others), signed.Bundle);
     }
 
     public void Dispose() => _key.Dispose();

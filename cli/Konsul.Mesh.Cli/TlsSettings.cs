@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli;
 
@@ -40,8 +41,8 @@ internal sealed record TlsSettings(
         ];
 
         // The certificates after the first are intermediates, which the server needs to build the chain.
-        var client = certificate is null ? null : Read(certificate, () => SslStreamCertificateContext.Create(
-            X509Certificate2.CreateFromPemFile(certificate, key), [.. Certificates(certificate).Skip(1)], offline: true));
+        var client = certificate is null ? null : Read(certificate, () => TlsCertificate.CreateContext(
+            X509Certificate2.CreateFromPemFile(certificate, key), [.. Certificates(certificate).Skip(1)]));
         return new TlsSettings(roots.Count > 0 ? roots : null, client, serverName, skipVerify);
     }
 

@@ -48,7 +48,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
             return (streams.Count, streams.Count);
         }
 
-        var version = _context.Cache.TrustBundle(view, TrustDomain.ForCluster(ca.ClusterId)).Version;
+        var version = _context.Cache.TrustBundle(view, TrustDomain.ForCluster(ca.ClusterId), _context.Options.AllowsTls12).Version;
         return (streams.Count, streams.Count(s => s.HeldTrustBundle != version));
     }
 

@@ -48,8 +48,7 @@ public sealed class DnsServer : IAsyncDisposable
             {
                 // The port that was free for TCP is taken for UDP.
             }
-            catch (SocketException e)
-                when (options.AllowPortFallback && options.Listen.Port != 0 && e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+            catch (SocketException e) when (options.AllowPortFallback && options.Listen.Port != 0 && IsTaken(e.SocketErrorCode))
             {
                 options = options with { Listen = new IPEndPoint(options.Listen.Address, 0) };
             }
@@ -90,6 +89,10 @@ public sealed class DnsServer : IAsyncDisposable
         await _udp.DisposeAsync();
         await _tcp.DisposeAsync();
     }
+
+    /// <summary>Windows denies access to a port that another program holds exclusively, or that Hyper-V has reserved.</summary>
+    private static bool IsTaken(SocketError error) =>
+        error == SocketError.AddressAlreadyInUse || (error == SocketError.AccessDenied && OperatingSystem.IsWindows());
 
     /// <summary>Binds TCP first to detect a port conflict, which UDP sockets with SO_REUSEPORT cannot.</summary>
     private static DnsServer Open(

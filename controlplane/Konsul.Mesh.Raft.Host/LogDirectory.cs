@@ -19,7 +19,7 @@ internal sealed record LogDirectory(ILogFileSystem Files, string Path, LogIdenti
     public Func<ulong>? Salts { get; init; }
 
     /// <summary>Whether recovery may read on two threads. Test file systems need a deterministic order.</summary>
-    public bool IsConcurrent => Files is PosixFileSystem;
+    public bool IsConcurrent => Files is DiskFileSystem;
 
     public HostRules Rules { get; init; } = HostRules.All;
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Net;
@@ -15,12 +16,18 @@ public sealed partial class AppendStream : SequentialStream
     /// <summary>0666, which the umask narrows.</summary>
     private const int CreationMode = 0x1b6;
 
-    private const int Interrupted = 4;
-
     private readonly SafeFileHandle _file;
     private readonly string _name;
 
-    private AppendStream(SafeFileHandle file, string name) => (_file, _name) = (file, name);
+    /// <summary>Whether the file was opened without O_APPEND, so that each write has to find its end.</summary>
+    private readonly bool _seeksEnd;
+
+    private AppendStream(SafeFileHandle file, string name, bool seeksEnd = false)
+    {
+        _file = file;
+        _name = name;
+        _seeksEnd = seeksEnd;
+    }
 
     public override bool CanWrite => true;
 
@@ -30,23 +37,30 @@ public sealed partial class AppendStream : SequentialStream
     {
         if (path.Contains('\0', StringComparison.Ordinal))
             throw new IOException("The path contains a null character.");
+        if (!Platform.IsLinux)
+            return OpenPortably(path);
         var descriptor = Open(path, OpenFlags, CreationMode);
         return descriptor >= 0 ? new(new SafeFileHandle(descriptor, ownsHandle: true), path) : throw LastError(path);
     }
 
-    public static AppendStream StandardOutput() => new(new SafeFileHandle(1, ownsHandle: false), "standard output");
+    public static AppendStream StandardOutput() => new(StandardHandles.Output(), "standard output");
 
-    public static AppendStream StandardError() => new(new SafeFileHandle(2, ownsHandle: false), "standard error");
+    public static AppendStream StandardError() => new(StandardHandles.Error(), "standard error");
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
+        if (_seeksEnd)
+        {
+            RandomAccess.Write(_file, buffer, RandomAccess.GetLength(_file));
+            return;
+        }
+
         while (!buffer.IsEmpty)
         {
-            var written = Write(_file, buffer, (nuint)buffer.Length);
-            if (written >= 0)
-                buffer = buffer[(int)written..];
-            else if (Marshal.GetLastPInvokeError() != Interrupted)
+            var written = StandardHandles.Write(_file, buffer);
+            if (written < 0)
                 throw LastError(_name);
+            buffer = buffer[written..];
         }
     }
 
@@ -59,11 +73,36 @@ public sealed partial class AppendStream : SequentialStream
         base.Dispose(disposing);
     }
 
+    private static AppendStream OpenPortably(string path)
+    {
+        try
+        {
+            var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+            return new AppendStream(file, path, seeksEnd: IsSeekable(file));
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or ArgumentException)
+        {
+            throw new IOException(e.Message, e);
+        }
+    }
+
+    /// <summary>False for a pipe or a terminal.</summary>
+    private static bool IsSeekable(SafeFileHandle file)
+    {
+        try
+        {
+            _ = RandomAccess.GetLength(file);
+            return true;
+        }
+        catch (NotSupportedException)
+        {
+            return false;
+        }
+    }
+
     private static IOException LastError(string name) => new($"{Marshal.GetLastPInvokeErrorMessage()}: '{name}'");
 
+    [SupportedOSPlatform("linux")]
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags, int mode);
-
-    [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
-    private static partial nint Write(SafeFileHandle file, ReadOnlySpan<byte> bytes, nuint count);
 }

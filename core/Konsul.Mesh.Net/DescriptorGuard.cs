@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Konsul.Mesh.Net;
 
@@ -38,9 +39,10 @@ public sealed partial class DescriptorGuard(long limit)
     {
         Span<ulong> softAndHard = stackalloc ulong[2];
         var noFile = OperatingSystem.IsLinux() ? 7 : 8;
-        return OperatingSystem.IsWindows() || GetRLimit(noFile, softAndHard) != 0 ? long.MaxValue : long.CreateSaturating(softAndHard[0]);
+        return !Platform.IsUnix || GetRLimit(noFile, softAndHard) != 0 ? long.MaxValue : long.CreateSaturating(softAndHard[0]);
     }
 
+    [UnsupportedOSPlatform("windows")]
     [LibraryImport("libc", EntryPoint = "getrlimit")]
     private static partial int GetRLimit(int resource, Span<ulong> limits);
 }

@@ -9,6 +9,11 @@ public static class HomeDirectory
     /// <summary>Call before the first TLS operation.</summary>
     public static void EnsureSet()
     {
+        if (!Platform.IsUnix)
+        {
+            return;
+        }
+
         // HOME if it is set, else the passwd entry, else "/".
         var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
         Environment.SetEnvironmentVariable("HOME", home.Length > 0 ? home : "/");

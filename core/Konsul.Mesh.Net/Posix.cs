@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Net;
@@ -7,6 +8,7 @@ namespace Konsul.Mesh.Net;
 /// Calls that .NET lacks: fdatasync (Flush uses the slower fsync), directory fsync, preallocation that sets the length, and page cache
 /// eviction.
 /// </summary>
+[SupportedOSPlatform("linux")]
 public static partial class Posix
 {
     private const int CloseOnExec = 0x80000;

@@ -1,6 +1,7 @@
 namespace Konsul.Mesh.Net;
 
 /// <summary>Creates files (0600) and directories (0700) for a server's data, which holds KV values and ACL tokens.</summary>
+/// <remarks>On Windows they inherit the access list of their directory instead.</remarks>
 public static class PrivateFiles
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -10,7 +11,8 @@ public static class PrivateFiles
     {
         if (OperatingSystem.IsWindows())
         {
-            throw new PlatformNotSupportedException("The data directory requires a POSIX system.");
+            Directory.CreateDirectory(path);
+            return;
         }
 
         Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute);
@@ -53,7 +55,16 @@ public static class PrivateFiles
         }
     }
 
-    private static void SyncDirectoryOf(string path) => Posix.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+    /// <summary>On Linux, makes the creations, renames and deletions in a directory durable. Elsewhere it does nothing.</summary>
+    public static void SyncDirectory(string path)
+    {
+        if (Platform.IsLinux)
+        {
+            Posix.SyncDirectory(path);
+        }
+    }
+
+    private static void SyncDirectoryOf(string path) => SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
 
     private static FileStream Open(string path, FileMode mode, FileShare share, int bufferSize)
     {

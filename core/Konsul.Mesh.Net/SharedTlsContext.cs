@@ -21,7 +21,7 @@ public static unsafe class SharedTlsContext
     private const string Context = "Microsoft.Win32.SafeHandles.SafeSslContextHandle, System.Net.Security";
 
     private static readonly nint SslCtxCtrl = FindSslFunction("SSL_CTX_ctrl");
-    private static bool _isSupported = OperatingSystem.IsLinux();
+    private static bool _isSupported = Platform.IsLinux;
 
     /// <param name="options">Must not change afterwards. ALPN is required: it is in the cache's key, and Kestrel would add it.</param>
     /// <param name="warn">Logs that the runtime lacks the internal members. It is called at most once in a process.</param>
@@ -81,7 +81,7 @@ public static unsafe class SharedTlsContext
 
     /// <returns>0 unless the runtime uses OpenSSL 3.</returns>
     private static nint FindSslFunction(string name) =>
-        OperatingSystem.IsLinux() && SafeEvpPKeyHandle.OpenSslVersion >> 28 == 3 && NativeLibrary.TryLoad("libssl.so.3", out var library)
+        Platform.IsLinux && SafeEvpPKeyHandle.OpenSslVersion >> 28 == 3 && NativeLibrary.TryLoad("libssl.so.3", out var library)
         && NativeLibrary.TryGetExport(library, name, out var address)
             ? address
             : 0;

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Konsul.Mesh.Net;
 
@@ -24,10 +25,10 @@ public static partial class TcpOptions
 
     public static void NoDelay(Socket socket)
     {
-        if (OperatingSystem.IsLinux())
+        if (Platform.IsLinux)
             NoDelay(socket.SafeHandle);
         else
-            socket.NoDelay = true;
+            SetPortably(socket, SocketOptionLevel.Tcp, SocketOptionName.NoDelay, 1);
     }
 
     /// <summary>Linux only.</summary>
@@ -35,16 +36,16 @@ public static partial class TcpOptions
 
     public static void KeepAlive(Socket socket, int idleSeconds, int intervalSeconds, int probes)
     {
-        if (OperatingSystem.IsLinux())
+        if (Platform.IsLinux)
         {
             KeepAlive(socket.SafeHandle, idleSeconds, intervalSeconds, probes);
             return;
         }
 
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, idleSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, intervalSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, probes);
+        SetPortably(socket, SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1);
+        SetPortably(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, idleSeconds);
+        SetPortably(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, intervalSeconds);
+        SetPortably(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, probes);
     }
 
     /// <summary>Linux only.</summary>
@@ -73,12 +74,26 @@ public static partial class TcpOptions
     /// <returns>False when the algorithm is not loaded, or not allowed for this user.</returns>
     public static bool TryCongestionControl(SafeHandle socket, ReadOnlySpan<byte> name) => TrySet(socket, SolTcp, TcpCongestion, name);
 
+    /// <summary>On macOS, setting an option fails once the peer has reset the connection. The next read or write reports that.</summary>
+    private static void SetPortably(Socket socket, SocketOptionLevel level, SocketOptionName option, int value)
+    {
+        try
+        {
+            socket.SetSocketOption(level, option, value);
+        }
+        catch (SocketException)
+        {
+            // The options are best effort.
+        }
+    }
+
     private static void Set(SafeHandle socket, int level, int option, int value) =>
         TrySet(socket, level, option, MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in value)));
 
     private static bool TrySet(SafeHandle socket, int level, int option, ReadOnlySpan<byte> value) =>
-        OperatingSystem.IsLinux() && SetSockOpt(socket, level, option, value, value.Length) == 0;
+        Platform.IsLinux && SetSockOpt(socket, level, option, value, value.Length) == 0;
 
+    [SupportedOSPlatform("linux")]
     [LibraryImport("libc", EntryPoint = "setsockopt")]
     private static partial int SetSockOpt(SafeHandle socket, int level, int option, ReadOnlySpan<byte> value, int length);
 }

@@ -54,7 +54,7 @@ internal sealed class ServerLink : IDisposable
         handler.PlaintextStreamFilter = (context, _) => ValueTask.FromResult(Activity.Track(context.PlaintextStream));
         handler.SslOptions = new SslClientAuthenticationOptions
         {
-            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+            EnabledSslProtocols = TlsVersions.Available,
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
             AllowTlsResume = false,
             RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>

@@ -14,6 +14,9 @@ public sealed record DiscoveryOptions
     /// <summary>The decision when no intention matches.</summary>
     public bool DefaultAllow { get; init; }
 
+    /// <summary>Whether proxies may use TLS 1.2 with each other.</summary>
+    public bool AllowsTls12 { get; init; }
+
     /// <summary>Whether this server knows a leader. Proxies leave one that does not.</summary>
     public Func<bool> HasLeader { get; init; } = () => true;
 

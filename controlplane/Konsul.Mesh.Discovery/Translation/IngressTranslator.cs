@@ -63,7 +63,7 @@ internal static class IngressTranslator
         };
         List<EncodedResource> resources =
         [
-            cache.TrustBundle(view, domain),
+            cache.TrustBundle(view, domain, options.AllowsTls12),
             .. routes.Tables.Select(cache.RouteTable),
             cache.Intentions(view, gateway.Name, options.DefaultAllow),
             .. RateLimitsTranslator.Translate(view, gateway.Name, () => view.Catalog.Instances(gateway.Name).Count()),

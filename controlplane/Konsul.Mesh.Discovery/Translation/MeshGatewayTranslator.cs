@@ -37,7 +37,8 @@ internal static class MeshGatewayTranslator
             Topic.ConfigEntries(TerminatingGateway.KindWord), Topic.ConfigEntry(ProxyDefaults.KindWord, "global"),
         };
         topics.UnionWith(IntentionsTranslator.Topics(gateway.Name));
-        List<EncodedResource> resources = [cache.TrustBundle(view, domain), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
+        List<EncodedResource> resources =
+            [cache.TrustBundle(view, domain, options.AllowsTls12), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
         var clusters = new List<string>();
         var services = view.Catalog.AllInstances.Select(i => i.Kind == ServiceKind.ConnectProxy ? i.Proxy!.DestinationServiceName : i.Name)
             .Distinct().Where(s => EndpointsTranslator.Instances(view, s).Any() && access?.Service(s) != false)

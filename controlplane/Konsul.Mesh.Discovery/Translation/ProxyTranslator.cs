@@ -66,7 +66,7 @@ public static class ProxyTranslator
         ];
         List<EncodedResource> resources =
         [
-            cache.TrustBundle(view, domain),
+            cache.TrustBundle(view, domain, options.AllowsTls12),
             cache.Intentions(view, service, options.DefaultAllow),
             .. RateLimitsTranslator.Translate(view, service, () => cache.Spread(view, service).Count),
         ];

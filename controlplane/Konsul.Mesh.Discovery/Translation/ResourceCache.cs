@@ -199,9 +199,13 @@ public sealed class ResourceCache
         Get(ResourceType.Intentions, service, IntentionsTranslator.CacheVersion(view, defaultAllow), () =>
             IntentionsTranslator.Translate(view, service, defaultAllow));
 
-    internal EncodedResource TrustBundle(StateView view, TrustDomain domain) =>
-        Get(ResourceType.TrustBundle, domain.Name, (view.Ca!.Index, view.Peerings.RootsIndex), () => TrustBundleMapping.ToWire(
-            new TrustBundle(domain, [.. view.Ca.Roots.Select(root => root.Certificate)]) { Peers = [.. view.Peerings.Bundles] }));
+    internal EncodedResource TrustBundle(StateView view, TrustDomain domain, bool allowsTls12) =>
+        Get(ResourceType.TrustBundle, domain.Name, (view.Ca!.Index, view.Peerings.RootsIndex, allowsTls12), () => TrustBundleMapping.ToWire(
+            new TrustBundle(domain, [.. view.Ca.Roots.Select(root => root.Certificate)])
+            {
+                Peers = [.. view.Peerings.Bundles],
+                AllowsTls12 = allowsTls12,
+            }));
 
     private OutboundCache OutboundOf(StateView view) => _outbound is { } memo && memo.IsOf(view) ? memo : _outbound = new(view, this);
 

@@ -38,7 +38,8 @@ internal static class TerminatingTranslator
             topics.UnionWith([Topic.Services, Topic.ConfigEntries(ServiceDefaults.KindWord)]);
         }
 
-        List<EncodedResource> resources = [cache.TrustBundle(view, domain), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
+        List<EncodedResource> resources =
+            [cache.TrustBundle(view, domain, options.AllowsTls12), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
         var side = new Gateway
         {
             Address = ListenerTranslator.BindAddress(gateway),

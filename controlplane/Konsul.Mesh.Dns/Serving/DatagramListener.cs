@@ -20,6 +20,9 @@ internal sealed class DatagramListener : IAsyncDisposable
     /// <summary>Queries that wait for recursors; further ones are dropped, and their clients ask again.</summary>
     private const int MaxPending = 4096;
 
+    /// <summary>On macOS, closing a UDP socket does not end a blocked receive, so outside Linux the thread waits in steps.</summary>
+    private static readonly TimeSpan StopCheckInterval = TimeSpan.FromMilliseconds(200);
+
     private readonly Socket _socket;
     private readonly Func<IPAddress, DatagramListener?>? _addressed;
     private readonly DnsHandler _handler;
@@ -86,6 +89,8 @@ internal sealed class DatagramListener : IAsyncDisposable
         {
             try
             {
+                if (!Platform.IsLinux && !_socket.Poll(StopCheckInterval, SelectMode.SelectRead))
+                    continue;
                 if (_addressed is not null)
                 {
                     ReceiveAddressed(input, writer, output);

@@ -32,7 +32,7 @@ internal sealed class DatagramService : IAsyncDisposable
         (_port, _handler, _rate, _options, _metrics, _logger) = (port, handler, rate, options, metrics, logger);
 
     /// <summary>Whether sockets can share a port, each getting some of the clients.</summary>
-    private static bool Shares => OperatingSystem.IsLinux();
+    private static bool Shares => Platform.IsLinux;
 
     /// <exception cref="SocketException">The address cannot be bound.</exception>
     public static DatagramService Open(

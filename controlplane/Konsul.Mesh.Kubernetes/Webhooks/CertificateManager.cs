@@ -8,6 +8,7 @@ using k8s.Autorest;
 using k8s.Models;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Injection;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Webhooks;
@@ -107,8 +108,8 @@ internal sealed class CertificateManager(IKubernetes client, string ns, Readines
     {
         if (set.Current != _known?.Current)
         {
-            _serving = SslStreamCertificateContext.Create(
-                X509Certificate2.CreateFromPem(set.Current.Pem, set.Current.KeyPem), null, offline: true);
+            _serving = TlsCertificate.CreateContext(
+                X509Certificate2.CreateFromPem(set.Current.Pem, set.Current.KeyPem));
             log.LogInformation("Serving webhooks with a certificate that expires at {Expires:u}.", set.Current.Expires);
         }
 

@@ -6,7 +6,14 @@ internal static class LogFileExtensions
     private const int NoSpace = 28;
     private const int Quota = 122;
 
-    public static bool IsDiskFull(this IOException e) => e.HResult is NoSpace or Quota;
+    private const int MacOSQuota = 69;
+
+    /// <summary>ERROR_DISK_FULL and ERROR_HANDLE_DISK_FULL, as HRESULTs.</summary>
+    private const int WindowsDiskFull = unchecked((int)0x80070070);
+    private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
+
+    public static bool IsDiskFull(this IOException e) =>
+        e.HResult is NoSpace or Quota or WindowsDiskFull or WindowsHandleDiskFull || (e.HResult == MacOSQuota && OperatingSystem.IsMacOS());
 
     public static void WriteAll(this ILogFile file, long offset, ReadOnlySpan<byte> bytes)
     {

@@ -1,8 +1,10 @@
+using System.Runtime.Versioning;
 using Konsul.Mesh.Net;
 using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Raft.Host.Files;
 
+[SupportedOSPlatform("linux")]
 internal sealed class PosixFile(string path) : ILogFile
 {
     private readonly SafeFileHandle _handle = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);

@@ -102,7 +102,7 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
     /// <returns>Null for a directory that is missing or was never initialized: bootstrap or join first.</returns>
     /// <exception cref="LogDamagedException">The identity file is corrupt.</exception>
     public static RaftIdentity? ReadIdentity(string directory) =>
-        Directory.Exists(directory) ? IdentityFile.Read(new PosixFileSystem(), directory) : null;
+        Directory.Exists(directory) ? IdentityFile.Read(new DiskFileSystem(), directory) : null;
 
     /// <summary>
     /// Initializes a data directory once bootstrap or a join has determined the cluster and node IDs. Can be repeated after a crash; once
@@ -116,7 +116,7 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
     /// <exception cref="LogDamagedException">It was in use and its identity is gone.</exception>
     /// <exception cref="IOException">Another process uses the directory, or the disk fails or is full.</exception>
     public static void Initialize(RaftStorageOptions options, RaftIdentity identity, ConfState founders, TimeProvider time) =>
-        Initialize(options, identity, founders, time, new PosixFileSystem());
+        Initialize(options, identity, founders, time, new DiskFileSystem());
 
     /// <summary>Recovers what is durable.</summary>
     /// <exception cref="LogDamagedException">
@@ -126,7 +126,8 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
     /// <exception cref="LogVersionException">A newer program wrote it.</exception>
     /// <exception cref="InvalidOperationException">It was never initialized.</exception>
     /// <exception cref="IOException">Another process uses the directory, or the disk fails.</exception>
-    public static RaftStorage Open(RaftStorageOptions options, TimeProvider time, ILogger logger) => Open(options, time, logger, new PosixFileSystem());
+    public static RaftStorage Open(RaftStorageOptions options, TimeProvider time, ILogger logger) =>
+        Open(options, time, logger, new DiskFileSystem());
 
     public LogRead TryGetTerm(ulong index, out ulong term) => _entries.TryGetTerm(index, out term);
 

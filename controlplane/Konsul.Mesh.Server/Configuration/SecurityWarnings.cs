@@ -10,6 +10,8 @@ internal static class SecurityWarnings
     {
         if (values.TextOrNull("tls-ca-file") is not null && settings.Https?.ClientCaPath is null)
             yield return "--tls-ca-file has no effect without --tls-verify-incoming: client certificates are not checked";
+        if (settings.AllowsMeshTls12)
+            yield return "Proxies of this development server may use TLS 1.2 with each other (--mesh-tls-min-version TLSv1_2)";
         if (settings.KekCommand is null && !settings.IsDev && settings.KekFile == DefaultKekFile.Inside(settings.DataDirectory))
         {
             yield return $"SECURITY: the key-encryption key is in {settings.KekFile}, so a copy of the data directory reveals the CA's "

@@ -122,6 +122,7 @@ internal static class ServerOptions
             OptionSpec.Duration("drain-timeout", "How long to wait for in-flight requests after SIGTERM", "10s"))
         .Add(KekCommandSettings.Options)
         .Add(HttpsSettings.Options)
+        .Add(PlatformRules.Options)
         .Add(ProtectionSettings.Options)
         .Add(DnsSettings.Options)
         .Add(TrafficSettings.Options)

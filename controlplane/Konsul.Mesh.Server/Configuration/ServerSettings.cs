@@ -40,6 +40,9 @@ internal sealed record ServerSettings
     /// <summary>On the HTTPS and gRPC ports; otherwise TLS 1.2 is accepted too.</summary>
     public bool RequiresTls13 { get; init; }
 
+    /// <summary>Whether proxies may use TLS 1.2 with each other; only in development mode.</summary>
+    public bool AllowsMeshTls12 { get; init; }
+
     /// <summary>Additional DNS names and IP addresses for the certificate from the mesh CA.</summary>
     public ImmutableArray<string> SubjectNames { get; init; } = [];
 
@@ -140,6 +143,8 @@ internal sealed record ServerSettings
     /// <exception cref="StartupException">Usage (64): conflicting or unsupported options.</exception>
     public static ServerSettings From(OptionValues values)
     {
+        PlatformRules.Check(values);
+        var allowsMeshTls12 = PlatformRules.AllowsMeshTls12(values);
         var dev = values.Flag("dev");
         var host = dev ? "127.0.0.1" : "0.0.0.0";
         var datacenter = Named(values.Text("datacenter"), "datacenter");
@@ -192,6 +197,7 @@ internal sealed record ServerSettings
             HttpEnabled = !httpsOnly,
             Https = https,
             RequiresTls13 = values.Text("tls-min-version") == "TLSv1_3",
+            AllowsMeshTls12 = allowsMeshTls12,
             SubjectNames = [.. values.List("tls-san")],
             HttpAlso = [.. values.List("http-also").Select(text => HttpSocket.Parse(text)!)],
             HttpSocketMode = SocketMode(values.TextOrNull("http-socket-mode") ?? "600"),

@@ -17,6 +17,8 @@ internal static class DataDirectory
     public static void Prepare(string path, string kekFile, ILogger log)
     {
         PrivateFiles.CreateDirectory(path);
+        if (OperatingSystem.IsWindows())
+            return;
         var root = new DirectoryInfo(path);
         var entries = root.GetFileSystemInfos().ToLookup(e => OwnNames.Any(name => e.Name == name || e.Name == name + ".new"));
         foreach (var entry in entries[true])

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.Extensions.Logging;
 
@@ -135,7 +136,7 @@ internal sealed class HttpsCredentials : IDisposable
         if (expired && _identity is not null)
             throw new CryptographicException(FormattableString.Invariant($"the certificate expired at {expiry:u}"));
 
-        _identity = new Identity(chainPem, keyPem, SslStreamCertificateContext.Create(leaf, [.. chain.Skip(1)], offline: true));
+        _identity = new Identity(chainPem, keyPem, TlsCertificate.CreateContext(leaf, [.. chain.Skip(1)]));
         if (expired)
             _log.LogError("The TLS certificate {File} expired at {Expiry:u}; clients will reject it", certificateFile, expiry);
         else

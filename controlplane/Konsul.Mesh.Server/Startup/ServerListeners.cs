@@ -211,7 +211,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                 if (limiter is not null)
                     await limiter.EnterAsync(context.Connection, context.CancellationToken);
                 var options = handshake();
-                options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : SslProtocols.Tls12 | SslProtocols.Tls13;
+                options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : TlsVersions.Available;
                 options.ApplicationProtocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
                 if (SharedTlsContext.Lease(options, warn) is { } lease)
                     context.Connection.Features.GetRequiredFeature<IConnectionCompleteFeature>().OnCompleted(Release, lease);

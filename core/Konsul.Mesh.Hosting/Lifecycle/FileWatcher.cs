@@ -38,7 +38,8 @@ public sealed class FileWatcher : IDisposable
     {
         try
         {
-            using var file = File.OpenRead(_path);
+            // On Windows a reader that shares less would make the editor's save fail.
+            using var file = new FileStream(_path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             return SHA256.HashData(file);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

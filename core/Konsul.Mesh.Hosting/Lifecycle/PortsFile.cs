@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Hosting.Lifecycle;
 
@@ -53,7 +54,7 @@ public sealed class PortsFile(string? path)
                     json.WriteEndObject();
                 }
 
-                File.Move(temporary, path, overwrite: true);
+                FileReplacement.Move(temporary, path);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

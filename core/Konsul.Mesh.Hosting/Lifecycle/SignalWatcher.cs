@@ -1,8 +1,10 @@
 using System.Runtime.InteropServices;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Hosting.Lifecycle;
 
 /// <summary>SIGTERM and SIGINT drain, a second one forces; SIGHUP reloads. The default action of the runtime is suppressed.</summary>
+/// <remarks>On Windows, SIGHUP means that the console is closing and SIGQUIT is Ctrl+Break. Both drain.</remarks>
 public sealed class SignalWatcher : IDisposable
 {
     private readonly List<PosixSignalRegistration> _registrations = [];
@@ -21,6 +23,11 @@ public sealed class SignalWatcher : IDisposable
         {
             _registrations.Add(PosixSignalRegistration.Create(signal, Received));
         }
+
+        if (!Platform.IsUnix)
+        {
+            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGQUIT, Received));
+        }
     }
 
     public void Dispose() => _registrations.ForEach(r => r.Dispose());
@@ -28,7 +35,7 @@ public sealed class SignalWatcher : IDisposable
     internal void Received(PosixSignalContext context)
     {
         context.Cancel = true;
-        if (context.Signal == PosixSignal.SIGHUP)
+        if (context.Signal == PosixSignal.SIGHUP && Platform.IsUnix)
         {
             _reload();
         }

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Hosting.Options;
 
@@ -86,13 +87,35 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
 
         foreach (var name in environment.Variables.Keys.Where(n => n.StartsWith("KONSUL_", StringComparison.Ordinal)).Order(StringComparer.Ordinal))
         {
-            if (!known.Contains(name) && !IsServiceLink(name) && environment.Variables[name].Length > 0)
+            if (name == Platform.EmulationVariable)
+            {
+                CheckEmulation(environment.Variables[name]);
+            }
+            else if (!known.Contains(name) && !IsServiceLink(name) && environment.Variables[name].Length > 0)
             {
                 _warnings.Add($"Ignoring unknown environment variable {name}{Suggestion.For(name, known)}");
             }
         }
 
         return set;
+    }
+
+    private void CheckEmulation(string value)
+    {
+        if (value.Length == 0)
+        {
+            return;
+        }
+
+        const string Variable = $"environment variable {Platform.EmulationVariable}";
+        if (Platform.ParseEmulation(value) is null)
+        {
+            throw new StartupException(ExitCode.Usage, $"{Variable} must be windows or macos, not \"{value}\"");
+        }
+
+        _warnings.Add(Platform.IsEmulated
+            ? $"Taking the code paths for {Platform.Name}, because the {Variable} is set; use it only in tests"
+            : $"Ignoring the {Variable}, which applies only to a process on Linux");
     }
 
     private Dictionary<string, string> ReadFile(

@@ -15,7 +15,10 @@ public sealed record TrustBundle(TrustDomain TrustDomain, ImmutableArray<ReadOnl
     /// <summary>The bundles of peers. They travel with this one, but its verifier does not trust them.</summary>
     public ImmutableArray<TrustBundle> Peers { get; init; } = [];
 
-    /// <summary>Compares the content, without <see cref="Peers"/>.</summary>
+    /// <summary>Whether proxies may use TLS 1.2 besides 1.3. Only a development server says so.</summary>
+    public bool AllowsTls12 { get; init; }
+
+    /// <summary>Compares the content, without <see cref="Peers"/> and <see cref="AllowsTls12"/>.</summary>
     public bool HasSameRoots(TrustBundle other) => (TrustDomain, Peer, Roots.Length) == (other.TrustDomain, other.Peer, other.Roots.Length)
         && Roots.Zip(other.Roots).All(pair => pair.First.Span.SequenceEqual(pair.Second.Span));
 }

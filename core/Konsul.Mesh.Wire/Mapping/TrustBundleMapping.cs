@@ -14,7 +14,7 @@ public static class TrustBundleMapping
 
     public static V1.TrustBundle ToWire(TrustBundle bundle)
     {
-        var wire = new V1.TrustBundle { TrustDomain = bundle.TrustDomain.ToString(), Peer = bundle.Peer };
+        var wire = new V1.TrustBundle { TrustDomain = bundle.TrustDomain.ToString(), Peer = bundle.Peer, AllowsTls12 = bundle.AllowsTls12 };
         wire.Peers.AddRange(bundle.Peers.Select(ToWire));
         wire.Roots.AddRange(bundle.Roots.Select(root => ByteString.CopyFrom(root.Span)));
         return wire;
@@ -46,7 +46,11 @@ public static class TrustBundleMapping
 
         if (fields.Good)
         {
-            bundle = Read(domain, wire) with { Peers = [.. wire.Peers.Select(ReadPeer).OfType<TrustBundle>()] };
+            bundle = Read(domain, wire) with
+            {
+                Peers = [.. wire.Peers.Select(ReadPeer).OfType<TrustBundle>()],
+                AllowsTls12 = wire.AllowsTls12,
+            };
         }
 
         return fields.Error;

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Http.Streams;
@@ -16,7 +17,7 @@ internal static class LoopbackSocket
     public static bool WasClosedByPeer(Stream connection)
     {
         Span<byte> error = stackalloc byte[sizeof(int)];
-        return OperatingSystem.IsLinux() && connection is SocketStream socket
+        return Platform.IsLinux && connection is SocketStream socket
             && socket.TryGetOption(SolSocket, SoError, error)
             && BitConverter.ToInt32(error) == BrokenPipe;
     }

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 
@@ -29,8 +30,8 @@ public sealed record ProxyEngineOptions
     /// <summary>Both the rate and the burst. Excess handshakes queue until their timeout. Default 500 per core.</summary>
     public int MaxHandshakesPerSecond { get; init; } = 500 * Environment.ProcessorCount;
 
-    /// <summary>The number of epoll event loops; 0 uses the runtime's socket engine and thread pool. Default: one per core.</summary>
-    public int EventLoops { get; init; } = Environment.ProcessorCount;
+    /// <summary>Epoll event loops; 0 uses the runtime's socket engine and thread pool. Default on Linux: one per core.</summary>
+    public int EventLoops { get; init; } = Platform.IsLinux ? Environment.ProcessorCount : 0;
 
     /// <summary>Whether each event loop stays on one core. Default no.</summary>
     public bool PinEventLoops { get; init; }

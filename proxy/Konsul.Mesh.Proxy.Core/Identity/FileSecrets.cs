@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Identity;
@@ -21,7 +22,7 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
         {
             X509Certificate2Collection all = [];
             all.ImportFromPem(texts[0]);
-            return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(texts[0], texts[1]), [.. all.Skip(1)], offline: true);
+            return TlsCertificate.CreateContext(X509Certificate2.CreateFromPem(texts[0], texts[1]), [.. all.Skip(1)]);
         }, CheckValidity), mayWait);
 
     /// <summary>Trusted CA certificates.</summary>

@@ -32,7 +32,7 @@ internal sealed class IdentityState : IDisposable
         lock (_lock)
         {
             // Keep the instance while its content is unchanged: verifiers and connection pools are keyed by it.
-            if (bundle.HasSameRoots(_bundle))
+            if (bundle.HasSameRoots(_bundle) && bundle.AllowsTls12 == _bundle.AllowsTls12)
             {
                 return;
             }

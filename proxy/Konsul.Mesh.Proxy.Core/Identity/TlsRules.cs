@@ -1,13 +1,12 @@
 using System.Net.Security;
-using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Identity;
 
 /// <summary>
-/// The mTLS settings of both ends: TLS 1.3 without renegotiation or resumption (which would reuse an earlier identity check). Only
-/// <see cref="SvidVerifier"/> validates peers; the system trust store is ignored.
+/// The mTLS settings of both ends: <see cref="MeshTlsVersions"/>, without renegotiation or resumption (which would reuse an earlier
+/// identity check). Only <see cref="SvidVerifier"/> validates peers; the system trust store is ignored.
 /// </summary>
 internal static class TlsRules
 {
@@ -41,7 +40,7 @@ internal static class TlsRules
         {
             ServerCertificateContext = credentials.Identity.Handshake,
             ClientCertificateRequired = true,
-            EnabledSslProtocols = SslProtocols.Tls13,
+            EnabledSslProtocols = MeshTlsVersions.Of(credentials.Bundle),
             ApplicationProtocols = [.. protocols.SelectMany(Versions)],
             AllowTlsResume = false,
             AllowRenegotiation = false,
@@ -55,7 +54,7 @@ internal static class TlsRules
         {
             TargetHost = sni,
             ClientCertificateContext = credentials.Identity.Handshake,
-            EnabledSslProtocols = SslProtocols.Tls13,
+            EnabledSslProtocols = MeshTlsVersions.Of(credentials.Bundle),
             ApplicationProtocols = [.. protocols.SelectMany(Versions)],
             AllowTlsResume = false,
             AllowRenegotiation = false,

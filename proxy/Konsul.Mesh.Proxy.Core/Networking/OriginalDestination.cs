@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Networking;
@@ -17,7 +18,7 @@ internal static class OriginalDestination
     {
         var isIpv6 = accepted.LocalEndPoint is IPEndPoint { Address: { AddressFamily: AddressFamily.InterNetworkV6, IsIPv4MappedToIPv6: false } };
         Span<byte> address = stackalloc byte[28];
-        if (!accepted.TryGetOption(isIpv6 ? LevelIpv6 : LevelIp, Option, address))
+        if (!Platform.IsLinux || !accepted.TryGetOption(isIpv6 ? LevelIpv6 : LevelIp, Option, address))
         {
             // Connection tracking is not available.
             return null;

@@ -13,7 +13,8 @@ internal static class SocketTuning
 
     /// <summary>BBR's bandwidth estimation and timer pacing are pure overhead on loopback.</summary>
     private static volatile bool _pacesLoopback =
-        File.Exists(DefaultCongestion) && File.ReadAllText(DefaultCongestion).StartsWith("bbr", StringComparison.Ordinal);
+        Platform.IsLinux && File.Exists(DefaultCongestion)
+        && File.ReadAllText(DefaultCongestion).StartsWith("bbr", StringComparison.Ordinal);
 
     public static void Apply(SocketStream connection)
     {
@@ -44,7 +45,7 @@ internal static class SocketTuning
     /// <summary>Sets what a connection cannot inherit from a listener that went through <see cref="ApplyToListener"/>.</summary>
     public static void ApplyUninherited(SocketStream accepted, IPEndPoint listener)
     {
-        if (!OperatingSystem.IsLinux())
+        if (!Platform.IsLinux)
         {
             Apply(accepted);
         }

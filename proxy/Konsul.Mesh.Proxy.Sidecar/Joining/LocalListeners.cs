@@ -101,7 +101,12 @@ internal sealed class LocalListeners
         {
             var endPoint = address.ToEndPoint();
             using var probe = DualStack.CreateSocket(endPoint, SocketType.Stream);
-            probe.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            if (Platform.IsLinux)
+            {
+                // On Windows this option would let the probe bind a port that is in use.
+                probe.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            }
+
             probe.Bind(endPoint);
             probe.Listen(1);
             return null;

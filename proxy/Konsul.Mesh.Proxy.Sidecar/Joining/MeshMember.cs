@@ -3,6 +3,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Sidecar.Gateways;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Reporting;
@@ -225,10 +226,24 @@ internal sealed class MeshMember : IDisposable
             Identity.UpdateBundle(snapshot.TrustBundle);
             Servers.Trust.Pin(snapshot.TrustBundle);
             hooks.OnApplied(snapshot);
-            State.Applied(snapshot);
+            State.Applied(snapshot, CheckTlsVersions(snapshot));
         }
 
         return refusal;
+    }
+
+    /// <summary>This is no reason for a NACK, which would keep the previous trust bundle and its permission for TLS 1.2 in force.</summary>
+    /// <returns>Why the member cannot carry traffic, or null.</returns>
+    private string? CheckTlsVersions(ProxySnapshot snapshot)
+    {
+        // A proxyless app makes its own handshakes.
+        var obstacle = Options.Workload?.Directory is null ? MeshTlsVersions.FindObstacle(snapshot.TrustBundle) : null;
+        if (obstacle is not null && State.Obstacle is null)
+        {
+            _log.LogError("Cannot carry traffic: {Reason}.", obstacle);
+        }
+
+        return obstacle;
     }
 
     private async Task LeaveAsync(IDataPlane plane, MemberHooks hooks, TrafficReporter reporter, CancellationToken forced)

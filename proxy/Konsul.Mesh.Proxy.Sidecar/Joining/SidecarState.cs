@@ -30,11 +30,23 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
     /// <summary>Completes when there is an identity and a configuration in force: the sidecar can take traffic.</summary>
     public Task Serving => _serving.Task;
 
+    /// <summary>Why this system can carry no traffic under the configuration in force; null when it can.</summary>
+    public string? Obstacle { get; private set; }
+
     /// <summary>Why peers must not send traffic here; null when they may.</summary>
-    public string? Unavailability => !_inbound.IsMet ? "The proxy is draining."
-        : !Serving.IsCompleted ? "The proxy is not ready yet."
-        : !_identity.IsMet ? "The proxy's certificate has expired."
-        : null;
+    public string? Unavailability
+    {
+        get
+        {
+            if (!_inbound.IsMet)
+                return "The proxy is draining.";
+            if (Obstacle is { } obstacle)
+                return $"The proxy cannot carry traffic: {obstacle}.";
+            if (!Serving.IsCompleted)
+                return "The proxy is not ready yet.";
+            return _identity.IsMet ? null : "The proxy's certificate has expired.";
+        }
+    }
 
     /// <summary>
     /// Why retrying will not bring the proxy back; null while it may. Unreachable servers are no such reason. Nor is a deregistration,
@@ -83,7 +95,8 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
         _owned.Add(context.Metrics.Snapshot.ObserveAge(() => context.Time.GetUtcNow() - (Discovery.LastContact ?? started)));
     }
 
-    public void Applied(ProxySnapshot snapshot)
+    /// <param name="obstacle">See <see cref="Obstacle"/>.</param>
+    public void Applied(ProxySnapshot snapshot, string? obstacle = null)
     {
         context.Metrics.Snapshot.Version.Set(snapshot.Version);
         if (snapshot.Gateway is { Ingress: [var first, ..] } && Registration is { AnnouncesPort: false } registration)
@@ -99,6 +112,13 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
 
         _names.Require(snapshot.Gateway?.Names ?? []);
         _names.RenewIfNeeded(_certificates!);
+        Obstacle = obstacle;
+        if (obstacle is not null)
+        {
+            _snapshot.NotMet(obstacle);
+            return;
+        }
+
         _snapshot.Met();
         UpdateServing();
     }

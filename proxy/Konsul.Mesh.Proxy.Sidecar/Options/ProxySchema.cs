@@ -1,5 +1,6 @@
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Options;
@@ -79,7 +80,9 @@ internal static class ProxySchema
             OptionSpec.Text("server-socket", "Unix socket that leads to the servers, such as Nomad's; replaces --server") with
             {
                 Placeholder = "FILE",
-                Check = text => System.Text.Encoding.UTF8.GetByteCount(text) > 107 ? "must be a path of at most 107 bytes" : null,
+                Check = text => System.Text.Encoding.UTF8.GetByteCount(text) > Platform.MaxSocketPathBytes
+                    ? $"must be a path of at most {Platform.MaxSocketPathBytes} bytes"
+                    : null,
             },
             OptionSpec.Text("check-http", "HTTP health check of the app, such as /health; the default port is --service-port") with
             {

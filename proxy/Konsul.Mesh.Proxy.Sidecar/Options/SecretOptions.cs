@@ -1,6 +1,7 @@
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Options;
 
@@ -40,7 +41,7 @@ internal sealed record SecretOptions(
                 : null;
         }
 
-        if (OperatingSystem.IsWindows())
+        if (!Platform.IsUnix)
         {
             throw new StartupException(ExitCode.Usage, "option --secrets-dir is not supported on Windows");
         }

@@ -138,6 +138,7 @@ internal sealed record SidecarOptions
     /// <exception cref="StartupException">Usage (64) or a bad --ca-cert or --token-file file (65).</exception>
     public static SidecarOptions From(OptionValues values)
     {
+        PlatformOptions.Check(values);
         if (values.List("server").Count == 0)
         {
             throw Usage("option --server must list at least one server");

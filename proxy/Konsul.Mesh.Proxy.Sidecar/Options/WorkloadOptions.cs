@@ -1,5 +1,6 @@
 using System.Text;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Xds.Serving;
 using Konsul.Mesh.Proxy.Xds.Translation;
 
@@ -54,7 +55,7 @@ internal sealed record WorkloadOptions(string? Directory, string? SpiffeSocket, 
 
     private static string SocketPath(string option, string path)
     {
-        if (OperatingSystem.IsWindows())
+        if (!Platform.IsUnix)
             throw SidecarOptions.Usage($"option --{option} is not supported on Windows");
         path = Path.GetFullPath(path.StartsWith("unix://", StringComparison.Ordinal) ? path["unix://".Length..] : path);
         return Encoding.UTF8.GetByteCount(path) > GrpcSocket.MaxPathBytes

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using System.Text;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Restart;
@@ -7,6 +8,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Restart;
 /// <summary>
 /// Whole messages over a Unix socket (SOCK_SEQPACKET), each a short text and at most one socket (SCM_RIGHTS, unix(7)), which .NET does not offer.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal sealed partial class DescriptorChannel(Socket socket) : IDisposable
 {
     /// <summary>In bytes. Listener names are addresses or upstream names.</summary>

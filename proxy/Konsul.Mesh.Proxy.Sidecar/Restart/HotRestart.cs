@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Proxy.Core;
@@ -10,6 +11,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Restart;
 /// until the new one is ready, and both accept on the same sockets, so no connection is refused.
 /// </summary>
 /// <param name="path">The path of the Unix socket; null disables hot restart.</param>
+[SuppressMessage("Interoperability", "CA1416", Justification = "The path is null outside Linux, where its option is rejected.")]
 internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider time, ILogger log) : IDisposable
 {
     private const string Admin = "admin";

@@ -1,9 +1,11 @@
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Hosting.Lifecycle;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Restart;
 
 /// <summary>The new process's connection to the previous process during a hot restart.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class HotRestartClient : IDisposable
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);

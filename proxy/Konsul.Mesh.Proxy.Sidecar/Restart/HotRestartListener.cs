@@ -1,10 +1,12 @@
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Restart;
 
 /// <summary>The Unix socket on which the next process requests the listening sockets. Only this process's user can connect.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class HotRestartListener : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -29,11 +31,7 @@ internal sealed class HotRestartListener : IDisposable
             var made = $"{path}.{Environment.ProcessId}";
             File.Delete(made);
             _socket.Bind(new UnixDomainSocketEndPoint(made));
-            if (!OperatingSystem.IsWindows())
-            {
-                File.SetUnixFileMode(made, OwnerOnly);
-            }
-
+            File.SetUnixFileMode(made, OwnerOnly);
             _socket.Listen();
             File.Move(made, path, overwrite: true);
         }

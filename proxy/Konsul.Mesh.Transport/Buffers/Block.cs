@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Buffers;
@@ -31,7 +32,7 @@ internal sealed class Block(BlockFreeList? freeList, int size, bool isPinned = f
     /// <summary>Returns the pages of a free block to the system without waiting for a collection.</summary>
     public void Decommit()
     {
-        if (isPinned && OperatingSystem.IsLinux())
+        if (isPinned && Platform.IsLinux)
         {
             Libc.DiscardPages(Bytes);
         }

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
+using Konsul.Mesh.Net;
 using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Transport.Buffers;
@@ -15,9 +16,9 @@ public sealed unsafe class ProcessMemory(BufferBudget budget) : IProcessMemory
     private const string StatusPath = "/proc/self/status";
 
     /// <summary>Kept open: it is needed most when no descriptor is free.</summary>
-    private readonly SafeFileHandle? _statistics = File.Exists(StatisticsPath) ? File.OpenHandle(StatisticsPath) : null;
+    private readonly SafeFileHandle? _statistics = TryOpen(StatisticsPath);
 
-    private readonly SafeFileHandle? _status = File.Exists(StatusPath) ? File.OpenHandle(StatusPath) : null;
+    private readonly SafeFileHandle? _status = TryOpen(StatusPath);
 
     public long PrivateBytes()
     {
@@ -51,7 +52,7 @@ public sealed unsafe class ProcessMemory(BufferBudget budget) : IProcessMemory
         }
 
         // glibc keeps what OpenSSL has freed.
-        if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
+        if (Platform.IsLinux && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
         {
             _ = ((delegate* unmanaged<nuint, int>)trim)(0);
         }
@@ -69,6 +70,8 @@ public sealed unsafe class ProcessMemory(BufferBudget budget) : IProcessMemory
             GC.RefreshMemoryLimit();
         }
     }
+
+    private static SafeFileHandle? TryOpen(string path) => Platform.IsLinux && File.Exists(path) ? File.OpenHandle(path) : null;
 
     /// <summary>Compaction moves most objects within the pages that they have, and a part of them to fresh ones.</summary>
     private bool HasRoomToCompact()

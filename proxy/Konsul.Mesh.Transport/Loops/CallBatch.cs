@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Konsul.Mesh.Transport.Loops;
 
@@ -12,6 +13,7 @@ namespace Konsul.Mesh.Transport.Loops;
 /// default, unlike those of io_uring. Layouts are those of linux/aio_abi.h; results are read from the ring that the kernel maps at the
 /// context's address.
 /// </remarks>
+[SupportedOSPlatform("linux")]
 internal sealed unsafe class CallBatch : IDisposable
 {
     /// <summary>The batch size, and the AIO slots reserved from the system's limit (fs.aio-max-nr).</summary>

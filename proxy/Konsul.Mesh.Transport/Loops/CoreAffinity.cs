@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Konsul.Mesh.Transport.Loops;
 
 /// <summary>Pins each event loop to one of the process's cores (sched_setaffinity(2)), and keeps other threads unpinned.</summary>
+[SupportedOSPlatform("linux")]
 internal static partial class CoreAffinity
 {
     /// <summary>cpu_set_t: a bit for each of 1,024 cores.</summary>

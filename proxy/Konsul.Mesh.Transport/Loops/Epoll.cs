@@ -1,10 +1,12 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Transport.Loops;
 
 /// <summary>A loop's edge-triggered epoll instance, with an eventfd to wake it.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed unsafe partial class Epoll : IDisposable
 {
     private const int MaxEvents = 512;

@@ -1,6 +1,8 @@
+using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Transport.Loops;
@@ -13,6 +15,7 @@ namespace Konsul.Mesh.Transport.Loops;
 /// It sets no <see cref="SynchronizationContext"/>, so continuations run inline, on the thread that completes the operation.
 /// Continuations thus stay on the loop, and one that has left returns with its next I/O completion.
 /// </remarks>
+[SuppressMessage("Interoperability", "CA1416", Justification = "Its constructor requires Linux.")]
 public sealed class EventLoop : PipeScheduler, IAsyncDisposable
 {
     /// <summary>The maximum rounds of batched calls in one turn before epoll is polled again.</summary>
@@ -33,6 +36,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
     private volatile bool _isCpuTimeRequested;
     private int _isAsleep;
 
+    [SupportedOSPlatform("linux")]
     internal EventLoop(EventLoops all, int index, EventLoopOptions options, ILogger log)
     {
         (All, Index, Name, _log) = (all, index, $"loop {index}", log);

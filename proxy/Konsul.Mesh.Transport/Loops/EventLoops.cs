@@ -1,4 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Transport.Loops;
@@ -7,6 +10,7 @@ namespace Konsul.Mesh.Transport.Loops;
 /// The event loops of a process. Sharing a loop batches more system calls and wakes fewer threads, so connections that can migrate are
 /// packed onto as few loops as the load needs. The others are spread over all loops.
 /// </summary>
+[SuppressMessage("Interoperability", "CA1416", Justification = "Its constructor requires Linux.")]
 public sealed class EventLoops : IAsyncDisposable
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
@@ -19,6 +23,7 @@ public sealed class EventLoops : IAsyncDisposable
     private volatile int _inUse = 1;
     private uint _next;
 
+    [SupportedOSPlatform("linux")]
     public EventLoops(EventLoopOptions options, ILogger log)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -29,7 +34,8 @@ public sealed class EventLoops : IAsyncDisposable
     }
 
     /// <summary>Whether the platform supports event loops.</summary>
-    public static bool AreSupported => OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.Arm64;
+    [SupportedOSPlatformGuard("linux")]
+    public static bool AreSupported => Platform.IsLinux && RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.Arm64;
 
     public IReadOnlyList<EventLoop> All => _loops;
 

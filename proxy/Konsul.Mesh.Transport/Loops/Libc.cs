@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Konsul.Mesh.Transport.Loops;
 
@@ -7,6 +8,7 @@ namespace Konsul.Mesh.Transport.Loops;
 /// The Linux calls that event loops use. Descriptors are passed as handles, so that none is closed and reused during a call. Errors are
 /// returned as a negative errno.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal static unsafe partial class Libc
 {
     public const int Interrupted = 4;

@@ -1,10 +1,12 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Transport.Loops;
 
 /// <summary>A timer of the kernel (timerfd_create(2)) that wakes its loop directly: it is on time however busy the thread pool is.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed unsafe partial class LoopAlarm : ITimer, IReadinessHandler
 {
     private const int MonotonicClock = 1;

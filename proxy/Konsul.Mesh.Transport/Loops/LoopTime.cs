@@ -1,6 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Konsul.Mesh.Transport.Loops;
 
 /// <summary>A time provider that wraps another clock and fires its timers on the loop. All timers share one alarm.</summary>
+[SuppressMessage("Interoperability", "CA1416", Justification = "It needs an event loop, which only Linux can create.")]
 internal sealed class LoopTime : TimeProvider, IThreadPoolWorkItem
 {
     /// <summary>How late a timer may fire.</summary>

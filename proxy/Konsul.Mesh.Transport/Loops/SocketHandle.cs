@@ -1,8 +1,10 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Konsul.Mesh.Transport.Loops;
 
 /// <summary>Owns a socket descriptor. Unlike the runtime's own handle, it does not reset the connection when it is disposed.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class SocketHandle : SafeHandle
 {
     public SocketHandle()

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
@@ -38,7 +39,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         (_stream, _options, _time, _accept) = (stream, options, time, accept);
         _state = new MuxState(isCaller: accept is null, options.Limits, options.Budget);
         _created = _heard = _used = time.GetTimestamp();
-        if (stream is TlsStream { Transport: LoopStream { Buffers: { } buffers } })
+        if (Platform.IsLinux && stream is TlsStream { Transport: LoopStream { Buffers: { } buffers } })
         {
             // The streams' windows bound what the peer sends, and are already in the budget.
             buffers.Receive.IsAlwaysRead = true;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
@@ -18,7 +19,7 @@ public static partial class BoundSocket
         Socket bound, IPEndPoint to, SocketStream beside, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(bound);
-        if (beside is not LoopStream { Loop: var loop })
+        if (!EventLoops.AreSupported || beside is not LoopStream { Loop: var loop })
         {
             await bound.ConnectAsync(to, cancellation);
             return SocketStream.Wrap(bound, beside.Budget);
@@ -34,6 +35,7 @@ public static partial class BoundSocket
             : throw new SocketException((int)SocketErrors.Of(error));
     }
 
+    [SupportedOSPlatform("linux")]
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
     private static partial int Control(SafeHandle socket, int command, nint argument);
 }

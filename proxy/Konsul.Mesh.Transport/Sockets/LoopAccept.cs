@@ -1,12 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Accepts connections from a listening socket, which may be shared.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcceptor
 {
     /// <summary>The maximum consecutive accepts before yielding to the loop's open connections.</summary>

@@ -1,10 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Connects the socket of a <see cref="LoopStream"/>.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class LoopConnect(LoopStream stream, SocketAddress address, bool isImmediate) : LoopOperation
 {
     protected override bool IsBatchable => !isImmediate;

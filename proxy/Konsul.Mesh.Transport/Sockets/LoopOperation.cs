@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using System.Threading.Tasks.Sources;
 using Konsul.Mesh.Transport.Loops;
 
@@ -12,6 +13,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// epoll is edge-triggered, so events are counted. A call that would block records the count from before the attempt, and is retried only
 /// when the count changes. No event between the call and the wait is lost.
 /// </remarks>
+[SupportedOSPlatform("linux")]
 internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource, IGatheredCall
 {
     private readonly Lock _lock = new();

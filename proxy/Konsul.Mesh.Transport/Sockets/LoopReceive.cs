@@ -1,11 +1,13 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Receives available data. With an empty buffer, it waits until the socket is readable.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class LoopReceive(LoopStream stream) : LoopOperation
 {
     private Memory<byte> _buffer;

@@ -1,10 +1,12 @@
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Sends a whole buffer or, for <see cref="SendSomeAsync"/>, as much as the kernel accepts at once.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class LoopSend(LoopStream stream) : LoopOperation
 {
     private ReadOnlyMemory<byte> _rest;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
@@ -9,6 +10,7 @@ using Konsul.Mesh.Transport.Streams;
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>A connection on an event loop. It enters the loop's epoll set only when an operation first has to wait.</summary>
+[SuppressMessage("Interoperability", "CA1416", Justification = "It needs an event loop, which only Linux can create.")]
 public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
 {
     private static int _last;

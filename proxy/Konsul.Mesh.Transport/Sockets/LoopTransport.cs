@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
@@ -8,6 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>Connections on event loops.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class LoopTransport(EventLoopOptions options, BufferBudget budget, ILogger log) : SocketTransport(budget)
 {
     private readonly EventLoops _loops = new(options, log);

@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Sockets;
@@ -13,6 +14,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// <item>A buffer above its share is capped. It gets its size and its autotuning back once the share allows.</item>
 /// </list>
 /// </remarks>
+[SupportedOSPlatform("linux")]
 internal sealed class ReceiveBuffer(SocketStream socket, BufferBudget budget)
 {
     /// <summary>Linux's initial size (tcp_rmem), below which no buffer is capped.</summary>

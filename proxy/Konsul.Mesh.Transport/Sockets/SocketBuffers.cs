@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
@@ -10,6 +11,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// Limits a socket's kernel buffers and counts them against the budget, since cgroup v2 charges them to the process. Sent data in flight
 /// is not limited, so long paths keep their throughput. Options that a kernel lacks are skipped.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal sealed class SocketBuffers : BufferHolder
 {
     private const int SolSocket = 1;

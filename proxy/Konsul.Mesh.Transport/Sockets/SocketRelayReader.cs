@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Transport.Buffers;
@@ -10,6 +11,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// Reads a relayed socket on its event loop. It takes a buffer only for the system call itself, so it needs no zero-byte read first.
 /// Between two plain sockets it keeps both on one loop, and splices while the chunks are large.
 /// </summary>
+[SuppressMessage("Interoperability", "CA1416", Justification = "It needs an event loop, which only Linux can create.")]
 public sealed class SocketRelayReader : IRelayReader
 {
     private readonly LoopStream _source;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Streams;
@@ -55,6 +56,7 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>setsockopt(2) on Linux. Does nothing if the option is not available or the stream is closed.</summary>
+    [SupportedOSPlatform("linux")]
     internal void TrySetOption(int level, int name, int value)
     {
         try

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
@@ -8,6 +9,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// A pipe through which splice(2) moves data between two sockets without copying it. Pipes are pooled for the whole process and limited in
 /// number; a relay that gets none copies instead. Results below 0 are errors (errno, negative).
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal sealed partial class SplicePipe
 {
     private const int Capacity = 1024 * 1024;

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
@@ -19,7 +20,7 @@ public readonly record struct TcpInfo(bool IsClosed, long Backlog)
     {
         Span<byte> info = stackalloc byte[BytesReceivedOffset + sizeof(ulong)];
         info.Clear();
-        return OperatingSystem.IsLinux() && socket.TryGetOption((int)ProtocolType.Tcp, Option, info)
+        return Platform.IsLinux && socket.TryGetOption((int)ProtocolType.Tcp, Option, info)
             && BitConverter.ToUInt64(info[BytesReceivedOffset..]) > 0
             ? TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[LastDataReceivedOffset..]))
             : null;
@@ -28,7 +29,7 @@ public readonly record struct TcpInfo(bool IsClosed, long Backlog)
     /// <returns>The default value for a disposed socket, a Unix socket and other systems.</returns>
     public static TcpInfo Of(SocketStream socket)
     {
-        if (!OperatingSystem.IsLinux() || socket.RemoteEndPoint is UnixDomainSocketEndPoint)
+        if (!Platform.IsLinux || socket.RemoteEndPoint is UnixDomainSocketEndPoint)
         {
             return default;
         }

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Authentication.ExtendedProtection;
 using System.Security.Cryptography;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Streams;
@@ -42,10 +43,10 @@ public class TlsStream : SslStream
     /// A hash of the client's Finished message (tls-unique, RFC 5929), which only the two ends of this connection know. To be called after
     /// the handshake and before the first read or write.
     /// </summary>
-    /// <returns>Null where the platform has no channel bindings.</returns>
+    /// <returns>Null outside Linux. macOS has no such binding, and for TLS 1.3 no standard defines what Windows would return.</returns>
     public UInt128? GetConnectionId()
     {
-        using var binding = TransportContext.GetChannelBinding(ChannelBindingKind.Unique);
+        using var binding = Platform.IsLinux ? TransportContext.GetChannelBinding(ChannelBindingKind.Unique) : null;
         if (binding is null)
         {
             return null;

@@ -6,6 +6,7 @@ using System.Text;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Injection;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Commands.Connect;
 
@@ -42,6 +43,11 @@ internal static class RedirectTrafficCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var remove = run.Value(Remove);
+        if (!Platform.IsLinux && !run.Value(DryRun))
+        {
+            throw new CliException(CliExit.Usage, $"redirect-traffic is not supported on {Platform.Name}, except with --dry-run");
+        }
+
         var rules = remove ? RedirectRules.Removal : (await RulesAsync(run)).ToString();
         if (run.Value(DryRun))
         {

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Commands.Lock;
 
@@ -17,6 +19,14 @@ internal static partial class ProcessTree
     /// <summary>Sends SIGTERM to the command, then to the descendants that outlive it, and SIGKILL after <see cref="Grace"/>.</summary>
     public static async Task StopAsync(Process command, TimeProvider time)
     {
+        if (!Platform.IsUnix)
+        {
+            // Windows has no signal that asks one process to stop.
+            command.Kill(entireProcessTree: true);
+            await command.WaitForExitAsync();
+            return;
+        }
+
         var (started, running, signaled) = (time.GetTimestamp(), WithDescendants([command.Id]), new HashSet<int>());
         while ((!command.HasExited || running.Count > 0) && time.GetElapsedTime(started) < Grace)
         {
@@ -30,21 +40,39 @@ internal static partial class ProcessTree
         await command.WaitForExitAsync();
     }
 
+    [UnsupportedOSPlatform("windows")]
     private static void Send(int signal, IEnumerable<int> ids)
     {
         foreach (var id in ids)
             _ = Kill(id, signal);
     }
 
-    /// <summary>Only running processes; none on a system without /proc.</summary>
+    /// <summary>Only running processes.</summary>
     private static List<int> WithDescendants(List<int> roots)
     {
-        var all = (OperatingSystem.IsLinux() ? Directory.GetDirectories("/proc") : []).Select(Read).OfType<(int Id, int Parent)>().ToList();
+        var all = Platform.IsLinux ? [.. Directory.GetDirectories("/proc").Select(Read).OfType<(int Id, int Parent)>()] : ListWithPs();
         var children = all.ToLookup(process => process.Parent, process => process.Id);
         var found = all.Select(process => process.Id).Intersect(roots).ToList();
         for (var i = 0; i < found.Count; i++)
             found.AddRange([.. children[found[i]].Except(found)]);
         return found;
+    }
+
+    /// <summary>For a system without /proc; empty if it has no ps either.</summary>
+    private static List<(int Id, int Parent)> ListWithPs()
+    {
+        List<(int Id, int Parent)> processes = [];
+        var start = new ProcessStartInfo("/bin/ps", ["-A", "-o", "pid=", "-o", "ppid=", "-o", "stat="]) { RedirectStandardOutput = true };
+        if (!File.Exists(start.FileName))
+            return processes;
+        using var ps = Process.Start(start)!;
+        while (ps.StandardOutput.ReadLine() is { } line)
+        {
+            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [var id, var parent, [not 'Z', ..]])
+                processes.Add((int.Parse(id, CultureInfo.InvariantCulture), int.Parse(parent, CultureInfo.InvariantCulture)));
+        }
+
+        return processes;
     }
 
     private static (int Id, int Parent)? Read(string directory)
@@ -63,6 +91,7 @@ internal static partial class ProcessTree
         }
     }
 
+    [UnsupportedOSPlatform("windows")]
     [LibraryImport("libc", EntryPoint = "kill")]
     private static partial int Kill(int pid, int signal);
 }

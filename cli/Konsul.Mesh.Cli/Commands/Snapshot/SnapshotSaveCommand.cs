@@ -70,11 +70,17 @@ internal static class SnapshotSaveCommand
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }
 
-        await using var file = new FileStream(partial, options);
+        var file = new FileStream(partial, options);
         try
         {
-            var meta = await DownloadAsync(run, file);
-            file.Flush(flushToDisk: true);
+            // Windows neither renames nor deletes a file that is open.
+            SnapshotMeta meta;
+            await using (file)
+            {
+                meta = await DownloadAsync(run, file);
+                file.Flush(flushToDisk: true);
+            }
+
             File.Move(partial, path, overwrite: true);
             return meta;
         }

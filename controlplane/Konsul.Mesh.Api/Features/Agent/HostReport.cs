@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Api.Features.Agent;
 
@@ -60,7 +61,7 @@ public sealed class HostReport
         w.WriteStartObject("Host");
         w.WriteString("hostname", Environment.MachineName);
         w.WriteNumber("uptime", (long)_uptime);
-        w.WriteString("os", "linux");
+        w.WriteString("os", OperatingSystem.IsMacOS() ? "darwin" : Platform.Name.ToLowerInvariant());
         w.WriteString("kernelVersion", Environment.OSVersion.Version.ToString());
         w.WriteEndObject();
         WriteDisk(w);
@@ -72,7 +73,7 @@ public sealed class HostReport
 
     private static void WriteDisk(Utf8JsonWriter w)
     {
-        var disk = new DriveInfo("/");
+        var disk = new DriveInfo(Path.GetFullPath("/"));
         w.WriteStartObject("Disk");
         w.WriteString("path", disk.Name);
         w.WriteString("fstype", disk.DriveFormat);

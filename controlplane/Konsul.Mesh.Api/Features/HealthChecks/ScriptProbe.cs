@@ -1,8 +1,10 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using System.Text;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
@@ -20,7 +22,7 @@ internal sealed partial class ScriptProbe : IProbe
     public async Task<ProbeResult> RunAsync(HealthCheck check, CancellationToken cancellationToken)
     {
         var arguments = check.Definition.ScriptArgs!.Value;
-        var grouped = File.Exists(NewGroup);
+        var grouped = Platform.IsLinux && File.Exists(NewGroup);
         var start = grouped ? new ProcessStartInfo(NewGroup, arguments) : new ProcessStartInfo(arguments[0], arguments.Skip(1));
         (start.RedirectStandardInput, start.RedirectStandardOutput, start.RedirectStandardError) = (true, true, true);
 
@@ -65,12 +67,13 @@ internal sealed partial class ScriptProbe : IProbe
 
     private static void End(Process process, bool grouped)
     {
-        if (grouped)
+        if (grouped && Platform.IsLinux)
             _ = SendSignal(-process.Id, Kill);
         else if (!process.HasExited)
             process.Kill(entireProcessTree: true);
     }
 
+    [SupportedOSPlatform("linux")]
     [LibraryImport("libc", EntryPoint = "kill")]
     private static partial int SendSignal(int process, int signal);
 

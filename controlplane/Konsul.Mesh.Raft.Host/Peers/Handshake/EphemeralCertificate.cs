@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Raft.Host.Peers.Handshake;
 
@@ -16,6 +17,6 @@ internal static class EphemeralCertificate
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=konsul-server", key, HashAlgorithmName.SHA256);
         var now = time.GetUtcNow();
-        return SslStreamCertificateContext.Create(request.CreateSelfSigned(now.AddDays(-1), now.AddDays(LifetimeDays)), null, offline: true);
+        return TlsCertificate.CreateContext(request.CreateSelfSigned(now.AddDays(-1), now.AddDays(LifetimeDays)));
     }
 }

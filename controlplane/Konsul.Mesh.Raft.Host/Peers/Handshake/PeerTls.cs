@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Raft.Host.Peers.Handshake;
 
@@ -18,6 +19,11 @@ internal static class PeerTls
     public static async Task<PeerCertificates> AuthenticateAsync(
         SslStream tls, PeerRole self, SslStreamCertificateContext certificate, CancellationToken cancellationToken)
     {
+        if (!Platform.HasTls13)
+        {
+            throw new AuthenticationException($"Servers use TLS 1.3 with each other, which .NET lacks on this version of {Platform.Name}.");
+        }
+
         PeerCertificates? seen = null;
         bool Validate(object sender, X509Certificate? leaf, X509Chain? chain, SslPolicyErrors errors)
         {

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.Win32.SafeHandles;
 
@@ -33,8 +35,7 @@ internal sealed partial class AuditFile(AuditSettings settings, TimeProvider tim
         var (action, hint) = ("write to", "");
         try
         {
-            if (!OperatingSystem.IsWindows())
-                Directory.CreateDirectory(Path.GetDirectoryName(FullName) ?? FullName, Private | UnixFileMode.UserExecute);
+            PrivateFiles.CreateDirectory(Path.GetDirectoryName(FullName) ?? FullName);
             Open(out _).Dispose();
             (action, hint) = ("rotate", " Make its directory writable, or set --audit-max-size 0.");
             if (settings.MaxBytes > 0)
@@ -75,10 +76,7 @@ internal sealed partial class AuditFile(AuditSettings settings, TimeProvider tim
 
     private SafeFileHandle Open(out long length)
     {
-        var descriptor = Open(FullName, OpenFlags, (int)Private);
-        if (descriptor < 0)
-            throw new IOException(Marshal.GetLastPInvokeErrorMessage());
-        var file = new SafeFileHandle(descriptor, ownsHandle: true);
+        var file = Platform.IsLinux ? OpenForAppend() : OpenPortably();
         try
         {
             length = RandomAccess.GetLength(file);
@@ -89,6 +87,30 @@ internal sealed partial class AuditFile(AuditSettings settings, TimeProvider tim
             file.Dispose();
             throw;
         }
+    }
+
+    [SupportedOSPlatform("linux")]
+    private SafeFileHandle OpenForAppend()
+    {
+        var descriptor = Open(FullName, OpenFlags, (int)Private);
+        if (descriptor < 0)
+            throw new IOException(Marshal.GetLastPInvokeErrorMessage());
+        return new SafeFileHandle(descriptor, ownsHandle: true);
+    }
+
+    /// <summary>Only a stream can set the mode of a new file. Without a buffer it holds nothing but the handle.</summary>
+    private SafeFileHandle OpenPortably()
+    {
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.OpenOrCreate,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.ReadWrite | FileShare.Delete,
+            BufferSize = 0,
+        };
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = Private;
+        return new FileStream(FullName, options).SafeFileHandle;
     }
 
     private void Rotate()
@@ -114,6 +136,7 @@ internal sealed partial class AuditFile(AuditSettings settings, TimeProvider tim
         string NameOf(DateTime stamp) => $"{target}.{stamp.ToString(StampFormat, CultureInfo.InvariantCulture)}";
     }
 
+    [SupportedOSPlatform("linux")]
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags, int mode);
 }

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Ca;
@@ -83,7 +84,7 @@ internal sealed class ServerLeaf : IDisposable
                 using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
                 var issued = _sign(key);
                 X509Certificate2Collection others = [.. issued.Chain.Skip(1).Select(c => X509CertificateLoader.LoadCertificate(c.Span))];
-                _leaf = new Leaf(issued, SslStreamCertificateContext.Create(issued.WithKey(key), others, offline: true));
+                _leaf = new Leaf(issued, TlsCertificate.CreateContext(issued.WithKey(key), others));
 
                 // The upper bound covers a clock that was set back while signing.
                 var after = RenewalSchedule.RenewAt(issued.NotBefore, issued.NotAfter, _random) - _time.GetUtcNow();

@@ -19,6 +19,7 @@ internal static class ProxiesModule
             Datacenter = server.Datacenter,
             NodeName = server.Identity.NodeName,
             DefaultAllow = server.Settings.DefaultIntention == IntentionAction.Allow,
+            AllowsTls12 = server.Settings.AllowsMeshTls12,
             HasLeader = hasLeader,
         };
         var discovery = new DiscoveryService(server.State.Store, options, server.Time, server.Parts.Logging.Factory, remote)

@@ -32,7 +32,7 @@ internal sealed class WebUiEndpoints(bool isEnabled, string? directory) : IEndpo
     {
         var assembly = typeof(WebUiEndpoints).Assembly;
         return assembly.GetManifestResourceNames().Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)).ToFrozenDictionary(
-            name => name[Prefix.Length..],
+            name => name[Prefix.Length..].Replace('\\', '/'), // A build on Windows names folders with backslashes.
             name =>
             {
                 using var stream = assembly.GetManifestResourceStream(name)!;
@@ -81,7 +81,7 @@ internal sealed class WebUiEndpoints(bool isEnabled, string? directory) : IEndpo
         if (directory is null)
             return Embedded.Value.GetValueOrDefault(name);
         var path = Path.Combine(directory, name);
-        return !name.Split('/').Contains("..") && File.Exists(path)
+        return !name.Split('/', '\\').Contains("..") && File.Exists(path)
             ? await File.ReadAllBytesAsync(path, cancellationToken)
             : null;
     }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
@@ -29,7 +30,7 @@ internal sealed class TlsOrigination(FileSecrets files)
                 {
                     TargetHost = name,
                     ClientCertificateContext = rules.CertFile.Length > 0 ? files.Certificate(rules.CertFile, rules.KeyFile).Current : null,
-                    EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+                    EnabledSslProtocols = TlsVersions.Available,
                     ApplicationProtocols = protocol == TlsRules.KonsulTcp ? null : [protocol],
                     CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
                     CertificateChainPolicy = Policy(files.Roots(rules.CaFile).Current),

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
@@ -25,6 +26,11 @@ internal sealed record IngressTls(FileSecret<SslStreamCertificateContext>? Certi
 
         var versions = (written.TlsMinVersion == "TLSv1_3" ? SslProtocols.None : SslProtocols.Tls12)
             | (written.TlsMaxVersion == "TLSv1_2" ? SslProtocols.None : SslProtocols.Tls13);
+        if (versions == SslProtocols.Tls13 && !Platform.HasTls13)
+        {
+            throw new NotSupportedException($"TLSMinVersion TLSv1_3 is not supported on {Platform.Name}.");
+        }
+
         var suites = new List<TlsCipherSuite>();
         foreach (var name in written.CipherSuites)
         {
@@ -36,8 +42,7 @@ internal sealed record IngressTls(FileSecret<SslStreamCertificateContext>? Certi
             suites.Add(suite);
         }
 
-        // As in Consul, TLS 1.3 cipher suites are not configurable.
-        return new IngressTls(certificate, versions, suites.Count == 0 || OperatingSystem.IsWindows() ? null : new CipherSuitesPolicy(suites.Concat(OfTls13)));
+        return new IngressTls(certificate, versions & TlsVersions.Available, suites.Count == 0 ? null : PolicyOf(suites));
     }
 
     /// <param name="own">The gateway's mesh certificate.</param>
@@ -51,4 +56,15 @@ internal sealed record IngressTls(FileSecret<SslStreamCertificateContext>? Certi
         AllowRenegotiation = false,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
     };
+
+    private static CipherSuitesPolicy PolicyOf(List<TlsCipherSuite> suites)
+    {
+        if (!Platform.IsUnix)
+        {
+            throw new NotSupportedException("CipherSuites is not supported on Windows, where the system's policy selects them.");
+        }
+
+        // As in Consul, TLS 1.3 cipher suites are not configurable.
+        return new CipherSuitesPolicy(Platform.HasTls13 ? suites.Concat(OfTls13) : suites);
+    }
 }

@@ -20,7 +20,7 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
     public RecordingMachine Machine { get; private set; } = null!;
 
     /// <summary>Set before the start, to have a disk that fails.</summary>
-    public ILogFileSystem Files { get; set; } = new PosixFileSystem();
+    public ILogFileSystem Files { get; set; } = new DiskFileSystem();
 
     /// <summary>Commands and reads wait for the next leader, however long a busy machine takes to elect it.</summary>
     public DriverTiming Timing { get; init; } = new() { NoQuorumTicks = 3000, MaxLeaderlessTicks = 3000 };

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Raft.Host.Tests.Disk;
 internal sealed class FullDisk : ILogFileSystem
 {
     private const int NoSpace = 28;
-    private readonly PosixFileSystem _real = new();
+    private readonly DiskFileSystem _real = new();
 
     public volatile bool IsFull;
 

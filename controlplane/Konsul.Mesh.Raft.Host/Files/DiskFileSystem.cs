@@ -2,7 +2,7 @@ using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Raft.Host.Files;
 
-internal sealed class PosixFileSystem : ILogFileSystem
+internal sealed class DiskFileSystem : ILogFileSystem
 {
     public void CreateDirectory(string path)
     {
@@ -14,7 +14,7 @@ internal sealed class PosixFileSystem : ILogFileSystem
         PrivateFiles.CreateDirectory(path);
         if (Path.GetDirectoryName(Path.GetFullPath(path)) is { Length: > 0 } parent)
         {
-            Posix.SyncDirectory(parent);
+            PrivateFiles.SyncDirectory(parent);
         }
     }
 
@@ -30,11 +30,11 @@ internal sealed class PosixFileSystem : ILogFileSystem
         return Open(path);
     }
 
-    public ILogFile Open(string path) => new PosixFile(path);
+    public ILogFile Open(string path) => Platform.IsLinux ? new PosixFile(path) : new PortableFile(path);
 
     public void Rename(string from, string to) => File.Move(from, to, overwrite: true);
 
     public void Delete(string path) => File.Delete(path);
 
-    public void SyncDirectory(string path) => Posix.SyncDirectory(path);
+    public void SyncDirectory(string path) => PrivateFiles.SyncDirectory(path);
 }
