@@ -46,5 +46,7 @@ jobs:
           for project in controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy cli/Konsul.Mesh.Cli; do
             dotnet publish "$project" --runtime "$RUNTIME" --no-self-contained --output dist/bin -p:BuildUi=false
           done
+      - name: Build the library
+        run: dotnet build client/Konsul.Mesh.AspNetCore --configuration Release
       - name: Run a development server, two sidecars and konsulctl
         run: python eng/platforms/smoke.py dist/bin
