@@ -53,8 +53,9 @@ public sealed class PortablePathTests : IAsyncDisposable
         await _mesh.WaitForCallAsync();
         await Eventually.HoldsAsync("web has cached an endpoint of api", async () =>
         {
+            // Only an endpoint has an address there.
             var cache = await File.ReadAllTextAsync(Path.Combine(_mesh.Folder, "web-cache", "resources.bin"));
-            return cache.Contains("api-sidecar-proxy", StringComparison.Ordinal);
+            return cache.Contains("127.0.0.1", StringComparison.Ordinal);
         });
         await server.EndAsync(Signal.Kill);
         await first.Process.EndAsync(Signal.Kill);
