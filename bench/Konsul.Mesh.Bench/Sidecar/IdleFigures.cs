@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -14,6 +15,7 @@ internal static class IdleFigures
 {
     private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "The benchmarks run on Linux, whose TLS can use a key in memory.")]
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PairFigures pairs, CancellationToken cancel)
     {
         var (options, konsul) = (pairs.Run.Options, pairs.Konsul);
