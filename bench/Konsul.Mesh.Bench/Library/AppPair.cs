@@ -76,11 +76,14 @@ internal sealed class AppPair(string name, string protocol, PartRun run, MeshCer
         return (numbers[0], numbers[1], numbers[2]);
     }
 
-    /// <summary>Per app with its proxy, after the apps have collected their garbage. It includes the code that the JIT has compiled.</summary>
-    public async Task<double> PrivateBytesAsync(CancellationToken cancel)
+    /// <summary>Per app with its proxy, after the apps have collected their garbage.</summary>
+    /// <returns>All private bytes, and the part of them that holds the JIT's code and types.</returns>
+    public async Task<(double All, double Compiled)> PrivateBytesAsync(CancellationToken cancel)
     {
         await Http.Client.GetStringAsync($"http://127.0.0.1:{_controlPort}/collect/{protocol}", cancel);
-        return _processes.Sum(process => ProcStat.PrivateBytes(process.Id) + ProcStat.CompiledCodeBytes(process.Id)) / 2.0;
+        var compiled = _processes.Sum(process => ProcStat.CompiledCodeBytes(process.Id)) / 2.0;
+        var anonymous = _processes.Sum(process => ProcStat.PrivateBytes(process.Id)) / 2.0;
+        return (anonymous + compiled, compiled);
     }
 
     public async ValueTask DisposeAsync() => await Task.WhenAll(_processes.Select(process => process.DisposeAsync().AsTask()));

@@ -45,11 +45,14 @@ internal static class LibraryFigures
         }
 
         var baseline = await direct.PrivateBytesAsync(cancel);
-        rows.Add(new($"{protocol}, private memory per app, direct mTLS", "MB", Spread.Of([baseline / 1e6]), null));
+        rows.Add(new($"{protocol}, private memory per app, direct mTLS", "MB", Spread.Of([baseline.All / 1e6]), null));
         foreach (var pair in pairs.Skip(1))
         {
-            var added = Spread.Of([(await pair.PrivateBytesAsync(cancel) - baseline) / 1e6]);
+            var bytes = await pair.PrivateBytesAsync(cancel);
+            var added = Spread.Of([(bytes.All - baseline.All) / 1e6]);
+            var compiled = Spread.Of([(bytes.Compiled - baseline.Compiled) / 1e6]);
             rows.Add(new($"{protocol}, added private memory per app, {pair.Name}", "MB", added, pair == library ? "at most 12" : null));
+            rows.Add(new($"{protocol}, of that the JIT's code and types, {pair.Name}", "MB", compiled, null));
         }
 
         return rows;

@@ -21,7 +21,7 @@ internal static partial class ProcStat
     /// <summary>RssAnon, in bytes: memory that belongs to the process alone and cannot be dropped.</summary>
     public static long PrivateBytes(int pid) => StatusBytes(pid, "RssAnon:");
 
-    /// <summary>RssShmem, in bytes. The JIT keeps its code there, although no other process shares it.</summary>
+    /// <summary>RssShmem, in bytes. The runtime keeps compiled code and types there, although no other process shares it.</summary>
     public static long CompiledCodeBytes(int pid) => StatusBytes(pid, "RssShmem:");
 
     private static long StatusBytes(int pid, string field) => Tree(pid).Sum(p =>

@@ -10,7 +10,7 @@ using Konsul.Mesh.Proxy.Sidecar.Options;
 
 namespace Konsul.Mesh.AspNetCore.Configuration;
 
-/// <summary>The validated settings. They go through the sidecar's own schema, so both accept the same values with the same meaning.</summary>
+/// <summary>The validated settings. They go through the sidecar's own schema, so each means the same in both.</summary>
 /// <param name="Values">As the sidecar would have parsed them.</param>
 /// <param name="CheckInterval">Between two runs of the app's health checks.</param>
 /// <param name="CheckTimeout">For one run.</param>
@@ -55,7 +55,8 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
 
         options.TryAdd("event-loops", "0");
         var values = Parse(schema, options);
-        return new MeshSettings(values, SidecarOptions.From(values), CheckTime(checks, "check-interval"), CheckTime(checks, "check-timeout"));
+        var sidecar = SidecarOptions.From(values);
+        return new MeshSettings(values, sidecar, CheckTime(checks, "check-interval"), CheckTime(checks, "check-timeout"));
     }
 
     /// <returns>The values by option name.</returns>
@@ -93,7 +94,7 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
             ? DurationText.Format(duration)
             : text;
 
-    /// <summary>No variables are passed: the app's configuration has its own rules for them, and OTEL_* ones are for its exporter.</summary>
+    /// <summary>Passes no variables: the app's configuration has its own rules for them, and OTEL_* is for its exporter.</summary>
     private static OptionValues Parse(OptionSchema schema, Dictionary<string, string> options)
     {
         string[] arguments = [Verb, .. options.Select(option => $"--{option.Key}={option.Value}")];

@@ -6,7 +6,8 @@ namespace Konsul.Mesh.AspNetCore.Configuration;
 internal static partial class SettingNames
 {
     /// <summary><c>token-file</c> becomes <c>TokenFile</c>.</summary>
-    public static string KeyOf(string option) => string.Concat(option.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
+    public static string KeyOf(string option) =>
+        string.Concat(option.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
 
     public static string PathOf(string option) => $"Konsul:Mesh:{KeyOf(option)}";
 

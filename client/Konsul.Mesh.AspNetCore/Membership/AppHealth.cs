@@ -35,7 +35,7 @@ internal sealed class AppHealth(HealthCheckService? checks, MeshSettings setting
         }
     }
 
-    /// <summary>Names the failing checks but not their exceptions, because the catalog and the probe port show the text to others.</summary>
+    /// <summary>Names the failing checks but not their exceptions, because the catalog and the probe port show the text.</summary>
     private async Task<string?> CheckAsync(HealthCheckService service, CancellationToken cancellation)
     {
         using var timeout = new CancellationTokenSource(settings.CheckTimeout, time);

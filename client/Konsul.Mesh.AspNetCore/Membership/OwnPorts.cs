@@ -20,7 +20,8 @@ internal sealed class OwnPorts : IAsyncDisposable
         var (loggers, metrics, readiness, time) = member.Context;
         var options = member.Options;
         var state = member.State;
-        var host = new AdminOptions(options.AdminAddress, metrics.Registry, readiness, drain, options.DrainTimeout, new OwnServerLogs(loggers))
+        var logs = new OwnServerLogs(loggers);
+        var host = new AdminOptions(options.AdminAddress, metrics.Registry, readiness, drain, options.DrainTimeout, logs)
         {
             WriteFrom = options.AdminWriteFrom,
             Browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host]),

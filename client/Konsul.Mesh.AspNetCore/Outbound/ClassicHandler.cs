@@ -14,6 +14,7 @@ internal static class ClassicHandler
             return null;
         }
 
+        var revocation = classic.CheckCertificateRevocationList ? X509RevocationMode.Online : X509RevocationMode.NoCheck;
         return new SocketsHttpHandler
         {
             AllowAutoRedirect = classic.AllowAutoRedirect,
@@ -33,7 +34,7 @@ internal static class ClassicHandler
             {
                 EnabledSslProtocols = classic.SslProtocols,
                 ClientCertificates = classic.ClientCertificates,
-                CertificateRevocationCheckMode = classic.CheckCertificateRevocationList ? X509RevocationMode.Online : X509RevocationMode.NoCheck,
+                CertificateRevocationCheckMode = revocation,
                 RemoteCertificateValidationCallback = ValidationOf(classic),
             },
         };

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
-/// <summary>Keeps calls to services away from the app's HTTP proxy, such as the one in HTTP_PROXY, which would get them in plaintext.</summary>
+/// <summary>Keeps calls to services away from the app's HTTP proxy, which would get them in plaintext.</summary>
 internal sealed class MeshBypass(IWebProxy proxy, Func<Uri, bool> isService) : IWebProxy
 {
     public ICredentials? Credentials { get; set; }

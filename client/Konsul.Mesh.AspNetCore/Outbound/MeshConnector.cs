@@ -51,8 +51,8 @@ internal sealed class MeshConnector(Func<Task<InProcessDialer>> join, TimeProvid
         if (handler.UseProxy)
         {
             var proxy = handler.Proxy ?? HttpClient.DefaultProxy;
-            var credentials = handler.Proxy is null ? handler.DefaultProxyCredentials : null;
-            handler.Proxy = new MeshBypass(proxy, target => ProtocolOf(target) is not null) { Credentials = proxy.Credentials ?? credentials };
+            var credentials = proxy.Credentials ?? (handler.Proxy is null ? handler.DefaultProxyCredentials : null);
+            handler.Proxy = new MeshBypass(proxy, target => ProtocolOf(target) is not null) { Credentials = credentials };
         }
     }
 

@@ -57,7 +57,8 @@ internal sealed class MeshRequestHandler(MeshConnector connector) : DelegatingHa
             return;
         }
 
-        if (target.Scheme != Uri.UriSchemeHttp && connector.ProtocolOf(target) is { } protocol && PlainSchemeOf(target, protocol) is { } plain)
+        var protocol = target.Scheme == Uri.UriSchemeHttp ? null : connector.ProtocolOf(target);
+        if (protocol is not null && PlainSchemeOf(target, protocol.Value) is { } plain)
         {
             target = request.RequestUri = new Uri(plain + target.AbsoluteUri[target.Scheme.Length..]);
         }

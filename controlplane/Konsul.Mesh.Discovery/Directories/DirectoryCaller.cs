@@ -27,7 +27,10 @@ internal sealed class DirectoryCaller
     public UpstreamDefaults? Upstreams { get; }
 
     /// <summary>The settings that apply to every service.</summary>
-    public (bool IsPod, bool RoutesByHost, bool IsInProcess, string Cluster, string GatewayMode, UpstreamSettings? Defaults) Profile { get; }
+    public (bool IsPod, bool RoutesByHost, bool IsInProcess, string Cluster, string GatewayMode, UpstreamSettings? Defaults) Profile
+    {
+        get;
+    }
 
     public int ProfileHash { get; }
 

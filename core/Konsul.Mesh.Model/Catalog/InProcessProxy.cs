@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Model.Catalog;
 
-/// <summary>Marks the proxy record of an app that runs the proxy engine in its own process. To its peers it is an ordinary sidecar.</summary>
+/// <summary>Marks the proxy record of an app that runs the engine in its own process. To its peers it is a sidecar.</summary>
 public static class InProcessProxy
 {
     /// <summary>Service metadata whose value names the library, such as <see cref="AspNetCore"/>.</summary>

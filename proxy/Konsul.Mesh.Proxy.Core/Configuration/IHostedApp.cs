@@ -2,7 +2,7 @@ using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Configuration;
 
-/// <summary>An app in the engine's own process. The engine connects to its HTTP server in memory, whichever port a snapshot names.</summary>
+/// <summary>An app in the engine's process. The engine connects to its HTTP server in memory, whichever port is named.</summary>
 public interface IHostedApp
 {
     /// <summary>Hands the app a new connection. Must not block.</summary>

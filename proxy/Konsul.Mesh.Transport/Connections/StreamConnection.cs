@@ -146,7 +146,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     public void EndRequest() => _input.HalfClose?.EndRequest();
 
-    /// <summary>Cancels <see cref="ConnectionClosed"/> now, for a transport that learns of the end before its bytes have been read.</summary>
+    /// <summary>Cancels <see cref="ConnectionClosed"/> now, for a transport that learns of the end before the last read.</summary>
     public void SignalClosed() => OnEnded(null);
 
     public override void Abort(ConnectionAbortedException abortReason) => Abort();

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Transport.Mux;
 /// <summary>The receive loop, event dispatch, flushing and the keepalive timer.</summary>
 public sealed partial class MuxConnection
 {
-    /// <summary>After so many reads in a row with one event each, the link seems to carry one call at a time, and has nothing to batch.</summary>
+    /// <summary>After so many reads in a row with one event each, the link carries one call at a time and has nothing to batch.</summary>
     private const int QuietAfter = 8;
 
     private int _quietReads;
@@ -40,7 +40,8 @@ public sealed partial class MuxConnection
                 // TLS returns one record per read. Dispatching several together forwards them to the client in one system call.
                 var waiting = _stream.ReadAsync(Memory<byte>.Empty);
                 IThreadPoolWorkItem? appWork = null;
-                if ((!waiting.IsCompletedSuccessfully || count == BlockPool.BulkBlock) && !TryReceiveInTurn(ref block, ref count, out appWork))
+                var isBatchOver = !waiting.IsCompletedSuccessfully || count == BlockPool.BulkBlock;
+                if (isBatchOver && !TryReceiveInTurn(ref block, ref count, out appWork))
                 {
                     return;
                 }
@@ -62,7 +63,7 @@ public sealed partial class MuxConnection
         }
     }
 
-    /// <summary>Without an event loop, the thread that receives also makes the flushes, and may go on to serve one call of the app.</summary>
+    /// <summary>Without an event loop, the thread that receives also flushes, and may go on to serve one call of the app.</summary>
     private bool TryReceiveInTurn(ref IMemoryOwner<byte>? block, ref int count, out IThreadPoolWorkItem? appWork)
     {
         var turn = EventLoop.Current is null ? PoolTurn.Begin(takesAppWork: true) : null;

@@ -24,7 +24,7 @@ internal sealed class MemoryPipe(BlockPool pool, bool readsInline) : IValueTaskS
     private Memory<byte> _readBuffer;
     private ReadOnlyMemory<byte> _unwritten;
 
-    /// <summary>That of an inline reader's first wait. The reader continues in it, so that it never sees the writer's async locals.</summary>
+    /// <summary>That of an inline reader's first wait. It continues in this, and never sees the writer's async locals.</summary>
     private ExecutionContext? _readerContext;
     private int _delivered;
     private bool _isReadWaiting;

@@ -6,8 +6,8 @@ namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>
 /// One end of an in-memory connection between the engine and an app in the same process. It behaves like a loopback socket, without the
-/// system calls. The engine's reads continue on the thread of the app's write. The app's always continue on the thread pool, so an app that
-/// blocks cannot stall a connection that other calls share.
+/// system calls. The engine's reads continue on the thread of the app's write. The app's continue on a thread that nothing else
+/// waits for, so an app that blocks cannot stall a connection that other calls share.
 /// </summary>
 public sealed class MemorySocket : SocketStream
 {

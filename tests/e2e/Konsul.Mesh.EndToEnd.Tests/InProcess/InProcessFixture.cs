@@ -50,7 +50,8 @@ public sealed class InProcessFixture : IAsyncLifetime
 
     /// <summary>Starts two apps, and returns once the first reaches the second.</summary>
     public async Task<AppPair> StartPairAsync(
-        Action<WebApplication>? map = null, Action<WebApplicationBuilder>? server = null, Action<WebApplicationBuilder, string>? client = null)
+        Action<WebApplication>? map = null, Action<WebApplicationBuilder>? server = null,
+        Action<WebApplicationBuilder, string>? client = null)
     {
         var (web, api) = (NewName("web"), NewName("api"));
         await Mesh.Server.SetIntentionAsync(web, api, "allow");

@@ -83,7 +83,8 @@ public sealed class InboundTests(InProcessFixture fixture)
             builder => builder.WebHost.UseUrls($"http://127.0.0.1:{ignored}").PreferHostingUrls(true));
         await using var open = await fixture.StartAsync(
             fixture.NewName("open"),
-            app => app.MapGet("/me", (HttpContext context) => context.GetMeshCaller()?.Identity?.Name ?? context.User.Identity?.Name ?? "nobody"),
+            app => app.MapGet("/me", (HttpContext context) =>
+                context.GetMeshCaller()?.Identity?.Name ?? context.User.Identity?.Name ?? "nobody"),
             builder => builder.Configuration["Kestrel:Endpoints:web:Url"] = $"http://127.0.0.1:{asked}",
             log);
         await pair.Http.GetStringAsync("/header");
@@ -99,7 +100,8 @@ public sealed class InboundTests(InProcessFixture fixture)
     [InlineData("2.0")]
     public async Task Json_OfAnySize_IsReadAndWritten(string version)
     {
-        await using var pair = await fixture.StartPairAsync(app => app.MapPost("/reverse", (List<int> numbers) => numbers.AsEnumerable().Reverse()));
+        await using var pair = await fixture.StartPairAsync(app =>
+            app.MapPost("/reverse", (List<int> numbers) => numbers.AsEnumerable().Reverse()));
         using var client = ClientOf(pair.Web, pair.ApiName);
         client.DefaultRequestVersion = Version.Parse(version);
         client.DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact;
@@ -118,8 +120,10 @@ public sealed class InboundTests(InProcessFixture fixture)
             app => app.MapPost("/upload", context => context.Request.Body.CopyToAsync(Stream.Null)),
             builder => builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.MaxRequestBodySize = 10));
 
-        Assert.Equal(HttpStatusCode.OK, (await pair.Http.PostAsync("/upload", new StringContent("0123456789"))).StatusCode);
-        Assert.Equal(HttpStatusCode.RequestEntityTooLarge, (await pair.Http.PostAsync("/upload", new StringContent("01234567890"))).StatusCode);
+        using var fitting = await pair.Http.PostAsync("/upload", new StringContent("0123456789"));
+        using var larger = await pair.Http.PostAsync("/upload", new StringContent("01234567890"));
+
+        Assert.Equal((HttpStatusCode.OK, HttpStatusCode.RequestEntityTooLarge), (fitting.StatusCode, larger.StatusCode));
     }
 
     [Fact]
@@ -152,7 +156,8 @@ public sealed class InboundTests(InProcessFixture fixture)
         using var listener = new ActivityListener
         {
             ShouldListenTo = source => source.Name is "Microsoft.AspNetCore" or "System.Net.Http",
-            Sample = (ref options) => options.TraceId == parent.TraceId ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+            Sample = (ref options) =>
+                options.TraceId == parent.TraceId ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
         };
         ActivitySource.AddActivityListener(listener);
 

@@ -156,7 +156,8 @@ public sealed class LifetimeTests(InProcessFixture fixture)
                 }
             },
         };
-        listener.SetMeasurementEventCallback<double>((_, _, tags, _) => sources.Add(tags.ToArray().Single(t => t.Key == "source_service").Value));
+        listener.SetMeasurementEventCallback<double>((_, _, tags, _) =>
+            sources.Add(tags.ToArray().Single(t => t.Key == "source_service").Value));
         listener.Start();
 
         await Eventually.HoldsAsync("the call is counted", () =>

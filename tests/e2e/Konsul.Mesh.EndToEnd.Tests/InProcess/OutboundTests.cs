@@ -24,8 +24,9 @@ public sealed class OutboundTests(InProcessFixture fixture)
     {
         await using var pair = await fixture.StartPairAsync();
         var api = pair.ApiName;
+        string[] origins = [$"https://{api}", $"https+http://{api}", $"http://{api}.service.konsul", $"http://{api}.:8080"];
 
-        foreach (var origin in new[] { $"https://{api}", $"https+http://{api}", $"http://{api}.service.konsul", $"http://{api.ToUpperInvariant()}:8080" })
+        foreach (var origin in origins)
         {
             Assert.Equal(api, await pair.Http.GetStringAsync($"{origin}/up"));
         }

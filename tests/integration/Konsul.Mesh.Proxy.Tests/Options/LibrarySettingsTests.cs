@@ -62,7 +62,8 @@ public sealed class LibrarySettingsTests
     private static MeshSettings Read(string json, string process = "first")
     {
         var options = new KonsulMeshOptions();
-        SectionReader.CopyTo(new ConfigurationBuilder().AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json))).Build(), options.Settings);
+        var configuration = new ConfigurationBuilder().AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json))).Build();
+        SectionReader.CopyTo(configuration, options.Settings);
         return MeshSettings.Read(options.Settings, "Shop.Api", process);
     }
 }
