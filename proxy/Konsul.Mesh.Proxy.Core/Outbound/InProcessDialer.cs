@@ -52,12 +52,12 @@ public sealed class InProcessDialer
             throw new IOException($"The mesh's configuration for {host} is invalid.");
         }
 
-        if (_byHost(host) is { } service)
+        var capture = _listener.Model.Capture;
+        if (_byHost(host) is { } service && !(capture is { IsPod: true } && IsOtherPort(service, host, port)))
         {
             return Open(new InProcessTarget(host, Address: null, isHttp), service);
         }
 
-        var capture = _listener.Model.Capture;
         return !ExternalHost.IsAddress(host) && capture?.FindDestination(host, port) is { } route
             ? Open(new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp), capture.ClusterOf(route))
             : null;
@@ -99,6 +99,11 @@ public sealed class InProcessDialer
         };
 
     internal void Stop() => _listener.Stop();
+
+    /// <summary>Each port of a Kubernetes Service is a service of its own, which only its cluster IP and port identify.</summary>
+    private static bool IsOtherPort(RoutedCluster service, string host, int port) =>
+        !host.Contains('.', StringComparison.Ordinal) && service.Model.Config.ManualPorts is [_, ..] ports
+        && !ports.Any(own => own.Port == port);
 
     private InProcessConnection Open(InProcessTarget target, RoutedCluster? service)
     {
