@@ -50,6 +50,9 @@ test-fast: ## unit tests
 test-integration: ## components on real sockets and disks, and the stored data of every release
 	@eng/test.sh integration
 
+test-long: ## the slow unit and integration tests, such as the whole settings matrix
+	@eng/test.sh long
+
 test-simulation: ## a sample of the cluster simulation, and the other long seeded tests
 	@eng/test.sh simulation
 

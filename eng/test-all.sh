@@ -28,6 +28,7 @@ NO_BUILD=1 step partition eng/test.sh partition
 wait
 
 suite test
+suite test-long
 
 # Each of these suites runs one test at a time and needs about half a core.
 { suite test-e2e; suite test-ui; } &

@@ -48,8 +48,10 @@ check_partition() {
     git grep --untracked -lE '^\s*\[(Fact|Theory)\b' -- '*.cs' |
       grep -vE "^tests/((unit|integration)/[^/]+\.Tests|e2e/($e2e|$comparison|Konsul.Mesh.Manifests.Tests))/" |
       sed 's/^/no suite runs /'
+    git grep --untracked -oE 'Trait\("Suite", "[^"]*"' -- '*.cs' | grep -vE '^tests/(unit|integration)/.*"(long|simulation)"$' |
+      sed 's/^/no suite has the trait in /'
     git grep --untracked -lE '^\s*\[(Fact|Theory|InlineData)\(.*\b(Explicit|Skip) *=' -- '*.cs' | sed 's/^/a test is switched off in /'
-    for suite in k8s simulation manifests package images release e2e "${!namespaces[@]}"; do
+    for suite in k8s simulation long manifests package images release e2e "${!namespaces[@]}"; do
       case $suite in soak) target=soak ;; wan | k8s) target=e2e-$suite ;; smoke) target="test" ;; *) target=test-$suite ;; esac
       [ "$(grep -cE "^[^#]*\bsuite $target( |;|$)" eng/test-all.sh)" = 1 ] || echo "eng/test-all.sh must run $target once"
     done
@@ -95,12 +97,12 @@ suites=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
 extra=("${@:2}")
 for suite in "${suites[@]:-}"; do
-  [[ $suite =~ ^(unit|integration|simulation|comparison|smoke|$published|partition)$ ]] ||
-    { echo "test: unknown suite \"$suite\"; use unit, integration, simulation, smoke, ${published//|/, } or partition" >&2; exit 64; }
+  [[ $suite =~ ^(unit|integration|long|simulation|comparison|smoke|$published|partition)$ ]] ||
+    { echo "test: unknown suite \"$suite\"; use unit, integration, long, simulation, smoke, ${published//|/, } or partition" >&2; exit 64; }
 done
 
 if [ -z "${NO_BUILD:-}" ]; then
-  if wants "integration|smoke|$published"; then eng/install-test-tools.sh & fi
+  if wants "integration|long|smoke|$published"; then eng/install-test-tools.sh & fi
   echo "Building"
   solution=Konsul.Mesh.sln
   if [ "${suites[*]}" = unit ]; then
@@ -143,17 +145,17 @@ fi
 mkdir -p "$results"
 started=()
 for suite in "${suites[@]}"; do
-  if [ "$suite" = simulation ]; then
-    start simulation $simulation
-    for project in $(git grep --untracked -lF 'Trait("Suite", "simulation")' -- 'tests/*.cs' | cut -d/ -f3 | sort -u); do
-      start "simulation-${project#Konsul.Mesh.}" "$project" -trait Suite=simulation
+  if [ "$suite" = simulation ] || [ "$suite" = long ]; then
+    [ "$suite" = long ] || start simulation $simulation
+    for project in $(git grep --untracked -lF "Trait(\"Suite\", \"$suite\")" -- 'tests/*.cs' | cut -d/ -f3 | sort -u); do
+      start "$suite-${project#Konsul.Mesh.}" "$project" -trait "Suite=$suite"
     done
   elif [ "$suite" = comparison ]; then
     start comparison $comparison
   elif [ -d "tests/$suite" ] && [ "$suite" != e2e ]; then
     # Largest first, so that the small projects fill the end.
     for project in $(du -s tests/"$suite"/*.Tests | sort -rn | cut -d/ -f3 | grep -vxF $simulation); do
-      start "${project#Konsul.Mesh.}" "$project" -trait- Suite=simulation
+      start "${project#Konsul.Mesh.}" "$project" -trait- Suite=simulation -trait- Suite=long
     done
   else
     read -rd '' -a options < <(filter "$suite")

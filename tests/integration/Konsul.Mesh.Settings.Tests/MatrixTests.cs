@@ -18,6 +18,7 @@ namespace Konsul.Mesh.Settings.Tests;
 public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFixture<Apps>
 {
     private static readonly string Seed = Environment.GetEnvironmentVariable("KONSUL_MATRIX_SEED") ?? "41";
+    private static readonly string? RowPattern = Environment.GetEnvironmentVariable("KONSUL_MATRIX_ROWS");
 
     private static readonly Row[] All =
     [
@@ -30,8 +31,12 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
         new(@" (Name|Meta\.\*|CreateIndex|ModifyIndex|Sources\[]\.(Precedence|Type|Description|Legacy.*)|.*\.ParsedFromCheck"
             + @"|Peering\.PeerThroughMeshGateways)$");
 
-    public static TheoryData<int> Numbers() => new(Enumerable.Range(0, All.Length)
-        .Where(i => Regex.IsMatch(All[i].Entries, Environment.GetEnvironmentVariable("KONSUL_MATRIX_ROWS") ?? "")));
+    public static TheoryData<int> Numbers() =>
+        new(Enumerable.Range(0, All.Length).Where(i => Regex.IsMatch(All[i].Entries, RowPattern ?? "")));
+
+    /// <summary>One row in eight, or all that the pattern selects.</summary>
+    public static TheoryData<int> SampleNumbers() =>
+        RowPattern is null ? new(Enumerable.Range(0, All.Length).Where(i => HashOf(All[i], 0) % 8 == 0)) : Numbers();
 
     [Fact]
     public void EveryField_HasARow()
@@ -68,7 +73,12 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
     });
 
     [Theory]
+    [MemberData(nameof(SampleNumbers))]
+    public Task SampleRow_InItsCells_TakesEffectOrGetsAWarning(int number) => Row_InItsCells_TakesEffectOrGetsAWarning(number);
+
+    [Theory]
     [MemberData(nameof(Numbers))]
+    [Trait("Suite", "long")]
     public async Task Row_InItsCells_TakesEffectOrGetsAWarning(int number)
     {
         var row = All[number];
@@ -85,6 +95,7 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
     [Theory]
     [InlineData("30us", 1)]
     [InlineData("9000h", int.MaxValue)]
+    [Trait("Suite", "long")]
     public Task ExtremeValue_ThatAServerAccepts_IsAcceptedByProxies(string duration, int number) => Assert.AllAsync(
         from row in All
         from cell in CellSelection.All(row).Where(cell => !CellSelection.MustWarn(row, cell)).Take(1)
@@ -108,9 +119,10 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
     {
         if (Seed == "all")
             return CellSelection.All(row);
-        var rowSeed = row.Entries.Aggregate(int.Parse(Seed), (hash, c) => unchecked((hash * 31) + c));
-        return [.. CellSelection.Sample(row, new Random(rowSeed))];
+        return [.. CellSelection.Sample(row, new Random(HashOf(row, int.Parse(Seed))))];
     }
+
+    private static int HashOf(Row row, int seed) => row.Entries.Aggregate(seed, (hash, c) => unchecked((hash * 31) + c));
 
     private static IEnumerable<(string Path, Type Type)> Fields() =>
         typeof(ConfigEntry).Assembly.GetTypes().Where(t => t.IsSubclassOf(typeof(ConfigEntry)))

@@ -20,12 +20,21 @@ public sealed class ProtocolPairTests(Apps apps) : IClassFixture<Apps>
     public static TheoryData<string> Declarations => new(Protocols);
 
     [Theory]
+    [InlineData("", "http")]
+    [InlineData("http", "tcp")]
+    [InlineData("tcp", "grpc")]
+    public Task SamplePair_ReachesTheAppUnderItsIntentions(string caller, string destination) =>
+        Sidecar_ReachesTheAppUnderItsIntentions(caller, destination);
+
+    [Theory]
     [MemberData(nameof(Pairs))]
+    [Trait("Suite", "long")]
     public Task Sidecar_ReachesTheAppUnderItsIntentions(string caller, string destination) =>
         Assert.AllAsync(Cells(Cell.Sidecar, caller, destination), cell => AssertCallsAsync(cell, Upstream(caller), destination));
 
     [Theory]
     [MemberData(nameof(Declarations))]
+    [Trait("Suite", "long")]
     public Task IngressTcpListener_ReachesTheAppUnderItsIntentions(string destination) => Assert.AllAsync(
         Cells(Cell.Ingress, "tcp", destination),
         cell => AssertCallsAsync(

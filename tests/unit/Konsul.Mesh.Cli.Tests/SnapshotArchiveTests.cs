@@ -28,6 +28,7 @@ public sealed class SnapshotArchiveTests
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Verify_AnyByteOfTheTarChanged_IsRefusedOrUnchanged()
     {
         var tar = TestSnapshot.Tar(TestSnapshot.Parts(TestSnapshot.Meta, TestSnapshot.State));

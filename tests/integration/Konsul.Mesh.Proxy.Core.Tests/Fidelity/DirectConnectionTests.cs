@@ -36,7 +36,15 @@ public sealed class DirectConnectionTests(Comparisons comparisons) : IClassFixtu
     public static TheoryData<string, string, string> Suites => [.. Pairs];
 
     [Theory]
+    [InlineData("requests", "wire", "wire")]
+    [InlineData("detection", "wire", "wire")]
+    [InlineData("h2", "node", "node")]
+    public Task SampleSuite_ThroughSidecars_DiffersOnlyAsDocumented(string suite, string client, string server) =>
+        Suite_ThroughSidecars_DiffersOnlyAsDocumented(suite, client, server);
+
+    [Theory]
     [MemberData(nameof(Suites))]
+    [Trait("Suite", "long")]
     public async Task Suite_ThroughSidecars_DiffersOnlyAsDocumented(string suite, string client, string server)
     {
         var differences = await comparisons.DifferencesAsync(suite, client, server);
@@ -56,6 +64,7 @@ public sealed class DirectConnectionTests(Comparisons comparisons) : IClassFixtu
         d => d.StartsWith($"{name}: request x-forwarded-client-cert: URI=made-up => By=spiffe://", StringComparison.Ordinal));
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task DocumentedDifferences_AllOccur()
     {
         var differences = new List<string>();

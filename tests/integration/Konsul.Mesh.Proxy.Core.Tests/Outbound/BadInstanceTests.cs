@@ -32,6 +32,7 @@ public sealed class BadInstanceTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Requests_WithAnInstanceThatHangs_AreNotAllCaughtByIt()
     {
         var result = await RunAsync(http => Task.Delay(Timeout.Infinite, http.RequestAborted), ends: false);
@@ -40,6 +41,7 @@ public sealed class BadInstanceTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Requests_WithAnInstanceThatIsSlow_MostlyGoElsewhere()
     {
         var result = await RunAsync(async http =>

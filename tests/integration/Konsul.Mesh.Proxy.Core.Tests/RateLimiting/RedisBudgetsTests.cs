@@ -362,6 +362,7 @@ public sealed class RedisBudgetsTests : IAsyncLifetime, ILogger
 
     /// <summary>The reason was "InternalFailure on [1]:SETEX".</summary>
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Start_DatabaseUnsupportedByACluster_LogsTheCause()
     {
         await using var node = await RedisProcess.StartAsync(

@@ -20,6 +20,7 @@ public sealed class BootstrapTests : IDisposable
     [InlineData("RAFT_BOOTSTRAP", ",false,true")]
     [InlineData("RAFT_BOOTSTRAP", "true,true,true")]
     [InlineData("RAFT_BOOTSTRAP", ",,")]
+    [Trait("Suite", "long")]
     public async Task Start_InThisOrder_FormsOneCluster(string variable, string values)
     {
         List<Task<TestServer>> starting = [];

@@ -13,6 +13,7 @@ public sealed class OrphanCheckRunnerTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task ServerDies_TheLeaderGoesOnWithItsChecks_UntilItIsBack()
     {
         await using var app = await CheckTarget.StartAsync();

@@ -34,6 +34,7 @@ public sealed class ParserLimitTests(ParserLimitTests.CappedServer server) : ICl
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Filter_CostlyToMatch_IsEvaluatedOrStopped()
     {
         var random = new Random(1);

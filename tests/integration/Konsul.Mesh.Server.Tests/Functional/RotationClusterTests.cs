@@ -18,6 +18,7 @@ public sealed class RotationClusterTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task LeaderStops_InEachStage_TheNextOneFinishes()
     {
         await StartAsync();
@@ -41,6 +42,7 @@ public sealed class RotationClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task ServerAway_DoesNotHoldUpTheRotationForEver_AndFollowsWhenItIsBack()
     {
         _publishWait = TimeSpan.FromSeconds(15);

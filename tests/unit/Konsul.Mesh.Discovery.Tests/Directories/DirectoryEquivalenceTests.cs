@@ -14,9 +14,14 @@ public sealed class DirectoryEquivalenceTests
         [("web-1", "prod/web"), ("web-2", "prod/web"), ("job", "prod/job"), ("cart", "shop/cart"), ("n1", "vm"), ("n2", "other")];
 
     [Theory]
-    [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(3, true)]
+    [Trait("Suite", "long")]
+    public Task Directory_AfterFurtherChanges_EqualsAFreshTranslationWithoutIt(int seed, bool defaultAllow) =>
+        Directory_AfterAnyChange_EqualsAFreshTranslationWithoutIt(seed, defaultAllow);
+
+    [Theory]
+    [InlineData(1, false)]
     public async Task Directory_AfterAnyChange_EqualsAFreshTranslationWithoutIt(int seed, bool defaultAllow)
     {
         await using var mesh = new DirectoryMesh();

@@ -18,9 +18,15 @@ public sealed class ConvergenceTests
     private static readonly string[] Services = ["a", "b", "c", "d"];
 
     [Fact]
-    public void AnyChangesLossesAndReconnects_EndInTheSnapshotOfAFreshProxy()
+    public void AnyChangesLossesAndReconnects_EndInTheSnapshotOfAFreshProxy() => AssertConverges(firstSeed: 1, lastSeed: 10);
+
+    [Fact]
+    [Trait("Suite", "long")]
+    public void FurtherChangesLossesAndReconnects_EndInTheSnapshotOfAFreshProxy() => AssertConverges(firstSeed: 11, lastSeed: 60);
+
+    private static void AssertConverges(int firstSeed, int lastSeed)
     {
-        for (var seed = 1; seed <= 60; seed++)
+        for (var seed = firstSeed; seed <= lastSeed; seed++)
         {
             var random = new Random(seed);
             var mesh = new TestMesh().WithCa();

@@ -28,6 +28,7 @@ public sealed class SmallWorldTests
     [Theory]
     [InlineData(nameof(RaftRules.VoteOncePerTerm), 0)]
     [InlineData(nameof(RaftRules.VoteNeedsUpToDateLog), 1)]
+    [Trait("Suite", "long")]
     public void EveryOrder_WithoutARule_IsUnsafe(string rule, int proposals)
     {
         var world = new SmallWorld(RaftRules.All & ~Enum.Parse<RaftRules>(rule), campaigns: 2, proposals, restarts: 0);

@@ -17,6 +17,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 public sealed class FastPathFuzzTests(ITestOutputHelper output)
 {
     private const int Usual = 8000;
+    private const int Few = 1600;
     private const int Clients = 16;
 
     /// <summary>How much of a rejected or malformed request body is read depends on timing, so request sizes are only counted.</summary>
@@ -29,13 +30,20 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
     private readonly CertFactory _certs = new();
     private readonly ConcurrentDictionary<(int Pair, string? Client), string> _seen = new();
 
+    [Fact]
+    public Task FewRequests_InEveryLane_AreTheSameToAppAndClient() => CompareLanesAsync(hasRules: true, Few / 2, seed: 1, isLong: false);
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Request_InEveryLane_IsTheSameToAppAndClient(bool hasRules)
+    [Trait("Suite", "long")]
+    public Task Request_InEveryLane_IsTheSameToAppAndClient(bool hasRules) =>
+        int.TryParse(Environment.GetEnvironmentVariable("KONSUL_FUZZ"), CultureInfo.InvariantCulture, out var asked)
+            ? CompareLanesAsync(hasRules, asked / 2, Environment.TickCount, isLong: true)
+            : CompareLanesAsync(hasRules, Usual / 2, seed: 1, isLong: false);
+
+    private async Task CompareLanesAsync(bool hasRules, int runs, int seed, bool isLong)
     {
-        var isLong = int.TryParse(Environment.GetEnvironmentVariable("KONSUL_FUZZ"), CultureInfo.InvariantCulture, out var asked);
-        var (runs, seed) = isLong ? (asked / 2, Environment.TickCount) : (Usual / 2, 1);
         (Lane Source, Lane Destination)[] lanes =
             [(Lane.Pipeline, Lane.Pipeline), (Lane.Fast, Lane.Fast), hasRules ? (Lane.Fast, Lane.Pipeline) : (Lane.Pipeline, Lane.Fast)];
         await using var collector = hasRules ? await OtlpReceiver.StartAsync() : null;

@@ -174,6 +174,7 @@ public sealed class FastPathTerminationTests
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task MoreRequestsAtOnceThanALinkHasStreams_OpenOneMoreLinkAndKeepBoth()
     {
         await using var pair = await StartAsync(Options(Lane.Fast));

@@ -71,6 +71,7 @@ public sealed class IngressFloodTests
 
     /// <summary>Each connection sends valid frames with a few random bytes in them, and then disconnects.</summary>
     [Fact]
+    [Trait("Suite", "long")]
     public async Task CorruptedFrames_LeaveNoConnectionOrRequestBehind()
     {
         var random = new Random(1);

@@ -17,6 +17,7 @@ public sealed class AppThroughSidecarsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Suite", "long")]
     public async Task Echo_Of50Megabytes_WhileTheAppStillReads_ArrivesWhole(bool withLength)
     {
         await using var app = await FakeApp.StartAsync(c => c.Request.Body.CopyToAsync(c.Response.Body));

@@ -13,6 +13,7 @@ public sealed class GrpcPeersTests
     [InlineData("python", "python", ServiceProtocol.Grpc)]
     [InlineData("python", "node", ServiceProtocol.Auto)]
     [InlineData("node", "node", ServiceProtocol.Grpc)]
+    [Trait("Suite", "long")]
     public async Task TheirClient_ThroughTheMesh_AgreesWithTheirServerOnEveryCase(string client, string server, ServiceProtocol protocol)
     {
         var (caller, callee) = (await InteropPeer.FindAsync(client), await InteropPeer.FindAsync(server));

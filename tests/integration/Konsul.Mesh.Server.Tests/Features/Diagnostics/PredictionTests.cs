@@ -12,30 +12,13 @@ public sealed class PredictionTests
     private const int Repeats = 5;
 
     [Fact]
-    public async Task Explain_GeneratedConfigurations_PredictsTheResponses()
-    {
-        await using var mesh = await LiveMesh.StartAsync();
-        var (statuses, disagreements) = (new SortedSet<int>(), new List<string>());
-        for (var seed = 0; seed < 24; seed++)
-        {
-            var generator = new MeshGenerator(seed);
-            await mesh.ApplyAsync(generator.Entries(mesh));
-            foreach (var call in Enumerable.Range(0, 25).Select(_ => generator.Call()))
-            {
-                var responses = new HashSet<(int Status, string Body)>();
-                for (var i = 0; i < Repeats; i++)
-                    responses.Add(await mesh.SendAsync(call));
-                var steps = await mesh.ExplainAsync(call);
+    public async Task Explain_AFewGeneratedConfigurations_PredictsTheResponses() =>
+        Assert.Contains(200, await AssertExplainAgreesAsync(seeds: 2));
 
-                if (!Agree(steps, responses))
-                    disagreements.Add($"seed {seed}: {call} got {string.Concat(responses)}, but {string.Concat(steps.Skip(1))}");
-                statuses.UnionWith(responses.Select(r => r.Status));
-            }
-        }
-
-        Assert.True(disagreements.Count == 0, string.Join('\n', disagreements.Take(20)));
-        Assert.Equal([200, 302, 307, 400, 401, 403, 404, 418, 429, 503], statuses);
-    }
+    [Fact]
+    [Trait("Suite", "long")]
+    public async Task Explain_GeneratedConfigurations_PredictsTheResponses() =>
+        Assert.Equal([200, 302, 307, 400, 401, 403, 404, 418, 429, 503], await AssertExplainAgreesAsync(seeds: 24));
 
     [Fact]
     public async Task RehearseAndSuggest_GeneratedIntentions_PredictWhatIsDenied()
@@ -70,6 +53,33 @@ public sealed class PredictionTests
         }
 
         Assert.Equal(["deny", "may-deny", "none"], effects);
+    }
+
+    /// <returns>The statuses that the calls got.</returns>
+    private static async Task<SortedSet<int>> AssertExplainAgreesAsync(int seeds)
+    {
+        await using var mesh = await LiveMesh.StartAsync();
+        var statuses = new SortedSet<int>();
+        var disagreements = new List<string>();
+        for (var seed = 0; seed < seeds; seed++)
+        {
+            var generator = new MeshGenerator(seed);
+            await mesh.ApplyAsync(generator.Entries(mesh));
+            foreach (var call in Enumerable.Range(0, 25).Select(_ => generator.Call()))
+            {
+                var responses = new HashSet<(int Status, string Body)>();
+                for (var i = 0; i < Repeats; i++)
+                    responses.Add(await mesh.SendAsync(call));
+                var steps = await mesh.ExplainAsync(call);
+
+                if (!Agree(steps, responses))
+                    disagreements.Add($"seed {seed}: {call} got {string.Concat(responses)}, but {string.Concat(steps.Skip(1))}");
+                statuses.UnionWith(responses.Select(r => r.Status));
+            }
+        }
+
+        Assert.True(disagreements.Count == 0, string.Join('\n', disagreements.Take(20)));
+        return statuses;
     }
 
     /// <summary>Each response has its cause in a step, and a predicted failure occurs.</summary>

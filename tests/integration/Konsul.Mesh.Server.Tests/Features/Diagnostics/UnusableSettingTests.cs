@@ -113,6 +113,7 @@ public sealed class UnusableSettingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Explain_TokenReadsNoneOfManyServices_NamesTheTokenForEach()
     {
         var (names, port) = (Enumerable.Range(0, 80).Select(i => $"s{i}").ToList(), FreePorts.Next());

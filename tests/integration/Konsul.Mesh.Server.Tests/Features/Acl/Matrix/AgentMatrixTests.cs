@@ -17,6 +17,7 @@ public sealed class AgentMatrixTests
     private static readonly RouteRow[] Rows = [.. RouteRow.All, new("GET", "/v1/agent/edge"), new("DELETE", "/v1/agent/edge/conflicts")];
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task EveryRoute_EveryPrincipal_LeaksAndChangesNothing()
     {
         await using var victim = await VictimServer.StartAsync(TimeProvider.System);

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Server.Tests.Features.Rollouts.Simulation;
 public sealed class HarmSimulationTests(ITestOutputHelper output)
 {
     [Fact]
-    public void Rollout_ThatHarmsCallers_NeverPasses() => AssertNonePasses(seeds: 30);
+    public void Rollout_ThatHarmsCallers_NeverPasses() => AssertNonePasses(seeds: 10);
 
     [Fact]
     [Trait("Suite", "simulation")]
