@@ -64,6 +64,7 @@ internal sealed class MemoryTransport : IConnectionListenerFactory, IConnectionL
         // As on Kestrel's own sockets, the end of the input always means that the client has gone.
         accepted.BeginRequest(grace: TimeSpan.Zero);
         connection.OnPeerEnded = accepted.SignalClosed;
+        ConnectionFeatures.AddTo(accepted);
         accepted.Features.Set(isFromPeers ? Peers : null);
         return (isHttp2 ? _http2 : _http1)?.TryEnqueue(accepted) == true;
     }
