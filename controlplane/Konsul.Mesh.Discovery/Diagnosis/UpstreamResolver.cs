@@ -48,9 +48,9 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
         if (SpecOf(proxy) is not { } spec || CaptureTranslator.Of(view.Config, spec.Service, proxy.Proxy!) is not { } capture)
             return null;
         var chain = OutboundTranslator.ChainOf(view, spec, UpstreamTarget.Of(destination, options.Datacenter), _domain, _cache);
+        var isUnlisted = GatewayLink.GatewaysTo(view, destination).Any() && !VirtualServices.Contains(view, destination);
         if (proxy.IsProxyless())
         {
-            var isUnlisted = GatewayLink.GatewaysTo(view, destination).Any() && !VirtualServices.Contains(view, destination);
             return isUnlisted || Destinations.Contains(view, destination)
                 ? null
                 : PathOf("xDS", chain) with { Protocol = ServiceProtocol.Grpc };
@@ -58,6 +58,8 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
 
         if (Destinations.Contains(view, destination))
             return DestinationsOf(spec.Service).Any(r => r.Service == destination) ? PathOf(UpstreamPath.Captured, chain) : null;
+        if (isUnlisted && proxy.IsInProcess())
+            return null;
         var isMeshed = chain.Clusters.Any(c => !c.IsIn(options.Datacenter) || _cache.Facts(view, c.Service).IsMeshed);
         var isExcluded = spec.IsPod && chain is { Table: null, Clusters: [var only] }
             && Healthy(only) is [_, ..] pods && pods.TrueForAll(e => e.IsExcluded());

@@ -59,6 +59,13 @@ internal sealed class UpstreamStep(MeshFacts facts, ResolvedCall call)
             return Finding.Error($"xDS does not list the external service {_destination}.", "Write a service-resolver with its name.");
         if (IsAuthorizationService())
             return Finding.Ok($"Only the external authorization of {_source} calls {_destination}.");
+        if (call.SourceProxies[0].IsInProcess() && GatewayLink.GatewaysTo(facts.View, _destination).Any())
+        {
+            return Finding.Error(
+                $"The library of {_source} does not know the external service {_destination}, and asks DNS for its name.",
+                "Write a service-resolver with its name.");
+        }
+
         return Finding.Error($"{_source} has no upstream {_destination}.{HintAboutOtherUpstreams()}", HowToAddUpstream());
     }
 
