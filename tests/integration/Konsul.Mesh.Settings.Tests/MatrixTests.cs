@@ -31,12 +31,12 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
         new(@" (Name|Meta\.\*|CreateIndex|ModifyIndex|Sources\[]\.(Precedence|Type|Description|Legacy.*)|.*\.ParsedFromCheck"
             + @"|Peering\.PeerThroughMeshGateways)$");
 
-    public static TheoryData<int> Numbers() =>
-        new(Enumerable.Range(0, All.Length).Where(i => Regex.IsMatch(All[i].Entries, RowPattern ?? "")));
+    public static TheoryData<int> Numbers() => NumbersOf(_ => true);
 
     /// <summary>One row in eight, or all that the pattern selects.</summary>
-    public static TheoryData<int> SampleNumbers() =>
-        RowPattern is null ? new(Enumerable.Range(0, All.Length).Where(i => HashOf(All[i], 0) % 8 == 0)) : Numbers();
+    public static TheoryData<int> SampleNumbers() => NumbersOf(row => RowPattern is not null || HashOf(row, 0) % 8 == 0);
+
+    public static TheoryData<int> LibraryNumbers() => NumbersOf(row => CellSelection.AllWithLibrary(row).Length > 0);
 
     [Fact]
     public void EveryField_HasARow()
@@ -91,6 +91,24 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
         Assert.True(problems.Count == 0, $"{row.Entries}\n{string.Join('\n', problems)}");
     }
 
+    [Fact]
+    public Task Jwt_WithTheLibrary_TakesEffect() => Row_WithTheLibrary_TakesEffect(
+        Array.FindIndex(All, row => row.Entries.Contains("!tested Issuer", StringComparison.Ordinal)));
+
+    [Theory(SkipTestWithoutData = true)]
+    [MemberData(nameof(LibraryNumbers))]
+    [Trait("Suite", "long")]
+    public async Task Row_WithTheLibrary_TakesEffect(int number)
+    {
+        var row = All[number];
+        Cell[] cells = Seed == "all" ? CellSelection.AllWithLibrary(row) : [.. CellSelection.SampleWithLibrary(row, RandomOf(row))];
+
+        var problems = await new RowRunner(apps, row).ProblemsAsync(cells);
+
+        output.WriteLine($"{cells.Length} cells");
+        Assert.True(problems.Count == 0, $"{row.Entries}\n{string.Join('\n', problems)}");
+    }
+
     /// <summary>A proxy that rejects a resource loses every other setting in it.</summary>
     [Theory]
     [InlineData("30us", 1)]
@@ -114,13 +132,13 @@ public sealed class MatrixTests(Apps apps, ITestOutputHelper output) : IClassFix
             Assert.All([mesh.Caller, mesh.Destination], Assert.NotNull);
         });
 
+    private static TheoryData<int> NumbersOf(Func<Row, bool> isWanted) =>
+        new(Enumerable.Range(0, All.Length).Where(i => isWanted(All[i]) && Regex.IsMatch(All[i].Entries, RowPattern ?? "")));
+
+    private static Cell[] CellsOf(Row row) => Seed == "all" ? CellSelection.All(row) : [.. CellSelection.Sample(row, RandomOf(row))];
+
     /// <summary>The sample depends on the row's text and not on its number, so a new row leaves the others' cells alone.</summary>
-    private static Cell[] CellsOf(Row row)
-    {
-        if (Seed == "all")
-            return CellSelection.All(row);
-        return [.. CellSelection.Sample(row, new Random(HashOf(row, int.Parse(Seed))))];
-    }
+    private static Random RandomOf(Row row) => new(HashOf(row, int.Parse(Seed)));
 
     private static int HashOf(Row row, int seed) => row.Entries.Aggregate(seed, (hash, c) => unchecked((hash * 31) + c));
 

@@ -31,6 +31,8 @@ public sealed class Apps : IAsyncLifetime
 
     internal Credentials Credentials { get; } = new();
 
+    internal LibraryServers LibraryServers { get; } = new();
+
     /// <summary>The ports of meshes that have ended.</summary>
     internal ConcurrentBag<int[]> SparePorts { get; } = [];
 
@@ -46,13 +48,14 @@ public sealed class Apps : IAsyncLifetime
             }
         });
         _host = builder.Build();
-        _host.Run(RespondAsync);
+        _host.Run(context => RespondAsync(context, InstanceAt(context.Connection.LocalPort)!));
         await _host.StartAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
         await _host.DisposeAsync();
+        await LibraryServers.DisposeAsync();
         Credentials.Dispose();
     }
 
@@ -61,6 +64,15 @@ public sealed class Apps : IAsyncLifetime
 
     /// <summary>The instances that a mesh's requests reached, in order.</summary>
     internal ImmutableList<Instance> Visits(string mesh) => _visits.GetValueOrDefault(mesh, []);
+
+    /// <summary>
+    /// The middleware of an instance with the library. It also gets the requests for exposed paths, with LocalPathPort as their local port,
+    /// and then plays the instance that has that port.
+    /// </summary>
+    internal RequestDelegate HandlerOf(Instance instance) =>
+        context => RespondAsync(context, InstanceAt(context.Connection.LocalPort) ?? instance);
+
+    private Instance? InstanceAt(int port) => _listeners.FirstOrDefault(l => l.Value.IPEndPoint!.Port == port).Key.Instance;
 
     private void Configure(ListenOptions listener, Instance instance, string kind)
     {
@@ -92,10 +104,9 @@ public sealed class Apps : IAsyncLifetime
         await reader.ReadToEndAsync();
     }
 
-    private async Task RespondAsync(HttpContext context)
+    private async Task RespondAsync(HttpContext context, Instance instance)
     {
         var (request, response) = (context.Request, context.Response);
-        var instance = _listeners.First(l => l.Value.IPEndPoint!.Port == context.Connection.LocalPort).Key.Instance;
         var visits = _visits.AddOrUpdate(request.Headers[MeshHeader].ToString(), [instance], (_, before) => before.Add(instance));
         using var reader = new StreamReader(request.Body);
         var mentionsSick = $"{request.Path}{await reader.ReadToEndAsync()}".Contains("sick", StringComparison.Ordinal);

@@ -9,7 +9,7 @@ using Konsul.Mesh.Settings.Tests.Vocabulary;
 
 namespace Konsul.Mesh.Settings.Tests.Harness;
 
-/// <summary>Plays web's app, or an ingress gateway's client: makes a row's calls over sockets, in the cell's protocol.</summary>
+/// <summary>Plays web's app, or an ingress gateway's client: makes a row's calls in the cell's protocol.</summary>
 /// <param name="isControl">A field was removed, so its timeout never fires and its background effect never comes.</param>
 internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunningMesh, IDisposable
 {
@@ -33,6 +33,9 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
         var heldBefore = _held.Count;
         try
         {
+            if (mesh.CallingLibrary is { } library && mesh.Protocol != "tcp" && !call.UsesSparePort)
+                return await RequestAsync(library.CreateHandler(CreateHandler()), mesh.LibraryHost, call, timeout.Token);
+
             var stream = await ConnectAsync(call.UsesSparePort ? "sparePort" : "port", timeout.Token);
             Reply.Handshake? handshake = null;
             if (call.Tls is { } version)
@@ -85,6 +88,8 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
         "16" => "401",
         _ => $"grpc-{grpcStatus}",
     };
+
+    private static SocketsHttpHandler CreateHandler() => new() { UseProxy = false, UseCookies = false, AllowAutoRedirect = false };
 
     /// <summary>A control run waits for the reply that an impatient call expects not to get.</summary>
     private TimeSpan TimeoutOf(Request call)
@@ -139,17 +144,18 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
         return new(await Hold(new StreamReader(stream)).ReadLineAsync(cancellation) ?? Reply.Closed);
     }
 
-    private async Task<Reply> RequestAsync(Stream stream, Request call, CancellationToken cancellation)
+    private Task<Reply> RequestAsync(Stream stream, Request call, CancellationToken cancellation)
     {
         var connects = 0;
-        var client = Hold(new HttpMessageInvoker(new SocketsHttpHandler
-        {
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = (_, _) => connects++ == 0 ? new(stream) : throw new IOException("The connection is closed."),
-        }));
-        var response = Hold(await client.SendAsync(Hold(MessageOf(call)), cancellation));
+        var handler = CreateHandler();
+        handler.ConnectCallback = (_, _) => connects++ == 0 ? new(stream) : throw new IOException("The connection is closed.");
+        return RequestAsync(handler, Host, call, cancellation);
+    }
+
+    private async Task<Reply> RequestAsync(HttpMessageHandler handler, string host, Request call, CancellationToken cancellation)
+    {
+        var client = Hold(new HttpMessageInvoker(handler));
+        var response = Hold(await client.SendAsync(Hold(MessageOf(host, call)), cancellation));
         var body = call.StaysOpen ? "" : await response.Content.ReadAsStringAsync(cancellation);
 
         var headers = response.Headers.NonValidated.ToImmutableSortedDictionary(
@@ -158,12 +164,12 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
         return new(headers.GetValueOrDefault(Apps.InstanceHeader) ?? status) { Headers = headers, Body = body };
     }
 
-    private HttpRequestMessage MessageOf(Request call)
+    private HttpRequestMessage MessageOf(string host, Request call)
     {
         var isGrpc = mesh.Protocol == "grpc";
         var method = call.Method ?? (isGrpc ? "POST" : "GET");
         var asWritten = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
-        var request = new HttpRequestMessage(new(method), new Uri($"http://{Host}{mesh.Expand(call.Target)}", asWritten))
+        var request = new HttpRequestMessage(new(method), new Uri($"http://{host}{mesh.Expand(call.Target)}", asWritten))
         {
             Version = isGrpc ? HttpVersion.Version20 : HttpVersion.Version11,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,

@@ -9,6 +9,9 @@ namespace Konsul.Mesh.Settings.Tests.Harness;
 /// <summary>Runs a row through proxies in this process, with a new <see cref="TestMesh"/> for each run.</summary>
 internal sealed class RowRunner(Apps apps, Row row)
 {
+    /// <summary>The library's random choices have no seed, so a control run with it may pass by chance, but not this often.</summary>
+    private const int LibraryControlRuns = 12;
+
     /// <summary>
     /// Runs the row in each cell. In one cell where it takes effect, it also runs once without each tested field. Such a control run must
     /// fail, or the row would prove nothing about that field.
@@ -22,7 +25,7 @@ internal sealed class RowRunner(Apps apps, Row row)
         var controlCells = cells.Where(cell => !CellSelection.MustWarn(row, cell)).OrderBy(cell => (cell & Cell.AnyRemote) != 0).Take(1);
         var testedFields = new EntryText(row.Entries, text => text).Marked;
         var controls = controlCells.SelectMany(cell => testedFields.Select(async (field, index) =>
-            await ProblemAsync(cell, withoutField: index) is null ? $"{cell}: the same without {EntryText.PathOf(field)}" : null));
+            await ControlFailsAsync(cell, index) ? null : $"{cell}: the same without {EntryText.PathOf(field)}"));
 
         var results = await Task.WhenAll(runs.Concat(controls));
         return [.. results.OfType<string>()];
@@ -31,6 +34,18 @@ internal sealed class RowRunner(Apps apps, Row row)
     /// <summary>Whether a message's field is this one or a block around it.</summary>
     private static bool Names(string named, string path) =>
         Regex.IsMatch(path, $@"^{Regex.Escape(named.Replace("[\"", ".").Replace("\"]", ""))}($|[.\[])");
+
+    private async Task<bool> ControlFailsAsync(Cell cell, int withoutField)
+    {
+        var runs = (cell & Cell.AnyLibrary) == 0 ? 1 : LibraryControlRuns;
+        for (var run = 0; run < runs; run++)
+        {
+            if (await ProblemAsync(cell, withoutField) is not null)
+                return true;
+        }
+
+        return false;
+    }
 
     /// <param name="withoutField">For a control run, the index of the tested field to remove.</param>
     private async Task<string?> ProblemAsync(Cell cell, int? withoutField = null)

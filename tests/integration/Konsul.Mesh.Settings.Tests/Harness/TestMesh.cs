@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
+using Konsul.Mesh.EndToEnd.Tests.Library;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
@@ -38,6 +39,7 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
     private readonly Dictionary<string, string> _proxies = [];
     private readonly Dictionary<string, int> _ports = [];
     private readonly Dictionary<string, (ProxyEngine Engine, MetricRegistry Metrics)> _running = [];
+    private readonly Dictionary<string, LibraryNode> _libraries = [];
     private readonly int[] _spare = apps.SparePorts.TryTake(out var ports) ? ports : FreePorts.Next(16);
     private ulong _index;
 
@@ -54,6 +56,17 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
     public Cluster Upstream => Caller.Clusters[$"api.default.{Home}"];
 
     public Cluster Balanced => Is(Cell.AnyExternal) ? Snapshot("egress").Clusters[$"api.default.{Home}"] : Upstream;
+
+    /// <summary>Web's app, while it runs with the library.</summary>
+    public LibraryApp? CallingLibrary => _libraries.GetValueOrDefault("web")?.App;
+
+    /// <summary>The name by which web's library calls api.</summary>
+    public string LibraryHost => (Is(Cell.AnyRemote), IsPeered) switch
+    {
+        (false, _) => "api",
+        (true, false) => "api.service.dc2.konsul",
+        (true, true) => $"api.service.{Peer}.peer.konsul",
+    };
 
     private string Home => Is(Cell.AnyRemote) ? "dc2" : "dc1";
 
@@ -108,6 +121,8 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
             var certs = CertsOf(datacenter);
             var root = new CaRoot { Id = "r", Name = "r", Certificate = certs.Bundle.Roots[0], Active = true, CreatedAt = default };
             Apply(datacenter, new InitializeCa { ClusterId = certs.ClusterId, Roots = [root] });
+            if (Is(Cell.AnyLibrary))
+                Apply(datacenter, new AssignVirtualAddresses());
             if (Is(Cell.AnyRemote) || row.Instances.Contains(Instance.ApiInDc2))
                 Register(datacenter, ProxyOf(datacenter, ServiceKind.MeshGateway));
         }
@@ -124,7 +139,10 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
             EstablishPeering();
         }
 
-        Register("dc1", Is(Cell.Ingress) ? ProxyOf("web", ServiceKind.IngressGateway) : SidecarOf("web", "web", Port("none"), upstream));
+        // The library needs an upstream only for a port, an external service without a resolver, or another datacenter.
+        var needsUpstream = !Is(Cell.LibraryCaller) || Is(Cell.Tcp | Cell.External) || (Is(Cell.AnyRemote) && !IsPeered);
+        var sidecar = SidecarOf("web", "web", Port("none"), needsUpstream ? [upstream] : []);
+        Register("dc1", Is(Cell.Ingress) ? ProxyOf("web", ServiceKind.IngressGateway) : sidecar);
     }
 
     /// <summary>Starts the proxies, or updates them.</summary>
@@ -132,6 +150,12 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
     {
         foreach (var (name, datacenter) in _proxies)
         {
+            if (HasLibrary(name))
+            {
+                await StartLibraryAsync(name, datacenter);
+                continue;
+            }
+
             var snapshot = Snapshot(name) with { Version = _index };
             if (!_running.TryGetValue(name, out var proxy))
             {
@@ -156,33 +180,25 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
             Apply(datacenter, new Deregister { Node = node });
         var isProxy = _proxies.Remove(node);
         await PushAsync();
-        if (isProxy)
+        if (_libraries.Remove(node, out var library))
+            await library.DisposeAsync();
+        else if (isProxy)
             await _running[node].Engine.DisposeAsync();
     }
 
     /// <summary>What a proxy assembles from the encoded resources.</summary>
     public ProxySnapshot Snapshot(string proxy)
     {
-        var datacenter = _proxies[proxy];
-        var options = new DiscoveryOptions { Datacenter = datacenter, NodeName = "server", DefaultAllow = true };
-        var remote = new RemoteView { Datacenters = [.. _stores.Keys.Except([datacenter])] };
-        var translation = Translate();
-        if (translation.Remote.Count > 0)
-        {
-            remote = remote with { Services = translation.Remote.ToImmutableDictionary(service => service, Export) };
-            translation = Translate();
-        }
-
+        var (translation, _) = Translate(proxy);
         var step = new DiscoverySession(new()).Restore(ResourceKinds.InOrder.Select(type =>
             new Wire.V1.DeltaResponse { Type = type, Resources = { translation.Resources.Of(type).Values.Select(r => r.Wire) } }));
         Assert.True(step.Refusal is null, step.Refusal);
         return step.Snapshot!;
-
-        ProxyTranslation Translate() => ProxyTranslator.Translate(_stores[datacenter].View, proxy, "proxy", options, new(), null, remote)!;
     }
 
     public async ValueTask DisposeAsync()
     {
+        await Task.WhenAll(_libraries.Values.Select(library => library.DisposeAsync().AsTask()));
         await Task.WhenAll(_running.Values.Reverse().Select(async proxy =>
         {
             await proxy.Engine.DisposeAsync();
@@ -191,7 +207,44 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
         apps.SparePorts.Add(_spare);
     }
 
+    private static DiscoveryOptions OptionsOf(string datacenter) =>
+        new() { Datacenter = datacenter, NodeName = "server", DefaultAllow = true };
+
     private bool Is(Cell any) => (cell & any) != 0;
+
+    private bool HasLibrary(string node) =>
+        node == "web" ? Is(Cell.LibraryCaller) : Is(Cell.LibraryApp) && Instance.All.Any(instance => instance.Id == node);
+
+    private string ProxyIdOf(string node) => HasLibrary(node) ? LibraryNode.ProxyId : "proxy";
+
+    /// <summary>The first pass finds the remote services that the proxy needs, and the second has their endpoints.</summary>
+    private (ProxyTranslation Translation, RemoteView Remote) Translate(string proxy)
+    {
+        var datacenter = _proxies[proxy];
+        var remote = new RemoteView { Datacenters = [.. _stores.Keys.Except([datacenter])] };
+        var first = Pass();
+        if (first.Remote.Count == 0)
+            return (first, remote);
+
+        remote = remote with { Services = first.Remote.ToImmutableDictionary(service => service, Export) };
+        return (Pass(), remote);
+
+        ProxyTranslation Pass() =>
+            ProxyTranslator.Translate(_stores[datacenter].View, proxy, ProxyIdOf(proxy), OptionsOf(datacenter), new(), null, remote)!;
+    }
+
+    /// <summary>Once it runs, it follows the state through its own stream.</summary>
+    private async Task StartLibraryAsync(string node, string datacenter)
+    {
+        if (_libraries.ContainsKey(node))
+            return;
+
+        var instance = Instance.All.FirstOrDefault(known => known.Id == node);
+        var library = new LibraryNode(node, instance?.Service ?? "web", CertsOf(datacenter), apps.LibraryServers);
+        _libraries[node] = library;
+        await library.StartAsync(
+            _stores[datacenter], OptionsOf(datacenter), Translate(node).Remote, apps.HandlerOf(instance ?? Instance.FirstApi));
+    }
 
     private ImmutableArray<Endpoint> Export(RemoteService service) =>
         ServiceExporter.Decode(service, ServiceExporter.Encode(_stores[service.Datacenter].View, service));
@@ -202,12 +255,15 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
     private ServiceInstance SidecarOf(string name, string service, int port, params ImmutableArray<Upstream> upstreams) =>
         ProxyOf(name, ServiceKind.ConnectProxy) with
         {
+            Id = ProxyIdOf(name),
             Name = $"{service}-sidecar-proxy",
+            Meta = HasLibrary(name) ? LibraryNode.Meta : ImmutableSortedDictionary<string, string>.Empty,
             Proxy = new()
             {
+                Mode = HasLibrary(name) ? "transparent" : "",
                 DestinationServiceName = service,
                 DestinationServiceId = "app",
-                LocalServicePort = port,
+                LocalServicePort = HasLibrary(name) ? LibraryNode.NominalPort : port,
                 Upstreams = upstreams,
             },
         };
@@ -220,11 +276,12 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
             Id = "app",
             Name = instance.Service,
             Address = Is(Cell.AnyExternal) && instance == Instance.ThirdApi ? "localhost" : Loopback,
-            Port = apps.Port(instance, (row.AppProtocol ?? Protocol) + (row.AppsUseTls ? "+tls" : "")),
+            Port = HasLibrary(instance.Id) ? 0 : apps.Port(instance, (row.AppProtocol ?? Protocol) + (row.AppsUseTls ? "+tls" : "")),
             Meta = ImmutableSortedDictionary<string, string>.Empty.Add("id", instance.Id),
             PassingWeight = instance.Weight,
         };
-        var sidecar = SidecarOf(app.Node, app.Name, app.Port) with { Meta = app.Meta };
+        var sidecar = SidecarOf(app.Node, app.Name, app.Port);
+        sidecar = sidecar with { Meta = sidecar.Meta.AddRange(app.Meta) };
         if (instance == Instance.ApiInDc2)
             Register("dc2", app, sidecar);
         else

@@ -33,7 +33,7 @@ internal static class DefaultsRows
             .NotIn(Cell.Grpc | Tcp)
             .Then(Call("/p").ToSparePort().Reaches(LightAlt), Call("/q").ToSparePort().Gets(Status(404))),
         Given("Expose.Paths: [{ListenerPort: $sparePort, Path: /p, LocalPathPort: $lightAltGrpcPort, !tested Protocol: http2}]")
-            .NotIn(Cell.Grpc | Tcp)
+            .NotIn(Cell.Grpc | Tcp | LibraryApp)
             .Then(Call("/p").ToSparePort().Reaches(LightAlt)),
     ];
 
@@ -57,7 +57,7 @@ internal static class DefaultsRows
         Given("!tested MeshGateway.Mode: local").NotIn(Local | External)
             .Then(Call().Reaches(FirstApi), RemoveLocalMeshGateway, Call().Gets(Refused)),
         Given($"!tested PrioritizeByLocality.Mode: failover; {RoundRobin} mesh mesh").WithInstances(FirstApi, SecondApi)
-            .Then(Calls(12).GetBetween(0, 5, ServedBy(SecondApi), otherwise: ServedBy(FirstApi))),
+            .Then(Calls(150).GetBetween(0, 70, ServedBy(SecondApi), otherwise: ServedBy(FirstApi))),
         Warns("!tested Config.envoy_stats_tags: t, !tested FailoverPolicy: {Mode: order-by-locality, Regions: [r]}"),
         Warns("!tested AccessLogs: {Type: stderr, TextFormat: t}"),
         .. Within("AccessLogs: {..., Type: file, Path: $logFile}",

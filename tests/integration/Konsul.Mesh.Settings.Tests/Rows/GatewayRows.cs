@@ -39,7 +39,7 @@ internal static class GatewayRows
             // The third instance requires a client certificate, and is registered by a host name.
             Given($"CAFile: $caFile, {Files}").WithAppsBehindTls().WithInstances(ThirdApi).Then(Call().Reaches(ThirdApi)),
             GivenHttp("!tested DisableAutoHostRewrite: true").WithInstances(ThirdApi)
-                .Then(Call().Reaches(ThirdApi, AppSeesHeader("host", "api.ingress.test"))),
+                .Then(Call().WithHost("api.ingress.test").Reaches(ThirdApi, AppSeesHeader("host", "api.ingress.test"))),
         ], notIn: Local | Remote),
     ];
 

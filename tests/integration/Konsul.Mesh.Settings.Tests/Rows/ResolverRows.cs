@@ -22,9 +22,9 @@ internal static class ResolverRows
             Given("DefaultSubset: s, !tested Subsets.s.OnlyPassing: true").WithInstances(FirstApi, SecondApi)
                 .Then(Calls(4).AllReach(FirstApi)),
 
-            // Only the first instance is in the caller's zone.
+            // Only the first instance is in the caller's zone. A call leaves it with a probability of 0.3, instead of every other call.
             Given("!tested PrioritizeByLocality.Mode: failover").WithInstances(FirstApi, SecondApi)
-                .Then(Calls(12).GetBetween(0, 5, ServedBy(SecondApi), otherwise: ServedBy(FirstApi))),
+                .Then(Calls(150).GetBetween(0, 70, ServedBy(SecondApi), otherwise: ServedBy(FirstApi))),
         ]),
         Given("Redirect: {!tested Service: alt, !tested ServiceSubset: light}").WithInstances(FirstApi, HeavyAlt, LightAlt)
             .Then(Calls(4).AllReach(LightAlt)),

@@ -18,6 +18,13 @@ internal enum Cell
     /// <summary>Behind a terminating gateway.</summary>
     External = 128,
     RemoteExternal = 256,
+
+    /// <summary>With <see cref="Sidecar"/>: web has the .NET library in its place. It sends TCP to an upstream port.</summary>
+    LibraryCaller = 512,
+
+    /// <summary>With <see cref="Local"/> or <see cref="Remote"/>: the instances have the .NET library in place of sidecars.</summary>
+    LibraryApp = 1024,
+    AnyLibrary = LibraryCaller | LibraryApp,
     AnyRemote = Remote | RemoteExternal,
     AnyExternal = External | RemoteExternal,
     Everywhere = Http1 | Grpc | Tcp,

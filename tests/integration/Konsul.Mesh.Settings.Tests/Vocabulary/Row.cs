@@ -43,7 +43,8 @@ internal sealed record Row(string Entries)
 
     public Row WithInstances(params ImmutableArray<Instance> instances) => this with { Instances = instances };
 
-    public Row WithAppsSpeaking(string protocol) => this with { AppProtocol = protocol };
+    /// <summary>An app with the library speaks both versions of HTTP, so it cannot play such an app.</summary>
+    public Row WithAppsSpeaking(string protocol) => NotIn(Cell.LibraryApp) with { AppProtocol = protocol };
 
     public Row WithAppsBehindTls() => this with { AppsUseTls = true };
 

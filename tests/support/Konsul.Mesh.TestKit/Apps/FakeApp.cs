@@ -37,11 +37,7 @@ public sealed class FakeApp : IAsyncDisposable
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
-            kestrel.Limits.MaxRequestBodySize = null;
-            kestrel.Limits.MaxRequestHeaderCount = 1000;
-            kestrel.Limits.MaxRequestHeadersTotalSize = 1024 * 1024;
-            kestrel.Limits.MinRequestBodyDataRate = null;
-            kestrel.Limits.MinResponseDataRate = null;
+            RaiseLimits(kestrel);
             kestrel.Listen(address ?? System.Net.IPAddress.Loopback, port, listen =>
             {
                 listen.Protocols = protocols;
@@ -61,6 +57,16 @@ public sealed class FakeApp : IAsyncDisposable
         app.Run(handle);
         await app.StartAsync();
         return new FakeApp(app);
+    }
+
+    /// <summary>So that a test meets the limits of the mesh, and not those of its app.</summary>
+    public static void RaiseLimits(KestrelServerOptions kestrel)
+    {
+        kestrel.Limits.MaxRequestBodySize = null;
+        kestrel.Limits.MaxRequestHeaderCount = 1000;
+        kestrel.Limits.MaxRequestHeadersTotalSize = 1024 * 1024;
+        kestrel.Limits.MinRequestBodyDataRate = null;
+        kestrel.Limits.MinResponseDataRate = null;
     }
 
     /// <summary>Answers every request with <paramref name="text"/>.</summary>
