@@ -9,18 +9,25 @@ public sealed class NeighborMesh : IAsyncDisposable
 {
     private readonly MeshHarness _near;
     private readonly string[] _options;
+    private readonly INeighborLibrary? _library;
 
-    private NeighborMesh(MeshHarness near, string[] options) => (_near, _options) = (near, options);
+    private NeighborMesh(MeshHarness near, string[] options, INeighborLibrary? library)
+    {
+        _near = near;
+        _options = options;
+        _library = library;
+    }
 
-    public NeighborPorts Ports { get; } = new(FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
+    public NeighborPorts Ports { get; private set; } = new(FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
 
     private (string Service, int Port)[] Entries => [("http", Ports.Http), ("grpc", Ports.Grpc), ("tcp", Ports.Tcp)];
 
     /// <param name="lane">The proxies' <c>--fastest-lane</c>. All limits have their defaults.</param>
-    public static async Task<NeighborMesh> StartAsync(NeighborRoute route, string lane)
+    /// <param name="library">Null for sidecars at both ends of the route.</param>
+    public static async Task<NeighborMesh> StartAsync(NeighborRoute route, string lane, INeighborLibrary? library = null)
     {
         string[] kmux = route == NeighborRoute.SidecarsWithoutKmux ? ["--kmux", "false"] : [];
-        var mesh = new NeighborMesh(await MeshHarness.StartAsync(), ["--fastest-lane", lane, .. kmux]);
+        var mesh = new NeighborMesh(await MeshHarness.StartAsync(), ["--fastest-lane", lane, .. kmux], library);
         try
         {
             await mesh.BuildAsync(route);
@@ -68,7 +75,14 @@ public sealed class NeighborMesh : IAsyncDisposable
     {
         foreach (var (service, port) in apps)
         {
-            await home.AddSidecarAsync(service, service, port, _options);
+            if (_library is { IsInApps: true } && service != "tcp")
+            {
+                await _library.AddAppAsync(home, service);
+            }
+            else
+            {
+                await home.AddSidecarAsync(service, service, port, _options);
+            }
         }
     }
 
@@ -99,7 +113,18 @@ public sealed class NeighborMesh : IAsyncDisposable
 
     private async Task AddCallerAsync(string datacenter)
     {
-        var upstreams = Entries.SelectMany(entry => (string[])["--upstream", $"{entry.Service}:{entry.Port}:{datacenter}"]);
-        await _near.AddSidecarAsync("web", "web", _near.Keep(await FakeApp.SayingAsync("web")).Port, [.. upstreams, .. _options]);
+        var upstreams = Entries.Select(entry => $"{entry.Service}:{entry.Port}:{datacenter}");
+        if (_library is { IsInCaller: true })
+        {
+            Ports = Ports with
+            {
+                InProcess = await _library.AddCallerAsync(_near, upstreams),
+                HostSuffix = datacenter == "dc1" ? "" : $".service.{datacenter}.konsul",
+            };
+            return;
+        }
+
+        var flags = upstreams.SelectMany(upstream => (string[])["--upstream", upstream]);
+        await _near.AddSidecarAsync("web", "web", _near.Keep(await FakeApp.SayingAsync("web")).Port, [.. flags, .. _options]);
     }
 }

@@ -7,9 +7,15 @@ namespace Konsul.Mesh.TestKit.Neighbors;
 /// <summary>The loopback ports at which clients reach the three apps. Each client that it creates has its own connections.</summary>
 public sealed record NeighborPorts(int Http, int Grpc, int Tcp)
 {
-    public HttpClient CreateHttpClient() => CreateClient(Http);
+    /// <summary>Attaches a handler to the caller's library. If it is set, only clients on raw sockets use the ports.</summary>
+    public Func<SocketsHttpHandler, HttpMessageHandler>? InProcess { get; init; }
 
-    public HttpClient CreateGrpcClient() => CreateClient(Grpc);
+    /// <summary>Follows a service's name in the host that the library is asked for.</summary>
+    public string HostSuffix { get; init; } = "";
+
+    public HttpClient CreateHttpClient() => CreateClient("http", Http);
+
+    public HttpClient CreateGrpcClient() => CreateClient("grpc", Grpc);
 
     /// <summary>A connection that ends with a reset, so that thousands of them leave no sockets in TIME_WAIT.</summary>
     public static async Task<NetworkStream> ConnectAsync(int port, CancellationToken cancel)
@@ -51,9 +57,13 @@ public sealed record NeighborPorts(int Http, int Grpc, int Tcp)
         }
     }
 
-    private static HttpClient CreateClient(int port) => new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 })
+    private HttpClient CreateClient(string service, int port)
     {
-        BaseAddress = new Uri($"http://127.0.0.1:{port}"),
-        Timeout = Timeout.InfiniteTimeSpan,
-    };
+        var handler = new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 };
+        return new HttpClient(InProcess?.Invoke(handler) ?? handler)
+        {
+            BaseAddress = new Uri(InProcess is null ? $"http://127.0.0.1:{port}" : $"http://{service}{HostSuffix}"),
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
+    }
 }
