@@ -77,6 +77,9 @@ test-clients: ## third-party Consul, etcd and DNS clients
 test-neighbors: ## steady clients beside others that cancel, reconnect, stall, idle or flood
 	@eng/test.sh neighbors
 
+test-library: ## the .NET library beside sidecars: third-party peers, root rotation, outages and diagnosis
+	@eng/test.sh library
+
 test-proxyless: ## Go, Python and Node gRPC over xDS, and Traefik over the SPIFFE Workload API
 	@eng/test.sh proxyless
 

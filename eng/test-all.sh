@@ -31,7 +31,7 @@ suite test
 suite test-long
 
 # Each of these suites runs one test at a time and needs about half a core.
-{ suite test-e2e; suite test-ui; } &
+{ suite test-e2e; suite test-ui; suite test-library; } &
 { suite test-deployments; suite test-cluster; } &
 suite test-upgrade &
 suite test-clients

@@ -14,9 +14,9 @@ results=$PWD/artifacts/test-results
 # The namespaces of the end-to-end suites. The suite e2e has all other tests; eng/soak.sh runs the suite soak.
 declare -A namespaces=(
   [smoke]=Smoke [deployments]="Deployments Agents Secrets" [ui]=WebUi [cluster]=Cluster [clients]="Clients Dns" [upgrade]=Upgrades
-  [neighbors]=Neighbors [proxyless]=Proxyless [wan]=Wan [soak]=Soak
+  [neighbors]=Neighbors [library]=Library [proxyless]=Proxyless [wan]=Wan [soak]=Soak
 )
-published='e2e|deployments|ui|cluster|clients|neighbors|proxyless|upgrade|wan' # the suites that test dist/bin
+published='e2e|deployments|ui|cluster|clients|library|neighbors|proxyless|upgrade|wan' # the suites that test dist/bin
 isolate=()
 
 # SUITE: prints the xunit options that select it.

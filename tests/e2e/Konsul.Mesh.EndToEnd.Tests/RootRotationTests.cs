@@ -13,7 +13,7 @@ public sealed class RootRotationTests
 {
     private const string Rotation = "/v1/connect/ca/rotation";
     private static readonly TimeSpan Whole = TimeSpan.FromMinutes(3);
-    private static readonly string[] ShortTimes = ["--leaf-ttl", "20s", "--ca-skew", "2s", "--ca-publish-wait", "10s"];
+    internal static readonly string[] ShortTimes = ["--leaf-ttl", "20s", "--ca-skew", "2s", "--ca-publish-wait", "10s"];
 
     [Fact]
     public async Task Rotate_PairUnderLoad_NoRequestFailsAndOnlyTheNewRootIsLeft()
@@ -130,7 +130,7 @@ public sealed class RootRotationTests
     private static Task AnswersAsync(HttpClient client) =>
         Eventually.HoldsAsync("api answers", async () => (await client.GetStringAsync("/")).StartsWith("api-", StringComparison.Ordinal));
 
-    private static async Task<string> CtlRotateAsync(Uri server)
+    internal static async Task<string> CtlRotateAsync(Uri server)
     {
         await using var ctl = ProgramProcess.Start(
             "konsulctl", Programs.Ctl, ["ca", "rotate", "-o", "json", "--timeout", "100s", "--address", server.ToString()]);
@@ -144,7 +144,7 @@ public sealed class RootRotationTests
         return JsonDocument.Parse(shown).RootElement.GetProperty("Stage").GetString() == stage ? null : shown;
     }, Whole);
 
-    private static Task UntilOnlyAsync(HttpClient http, string root) => Eventually.HoldsAsync("only the new root is served", async () =>
+    internal static Task UntilOnlyAsync(HttpClient http, string root) => Eventually.HoldsAsync("only the new root is served", async () =>
     {
         var roots = await http.GetFromJsonAsync<JsonElement>("/v1/connect/ca/roots?stale");
         var ids = roots.GetProperty("Roots").EnumerateArray().Select(r => r.GetProperty("ID").GetString()).ToList();

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace Konsul.Mesh.Proxy.Core.Tests.Fidelity;
 
 /// <summary>
@@ -31,8 +29,6 @@ public sealed class DirectConnectionTests(Comparisons comparisons) : IClassFixtu
         ("grpc", "grpc-python", "grpc-node"),
     ];
 
-    private static readonly List<(string Row, Regex Pattern)> Permitted = ReadPermitted();
-
     public static TheoryData<string, string, string> Suites => [.. Pairs];
 
     [Theory]
@@ -49,8 +45,7 @@ public sealed class DirectConnectionTests(Comparisons comparisons) : IClassFixtu
     {
         var differences = await comparisons.DifferencesAsync(suite, client, server);
 
-        var undocumented = differences.Where(d => !Permitted.Exists(p => p.Pattern.IsMatch(d))).ToList();
-        Assert.True(undocumented.Count == 0, $"Undocumented differences (direct => mesh):\n{string.Join('\n', undocumented)}");
+        Differences.AssertDocumented(differences);
     }
 
     /// <summary>A forged header that gets through is no difference, so the comparison alone would accept it.</summary>
@@ -73,7 +68,8 @@ public sealed class DirectConnectionTests(Comparisons comparisons) : IClassFixtu
             differences.AddRange(await comparisons.DifferencesAsync(suite, client, server));
         }
 
-        var stale = Permitted.GroupBy(p => p.Row).Where(row => !row.Any(p => differences.Exists(p.Pattern.IsMatch))).Select(row => row.Key);
+        var stale = Differences.Permitted.GroupBy(p => p.Row)
+            .Where(row => !row.Any(p => differences.Exists(p.Pattern.IsMatch))).Select(row => row.Key);
         Assert.True(!stale.Any(), $"No longer different; remove from http.md and differences.txt: {string.Join("; ", stale)}");
     }
 
@@ -87,24 +83,6 @@ public sealed class DirectConnectionTests(Comparisons comparisons) : IClassFixtu
             .TakeWhile(l => l.StartsWith('|'))
             .Select(l => l.Split('|')[1].Trim());
 
-        Assert.Equal(rows, Permitted.Select(p => p.Row).Distinct());
-    }
-
-    private static List<(string Row, Regex Pattern)> ReadPermitted()
-    {
-        var (permitted, row) = (new List<(string, Regex)>(), "");
-        foreach (var line in File.ReadLines(Path.Combine(Peer.Folder, "differences.txt")).Where(l => l is not ("" or ['#', ..])))
-        {
-            if (line.StartsWith(' '))
-            {
-                permitted.Add((row, new Regex($@"^(?:{line.Trim()})(?: \[[^\[\]]+\])?$")));
-            }
-            else
-            {
-                row = line;
-            }
-        }
-
-        return permitted;
+        Assert.Equal(rows, Differences.Permitted.Select(p => p.Row).Distinct());
     }
 }
