@@ -40,15 +40,17 @@ finish() {
 }
 
 # INSTALL-COMMAND [SUITE]: runs the demo first, as a new user does. The build reuses its output, so each project is compiled once.
-# The suite must need no build, because it runs beside it.
+# The suite must need no build, because it runs beside it. Only finish waits for it.
 demo_and_build() {
-  local commit
+  local commit building
   commit=$(git rev-parse HEAD | cut -c 1-12)
   step demo bash -c "ANALYZERS=true make -s demo ONCE=1 && artifacts/programs/konsul-server --version | grep -F '(commit $commit)'"
   # The upgrade tests and the linters need the history.
   [ "$(git rev-parse --is-shallow-repository 2>/dev/null)" != true ] || git fetch -q --unshallow
+  step build make --no-print-directory build &
+  building=$!
   # The suites report by name whatever is still missing afterwards.
-  { step tools bash -c "$1; true"; [ -z "${2:-}" ] || suite "$2"; } &
-  step build make --no-print-directory build || finish
-  wait
+  step tools bash -c "$1; true"
+  [ -z "${2:-}" ] || suite "$2" &
+  wait "$building" || finish
 }

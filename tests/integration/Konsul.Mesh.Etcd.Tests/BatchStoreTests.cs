@@ -80,6 +80,7 @@ public sealed class BatchStoreTests(SharedEtcd shared) : IClassFixture<SharedEtc
 
     /// <summary>Regression: a rejection after a lost response was ignored, and the command was retried forever.</summary>
     [Fact]
+    [Trait("Suite", "long")]
     public async Task AppendAsync_TooLargeAndTheFirstAnswerIsLost_IsRefusedAllTheSame()
     {
         await using var link = new LossyLink(_etcd.Address.Port);

@@ -45,6 +45,7 @@ public sealed class OptionReloadTests : IDisposable
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task RedisOptions_ThatChange_ApplyOnceTheyWork()
     {
         Assert.SkipWhen(RedisProcess.Program is null, "redis-server is not installed.");

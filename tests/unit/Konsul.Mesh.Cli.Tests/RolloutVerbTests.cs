@@ -74,6 +74,7 @@ public sealed class RolloutVerbTests
     [InlineData(0, "passed promoted unchanged planned")]
     [InlineData(1, "reverted superseded aborted failed unheard-of")]
     [InlineData(2, "inconclusive")]
+    [Trait("Suite", "long")]
     public async Task Guard_EveryFormat_ExitsByStatusWithoutControlCharacters(int code, string statuses)
     {
         foreach (var (status, format) in statuses.Split(' ').SelectMany(_ => Formats, (status, format) => (status, format)))

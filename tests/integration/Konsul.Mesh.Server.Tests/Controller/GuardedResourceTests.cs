@@ -37,6 +37,7 @@ public sealed class GuardedResourceTests : IClassFixture<TwoDatacenters>, IDispo
     [InlineData(true, "Progressing", false, "Aborted")]
     [InlineData(false, "Progressing", true, "Expired")]
     [InlineData(true, "Aborted", true, "Aborted")]
+    [Trait("Suite", "long")]
     public async Task Restart_AfterARevert_AppliesOnlyANewGeneration(bool isCreation, string lastStatus, bool isDropped, string reason)
     {
         if (!isCreation)

@@ -22,6 +22,7 @@ public sealed class DivergenceTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Suite", "long")]
     public async Task StateOfOneServerDiffers_ItIsNamedAndFenced_AndDoesNotComeBack(bool onLeader)
     {
         await _cluster.WriteAsync(0, "/v1/kv/before");

@@ -10,6 +10,7 @@ namespace Konsul.Mesh.Server.Tests.Functional;
 public sealed class LivenessTests
 {
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Server_DiesAndComesBack_ItsNodeIsCriticalAndPassingAgain()
     {
         await using var cluster = new ThreeServers();

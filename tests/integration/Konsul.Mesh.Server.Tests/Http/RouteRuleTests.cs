@@ -106,6 +106,7 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>, IA
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Send_JustEnough_OrManagement_IsLetThrough()
     {
         var (tokens, known) = (new Dictionary<string, string>(StringComparer.Ordinal), await acl.PrepareAsync());

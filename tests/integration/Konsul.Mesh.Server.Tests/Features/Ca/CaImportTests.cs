@@ -135,6 +135,7 @@ public sealed class CaImportTests
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task RsaOrIntermediate_WhileAServerDoesNotConfirmSupport_IsRejected()
     {
         await using var cluster = new ThreeServers();

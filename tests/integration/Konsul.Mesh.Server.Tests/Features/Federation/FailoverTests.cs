@@ -43,6 +43,7 @@ public sealed class FailoverTests
     }
 
     [Fact]
+    [Trait("Suite", "long")]
     public async Task Failover_ToASecondaryThatIsBehind_NamesTheBetterOne()
     {
         await using var dc = await Datacenters.StartAsync(3);

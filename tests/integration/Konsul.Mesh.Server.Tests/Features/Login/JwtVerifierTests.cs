@@ -6,13 +6,13 @@ using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Features.Login;
 
-public sealed class JwtVerifierTests : IDisposable
+public sealed class JwtVerifierTests
 {
     private const string Claims = """{"iss":"issuer","aud":["other","konsul"],"exp":1000,"sub":"alice","team":{"name":"shop"},"groups":["dev","ops"]}""";
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddSeconds(900);
-    private readonly TestJwt _jwt = new();
 
-    public void Dispose() => _jwt.Dispose();
+    /// <summary>Shared, because generating its RSA key takes longer than any of these tests.</summary>
+    private static readonly TestJwt Signer = new();
 
     [Theory]
     [InlineData("RS256")]
@@ -20,7 +20,7 @@ public sealed class JwtVerifierTests : IDisposable
     [InlineData("ES256")]
     public void Verify_SignedByAKeyOfTheMethod_ReturnsTheIdentity(string algorithm) => Assert.Equal(
         """{"value":{"team":"shop","user":"alice"},"list":{"groups":["dev","ops"]}}""",
-        JwtVerifier.Verify(_jwt.Sign(algorithm, Claims), JwtConfig.Parse(_jwt.Config()), Now).ToJsonString());
+        JwtVerifier.Verify(Signer.Sign(algorithm, Claims), JwtConfig.Parse(Signer.Config()), Now).ToJsonString());
 
     [Theory]
     [InlineData("/https:~1~1example.com~1app/team", "shop")]
@@ -32,9 +32,9 @@ public sealed class JwtVerifierTests : IDisposable
     [InlineData("/list/-", null)]
     public void Verify_ClaimMapping_IsANameOrAJsonPointer(string selector, string? expected)
     {
-        var config = JsonNode.Parse(_jwt.Config())!;
+        var config = JsonNode.Parse(Signer.Config())!;
         config["ClaimMappings"] = new JsonObject { [selector] = "x" };
-        var token = _jwt.Sign("RS256", """
+        var token = Signer.Sign("RS256", """
             {"iss":"issuer","aud":"konsul","exp":1000,
              "https://example.com/app":{"team":"shop"},"a/b":"name","~1":"tilde","list":["first",{"0":"second"}]}
             """);
@@ -51,10 +51,10 @@ public sealed class JwtVerifierTests : IDisposable
     [InlineData("\"ops\" not in list.pagers", true)]
     public void Selector_OfAMappedClaimThatIsAbsent_FindsNoKey(string selector, bool matches)
     {
-        var config = JsonNode.Parse(_jwt.Config())!;
+        var config = JsonNode.Parse(Signer.Config())!;
         (config["ClaimMappings"]!["pager"], config["ListClaimMappings"]!["pagers"]) = ("pager", "pagers");
 
-        var identity = JwtVerifier.Verify(_jwt.Sign("RS256", Claims), JwtConfig.Parse(config.ToJsonString()), Now);
+        var identity = JwtVerifier.Verify(Signer.Sign("RS256", Claims), JwtConfig.Parse(config.ToJsonString()), Now);
 
         Assert.Equal(matches, FilterParser.Parse(selector)(JsonElement.Parse(identity.ToJsonString())));
     }
@@ -72,31 +72,31 @@ public sealed class JwtVerifierTests : IDisposable
     [InlineData("RS256", "x", "not a signed JWT")]
     public void Verify_Invalid_IsRefusedWithTheReason(string algorithm, string claims, string part) => Assert.Contains(
         part,
-        Assert.Throws<LoginRefusedException>(() => JwtVerifier.Verify(_jwt.Sign(algorithm, claims), JwtConfig.Parse(_jwt.Config()), Now)).Message,
+        Assert.Throws<LoginRefusedException>(() => JwtVerifier.Verify(Signer.Sign(algorithm, claims), JwtConfig.Parse(Signer.Config()), Now)).Message,
         StringComparison.Ordinal);
 
     [Fact]
     public void Verify_NoBoundAudiences_AcceptsOnlyAJwtWithoutAnAudience()
     {
-        var config = JwtConfig.Parse($$"""{"JWKS":{{_jwt.KeySet}}}""");
+        var config = JwtConfig.Parse($$"""{"JWKS":{{Signer.KeySet}}}""");
 
-        Assert.NotEmpty(JwtVerifier.Verify(_jwt.Sign("ES256", """{"exp":1000}"""), config, Now));
-        var denial = Assert.Throws<LoginRefusedException>(() => JwtVerifier.Verify(_jwt.Sign("ES256", Claims), config, Now));
+        Assert.NotEmpty(JwtVerifier.Verify(Signer.Sign("ES256", """{"exp":1000}"""), config, Now));
+        var denial = Assert.Throws<LoginRefusedException>(() => JwtVerifier.Verify(Signer.Sign("ES256", Claims), config, Now));
         Assert.Contains("BoundAudiences", denial.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Verify_ChangedAfterSigning_IsRefused()
     {
-        var (good, other) = (_jwt.Sign("RS256", Claims).Split('.'), _jwt.Sign("RS256", Claims.Replace("alice", "admin", StringComparison.Ordinal)).Split('.'));
+        var (good, other) = (Signer.Sign("RS256", Claims).Split('.'), Signer.Sign("RS256", Claims.Replace("alice", "admin", StringComparison.Ordinal)).Split('.'));
 
         foreach (var token in new[] { $"{good[0]}.{other[1]}.{good[2]}", $"{good[0]}.{good[1]}", "", "a.b.c", new string('a', 100_000) })
-            Assert.Throws<LoginRefusedException>(() => JwtVerifier.Verify(token, JwtConfig.Parse(_jwt.Config()), Now));
+            Assert.Throws<LoginRefusedException>(() => JwtVerifier.Verify(token, JwtConfig.Parse(Signer.Config()), Now));
     }
 
     [Fact]
     public void Verify_AlgorithmThatIsNotListed_IsRefused() => Assert.Throws<LoginRefusedException>(
-        () => JwtVerifier.Verify(_jwt.Sign("ES256", Claims), JwtConfig.Parse(_jwt.Config(",\"JWTSupportedAlgs\":[\"RS256\"]")), Now));
+        () => JwtVerifier.Verify(Signer.Sign("ES256", Claims), JwtConfig.Parse(Signer.Config(",\"JWTSupportedAlgs\":[\"RS256\"]")), Now));
 
     [Theory]
     [InlineData("{}")]
