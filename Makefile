@@ -50,6 +50,9 @@ test-fast: ## unit tests
 test-integration: ## components on real sockets and disks, and the stored data of every release
 	@eng/test.sh integration
 
+test-long: ## the slow unit and integration tests, such as the whole settings matrix
+	@eng/test.sh long
+
 test-simulation: ## a sample of the cluster simulation, and the other long seeded tests
 	@eng/test.sh simulation
 
@@ -73,6 +76,9 @@ test-clients: ## third-party Consul, etcd and DNS clients
 
 test-neighbors: ## steady clients beside others that cancel, reconnect, stall, idle or flood
 	@eng/test.sh neighbors
+
+test-library: ## the .NET library beside sidecars: third-party peers, root rotation, outages and diagnosis
+	@eng/test.sh library
 
 test-proxyless: ## Go, Python and Node gRPC over xDS, and Traefik over the SPIFFE Workload API
 	@eng/test.sh proxyless
