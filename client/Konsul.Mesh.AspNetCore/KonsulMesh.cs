@@ -117,10 +117,10 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
         {
             var options = _services.GetRequiredService<IOptionsMonitor<KonsulMeshOptions>>();
             var settings = ReadSettings(options.CurrentValue);
-            member = new InProcessMember(
-                settings, _services.GetRequiredService<MemoryTransport>(), _services.GetService<HealthCheckService>(),
-                _services.GetRequiredService<ILoggerFactory>(), _services.GetRequiredService<IMeterFactory>().Create(MeterName),
-                TimeProvider.System);
+            var app = _services.GetRequiredService<MemoryTransport>();
+            var loggers = new TranslatingLoggers(_services.GetRequiredService<ILoggerFactory>());
+            var meter = _services.GetRequiredService<IMeterFactory>().Create(MeterName);
+            member = new InProcessMember(settings, app, _services.GetService<HealthCheckService>(), loggers, meter, TimeProvider.System);
             await member.StartAsync();
             WatchSettings(member, options, settings);
             _ = StopAppOnFaultAsync(member);

@@ -16,8 +16,6 @@ namespace Konsul.Mesh.AspNetCore.Configuration;
 /// <param name="CheckTimeout">For one run.</param>
 internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar, TimeSpan CheckInterval, TimeSpan CheckTimeout)
 {
-    private const string Verb = "sidecar";
-
     /// <summary>The port of <c>http://NAME</c>. The app sees it as the local port of its calls.</summary>
     private const string NominalPort = "80";
 
@@ -63,7 +61,8 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
     /// <returns>The values by option name.</returns>
     private static Dictionary<string, string> ToOptions(IDictionary<string, string?> settings, OptionSchema schema)
     {
-        var byKey = schema.OptionsOf(Verb).ToDictionary(option => SettingNames.KeyOf(option.Name), StringComparer.OrdinalIgnoreCase);
+        var byKey = schema.OptionsOf(SettingNames.Verb)
+            .ToDictionary(option => SettingNames.KeyOf(option.Name), StringComparer.OrdinalIgnoreCase);
         var options = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (key, value) in settings)
         {
@@ -112,7 +111,7 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
     /// <summary>Passes no variables: the app's configuration has its own rules for them, and OTEL_* is for its exporter.</summary>
     private static OptionValues Parse(OptionSchema schema, Dictionary<string, string> options)
     {
-        string[] arguments = [Verb, .. options.Select(option => $"--{option.Key}={option.Value}")];
+        string[] arguments = [SettingNames.Verb, .. options.Select(option => $"--{option.Key}={option.Value}")];
         return schema.Parse(new ProcessEnvironment(arguments, FrozenDictionary<string, string>.Empty, Stream.Null, Stream.Null)).Values!;
     }
 

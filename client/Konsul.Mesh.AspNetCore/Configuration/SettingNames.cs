@@ -1,18 +1,24 @@
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Proxy.Sidecar.Options;
 
 namespace Konsul.Mesh.AspNetCore.Configuration;
 
 /// <summary>Converts the names of the sidecar's options to configuration keys, and knows those that a library cannot have.</summary>
 internal static partial class SettingNames
 {
+    public const string Verb = "sidecar";
+
+    private static readonly HashSet<string> Options = [.. ProxySchema.Create().OptionsOf(Verb).Select(option => option.Name)];
+
     /// <summary><c>token-file</c> becomes <c>TokenFile</c>.</summary>
     public static string KeyOf(string option) =>
         string.Concat(option.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
 
     public static string PathOf(string option) => $"Konsul:Mesh:{KeyOf(option)}";
 
-    /// <summary>Rewrites a message about the sidecar's flags in terms of configuration keys.</summary>
-    public static string Translate(string message) => Flag().Replace(message, match => PathOf(match.Groups[1].Value));
+    /// <summary>Rewrites a message about the sidecar's flags in terms of configuration keys. Other programs' flags stay.</summary>
+    public static string Translate(string message) =>
+        Flag().Replace(message, match => Options.Contains(match.Groups[1].Value) ? PathOf(match.Groups[1].Value) : match.Value);
 
     /// <returns>Null if the option applies to the library.</returns>
     public static string? WhyNotApplicable(string option) => option switch

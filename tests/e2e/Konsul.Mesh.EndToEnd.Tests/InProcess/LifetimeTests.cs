@@ -142,6 +142,16 @@ public sealed class LifetimeTests(InProcessFixture fixture)
     }
 
     [Fact]
+    public async Task Advice_InTheLog_NamesSettingsAndNoFlags()
+    {
+        var log = new RecordingLogger(LogLevel.Debug);
+
+        await using var web = await fixture.StartAsync(fixture.NewName("web"), log: log);
+
+        Assert.True(log.Contains("Konsul:Mesh:CaCert") && !log.Contains(" --"), $"{log}");
+    }
+
+    [Fact]
     public async Task Meter_OfTheApp_CountsItsCalls()
     {
         await using var pair = await fixture.StartPairAsync();
