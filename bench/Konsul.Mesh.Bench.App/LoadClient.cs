@@ -34,7 +34,8 @@ internal sealed class LoadClient(HttpClient http, CallInvoker grpc)
         EchoServer.CollectGarbage();
     }
 
-    private async Task<string> RunAsync(string protocol, int callers, int milliseconds)
+    /// <param name="pauses">Whether a caller waits for the next timer tick after each call, so that all threads fall asleep.</param>
+    private async Task<string> RunAsync(string protocol, int callers, int milliseconds, bool pauses = false)
     {
         Array.Clear(_latencies);
         Func<Task<byte[]>> call = protocol == "grpc" ? () => CallGrpcAsync(EchoServer.Echo) : () => http.GetByteArrayAsync(EchoServer.Path);
@@ -57,6 +58,11 @@ internal sealed class LoadClient(HttpClient http, CallInvoker grpc)
                 if (response.Length != EchoServer.Payload.Length)
                 {
                     throw new InvalidDataException($"The response has {response.Length} bytes.");
+                }
+
+                if (pauses)
+                {
+                    await Task.Delay(TimeSpan.FromMilliseconds(1));
                 }
             }
         }

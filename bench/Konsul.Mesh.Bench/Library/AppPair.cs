@@ -69,9 +69,9 @@ internal sealed class AppPair(string name, string protocol, PartRun run, MeshCer
     }
 
     /// <returns>The number of calls, and their median and 99th percentile in microseconds.</returns>
-    public async Task<(int Calls, int P50, int P99)> CallAsync(int callers, TimeSpan duration, CancellationToken cancel)
+    public async Task<(int Calls, int P50, int P99)> CallAsync(AppLoad load, TimeSpan duration, CancellationToken cancel)
     {
-        var text = await Http.Client.GetStringAsync(RunUrl(callers, duration), cancel);
+        var text = await Http.Client.GetStringAsync(RunUrl(load, duration), cancel);
         var numbers = text.Split(' ').Select(number => int.Parse(number, CultureInfo.InvariantCulture)).ToArray();
         return (numbers[0], numbers[1], numbers[2]);
     }
@@ -88,8 +88,9 @@ internal sealed class AppPair(string name, string protocol, PartRun run, MeshCer
 
     public async ValueTask DisposeAsync() => await Task.WhenAll(_processes.Select(process => process.DisposeAsync().AsTask()));
 
-    private Uri RunUrl(int callers, TimeSpan duration) =>
-        new($"http://127.0.0.1:{_controlPort}/run/{protocol}?callers={callers}&milliseconds={(int)duration.TotalMilliseconds}");
+    private Uri RunUrl(AppLoad load, TimeSpan duration) => new(
+        $"http://127.0.0.1:{_controlPort}/run/{protocol}"
+        + $"?callers={load.Callers}&pauses={load.Pauses}&milliseconds={(int)duration.TotalMilliseconds}");
 
     /// <summary>Allows only the caller, so that the server has a rule to evaluate.</summary>
     private Task AllowCallerAsync(CancellationToken cancel) => run.Server.PutAsync("config", JsonNode.Parse($$"""
@@ -101,7 +102,7 @@ internal sealed class AppPair(string name, string protocol, PartRun run, MeshCer
     {
         Start(name, ["--Role", "server", "--Port", $"{_httpPort}", "--GrpcPort", $"{_grpcPort}", .. server]);
         var caller = Start(Caller, ["--Role", "client", "--ControlPort", $"{_controlPort}", "--Target", target, .. client]);
-        await Http.WaitForAsync(caller, RunUrl(callers: 1, TimeSpan.FromMilliseconds(100)), StartTimeout, run.Time, cancel);
+        await Http.WaitForAsync(caller, RunUrl(AppLoad.Serial, TimeSpan.FromMilliseconds(100)), StartTimeout, run.Time, cancel);
 
         ProgramProcess Start(string service, string[] settings)
         {

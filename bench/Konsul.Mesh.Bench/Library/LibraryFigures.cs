@@ -12,8 +12,7 @@ internal static class LibraryFigures
 {
     public static readonly IReadOnlyList<Part> Parts = [PartOf("http"), PartOf("grpc")];
 
-    /// <summary>One caller shows the latency of an idle service, and many the cost of a busy one.</summary>
-    private static readonly int[] Callers = [1, 32];
+    private static readonly AppLoad[] Loads = [AppLoad.Light, AppLoad.Serial, AppLoad.Busy];
 
     private static readonly (string Name, Func<Sample, double> Read)[] Metrics =
         [("CPU per call", sample => sample.Cpu), ("p50", sample => sample.P50)];
@@ -38,10 +37,10 @@ internal static class LibraryFigures
         }
 
         List<FigureRow> rows = [];
-        foreach (var callers in Callers)
+        foreach (var load in Loads)
         {
-            var samples = await SampleAsync(pairs, callers, run.Options, cancel);
-            rows.AddRange(RatioRows($"{protocol}, {callers} at once", pairs, samples));
+            var samples = await SampleAsync(pairs, load, run.Options, cancel);
+            rows.AddRange(RatioRows($"{protocol}, {load.Name}", pairs, samples));
         }
 
         var baseline = await direct.PrivateBytesAsync(cancel);
@@ -63,12 +62,12 @@ internal static class LibraryFigures
     {
         for (var second = 0; second < duration.TotalSeconds; second++)
         {
-            await pair.CallAsync(Callers[second % Callers.Length], TimeSpan.FromSeconds(1), cancel);
+            await pair.CallAsync(second % 2 == 0 ? AppLoad.Serial : AppLoad.Busy, TimeSpan.FromSeconds(1), cancel);
         }
     }
 
     private static async Task<Dictionary<AppPair, List<Sample>>> SampleAsync(
-        AppPair[] pairs, int callers, BenchOptions options, CancellationToken cancel)
+        AppPair[] pairs, AppLoad load, BenchOptions options, CancellationToken cancel)
     {
         var samples = pairs.ToDictionary(pair => pair, _ => new List<Sample>());
         for (var round = 0; round < options.Rounds; round++)
@@ -77,7 +76,7 @@ internal static class LibraryFigures
             {
                 var pair = pairs[(round + turn) % pairs.Length];
                 var before = pair.CpuMicroseconds;
-                var (calls, p50, _) = await pair.CallAsync(callers, options.Duration, cancel);
+                var (calls, p50, _) = await pair.CallAsync(load, options.Duration, cancel);
                 samples[pair].Add(new Sample((pair.CpuMicroseconds - before) / calls, p50));
             }
         }
