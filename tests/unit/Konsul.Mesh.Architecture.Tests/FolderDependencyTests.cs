@@ -8,8 +8,12 @@ public sealed class FolderDependencyTests
 {
     public static TheoryData<string> Projects => [.. Repository.Files("*.csproj", Repository.ProductFolders).Select(Repository.Relative)];
 
+    /// <summary>A project without folders has no cycle, so its assembly need not be built.</summary>
+    public static TheoryData<string> ProjectsWithFolders =>
+        [.. Repository.Files("*.csproj", Repository.ProductFolders).Where(HasFolders).Select(Repository.Relative)];
+
     [Theory]
-    [MemberData(nameof(Projects))]
+    [MemberData(nameof(ProjectsWithFolders))]
     public void Folders_FormNoCycle(string project)
     {
         var name = Path.GetFileNameWithoutExtension(project);
@@ -41,5 +45,11 @@ public sealed class FolderDependencyTests
         var graph = new FolderGraph(typeof(FolderGraph).Assembly.Location, typeof(Planted.Root).Namespace!);
 
         Assert.Equal([("*", "Inner", "Root uses Leaf"), ("Inner", "*", "Leaf uses Root")], graph.CycleEdges());
+    }
+
+    private static bool HasFolders(string project)
+    {
+        var root = Path.GetDirectoryName(project)!;
+        return Repository.Files("*.cs", root).Any(file => Path.GetDirectoryName(file) != root);
     }
 }
