@@ -83,6 +83,9 @@ test-upgrade: ## data, servers and sidecars of every release
 test-package: ## the release tarball and make install
 	@eng/test-package.sh
 
+test-aspire: ## the Aspire package on Aspire's orchestrator, outside the checkout
+	@eng/test-aspire.sh
+
 test-images: ## the images and the Compose file under Podman (root)
 	@eng/test-images.sh
 

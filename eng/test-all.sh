@@ -46,5 +46,6 @@ wait
 suite soak MINUTES=1
 suite test-neighbors
 suite test-proxyless
+suite test-aspire
 suite e2e-wan
 finish

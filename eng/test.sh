@@ -46,10 +46,10 @@ check_partition() {
       done | sort
     )
     git grep --untracked -lE '^\s*\[(Fact|Theory)\b' -- '*.cs' |
-      grep -vE "^tests/((unit|integration)/[^/]+\.Tests|e2e/($e2e|$comparison|Konsul.Mesh.Manifests.Tests))/" |
+      grep -vE "^tests/((unit|integration)/[^/]+\.Tests|e2e/($e2e|$comparison|Konsul.Mesh.(Aspire|Manifests).Tests))/" |
       sed 's/^/no suite runs /'
     git grep --untracked -lE '^\s*\[(Fact|Theory|InlineData)\(.*\b(Explicit|Skip) *=' -- '*.cs' | sed 's/^/a test is switched off in /'
-    for suite in k8s simulation manifests package images release e2e "${!namespaces[@]}"; do
+    for suite in k8s simulation manifests package aspire images release e2e "${!namespaces[@]}"; do
       case $suite in soak) target=soak ;; wan | k8s) target=e2e-$suite ;; smoke) target="test" ;; *) target=test-$suite ;; esac
       [ "$(grep -cE "^[^#]*\bsuite $target( |;|$)" eng/test-all.sh)" = 1 ] || echo "eng/test-all.sh must run $target once"
     done
