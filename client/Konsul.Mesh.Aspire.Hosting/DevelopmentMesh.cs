@@ -10,7 +10,9 @@ namespace Konsul.Mesh.Aspire.Hosting;
 
 /// <summary>
 /// The mesh of a running app host. References may be added in any order, so the members are configured just before the model starts.
-/// They wait for the server, and Aspire ends that wait only after the server's ready event, in which the intentions are written.
+///
+/// The intentions are written in the server's ready event. Sidecars wait for the server, which includes that event. Projects take about
+/// as long to start as the server, so they start beside it, and count as healthy only once the intentions are there.
 /// </summary>
 internal sealed class DevelopmentMesh(IResourceBuilder<KonsulResource> server)
 {
@@ -97,5 +99,7 @@ internal sealed class DevelopmentMesh(IResourceBuilder<KonsulResource> server)
                 log.LogInformation("Allowed {Caller} to call {Service}.", caller, intentions.Destination);
             }
         }
+
+        server.Resource.HasIntentions = true;
     }
 }

@@ -40,11 +40,6 @@ public static class KonsulHostingExtensions
         ArgumentNullException.ThrowIfNull(konsul);
 
         Join(new MeshMember(project.Resource), konsul);
-        if (project.ApplicationBuilder.ExecutionContext.IsRunMode)
-        {
-            project.WaitFor(konsul);
-        }
-
         return project;
     }
 

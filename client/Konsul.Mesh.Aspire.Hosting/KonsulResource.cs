@@ -8,12 +8,21 @@ public sealed class KonsulResource : ExecutableResource
     internal const string HttpEndpointName = "http";
     internal const string GrpcEndpointName = "grpc";
 
+    private volatile bool _hasIntentions;
+
     internal KonsulResource(string name, string workingDirectory)
         : base(name, PackagedPrograms.Dotnet, workingDirectory)
     {
     }
 
     internal List<MeshMember> Members { get; } = [];
+
+    /// <summary>Whether the members' intentions have been written to the server.</summary>
+    internal bool HasIntentions
+    {
+        get => _hasIntentions;
+        set => _hasIntentions = value;
+    }
 
     internal EndpointReference Http => new(this, HttpEndpointName);
 

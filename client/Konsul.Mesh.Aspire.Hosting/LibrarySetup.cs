@@ -37,7 +37,7 @@ internal static class LibrarySetup
             settings["AppProbes"] = appProbes.ToJsonString();
         }
 
-        checks.Add(project, new HttpCheck(probes, "/ready") { Advice = "Does the project call AddKonsulMesh()?" });
+        checks.Add(project, IsReady(probes, konsul));
         new AddressRewriter(member, graph, upstreams).Install();
         project.Annotations.Add(new EnvironmentCallbackAnnotation(variables =>
         {
@@ -65,6 +65,20 @@ internal static class LibrarySetup
         var url = ReferenceExpression.Create($"{endpoint.Scheme}://{host}:{endpoint.Property(EndpointProperty.TargetPort)}");
         variables.TryAdd($"Kestrel__Endpoints__{endpoint.EndpointName}__Url", url);
     }
+
+    private static HttpCheck IsReady(EndpointReference probes, KonsulResource konsul) => new(probes, "/ready")
+    {
+        Advice = "Does the project call AddKonsulMesh()?",
+        Judge = (response, reason) =>
+        {
+            if (!response.IsSuccessStatusCode)
+            {
+                return reason;
+            }
+
+            return konsul.HasIntentions ? null : $"The intentions are not written yet. See the log of '{konsul.Name}'.";
+        },
+    };
 
     /// <summary>The app does not listen there. Without Aspire's proxy, a client is refused at once.</summary>
     private static void Close(IResource project, EndpointAnnotation endpoint)

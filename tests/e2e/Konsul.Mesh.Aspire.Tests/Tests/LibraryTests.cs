@@ -88,7 +88,7 @@ public sealed class LibraryTests(LibraryTests.Mesh mesh) : IClassFixture<Library
     [Fact]
     public async Task HttpHealthCheck_OfAClosedEndpoint_ReportsWhatTheAppAnswers()
     {
-        var state = await _app.WaitAsync("sick", state => state.HealthReports.Any(report => report.Description?.Contains("503") == true));
+        var state = await _app.WaitAsync("sick", state => state.HealthReports.Count(report => report.Status == HealthStatus.Healthy) == 2);
 
         var reports = state.HealthReports.ToDictionary(report => report.Name);
         Assert.Equal(HealthStatus.Unhealthy, state.HealthStatus);

@@ -105,5 +105,5 @@ public sealed class PublishTests : IDisposable
     }
 
     private static Task<string> RunStarterAsync(params string[] arguments) =>
-        Command.RunAsync("dotnet", ["run", "--no-build", "--project", new Projects.Starter_AppHost().ProjectPath, "--", .. arguments]);
+        Command.RunAsync("dotnet", ["run", "--no-build", "--project", Projects.Starter_AppHost.ProjectPath, "--", .. arguments]);
 }

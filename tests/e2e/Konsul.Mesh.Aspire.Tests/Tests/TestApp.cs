@@ -30,6 +30,8 @@ public sealed class TestApp : IAsyncDisposable
 
     public DistributedApplication App => _app ?? throw new InvalidOperationException("The app is not started.");
 
+    private string RecentLog => string.Join('\n', _log.TakeLast(200));
+
     public static bool IsHealthy(CustomResourceSnapshot state) => state.HealthStatus == HealthStatus.Healthy;
 
     /// <summary>Retries until the assertions hold.</summary>
@@ -50,7 +52,8 @@ public sealed class TestApp : IAsyncDisposable
         }
     }
 
-    public IResourceBuilder<ProjectResource> AddRelay(string name) => Builder.AddProject<Projects.Relay>(name).WithHttpEndpoint();
+    public IResourceBuilder<ProjectResource> AddRelay(string name) =>
+        Builder.AddProject<Projects.Relay>(name).WithHttpEndpoint().WithEnvironment("ASPNETCORE_ENVIRONMENT", "Development");
 
     public IResourceBuilder<ExecutableResource> AddPython(string name, string mode) =>
         Builder.AddExecutable(name, "python3", Path.Combine(Root, "Apps"), "-u", "relay.py", mode);
@@ -58,7 +61,7 @@ public sealed class TestApp : IAsyncDisposable
     public async Task StartAsync(params string[] healthy)
     {
         _app = await Builder.BuildAsync();
-        await _app.StartAsync().WaitAsync(Patience);
+        await WithinPatienceAsync(_app.StartAsync());
         foreach (var resource in healthy)
         {
             await WaitAsync(resource, IsHealthy);
@@ -68,25 +71,35 @@ public sealed class TestApp : IAsyncDisposable
     public async Task<CustomResourceSnapshot> WaitAsync(string resource, Func<CustomResourceSnapshot, bool> condition)
     {
         CustomResourceSnapshot? last = null;
-        try
-        {
-            await App.ResourceNotifications.WaitForResourceAsync(resource, update => condition(last = update.Snapshot)).WaitAsync(Patience);
-            return last!;
-        }
-        catch (TimeoutException)
-        {
-            var reports = string.Join("; ", last?.HealthReports.Select(report => $"{report.Name}: {report.Description}") ?? []);
-            throw new TimeoutException($"{resource} is {last?.State?.Text} ({reports})\n{string.Join('\n', _log.TakeLast(60))}");
-        }
+        await WithinPatienceAsync(App.ResourceNotifications.WaitForResourceAsync(resource, update => condition(last = update.Snapshot)));
+        return last!;
     }
 
-    public Task<string> GetAsync(string resource, string path) => Http.GetStringAsync(new Uri(App.GetEndpoint(resource, "http"), path));
+    public async Task<string> GetAsync(string resource, string path)
+    {
+        using var response = await Http.GetAsync(new Uri(App.GetEndpoint(resource, "http"), path));
+        var body = await response.Content.ReadAsStringAsync();
+        Assert.True(response.IsSuccessStatusCode, $"{resource} answered {path} with {response.StatusCode}: {body}\n{RecentLog}");
+        return body;
+    }
 
     /// <summary>Has a relay get the URL.</summary>
     /// <returns>The status, a space and the body.</returns>
     public Task<string> CallAsync(string relay, string url) => GetAsync(relay, $"/call?url={Uri.EscapeDataString(url)}");
 
     public ValueTask DisposeAsync() => Builder.DisposeAsync();
+
+    private async Task WithinPatienceAsync(Task task)
+    {
+        try
+        {
+            await task.WaitAsync(Patience);
+        }
+        catch (TimeoutException)
+        {
+            throw new TimeoutException($"Timed out. The app host's log ends with:\n{RecentLog}");
+        }
+    }
 
     private sealed class QueueLogger(ConcurrentQueue<string> lines, string category = "") : ILoggerProvider, ILogger
     {
@@ -97,14 +110,8 @@ public sealed class TestApp : IAsyncDisposable
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId id, TState state, Exception? error, Func<TState, Exception?, string> formatter)
-        {
-            // Aspire logs every failed health check, which would push out what the resources wrote.
-            if (!category.Contains("HealthChecks", StringComparison.Ordinal))
-            {
-                lines.Enqueue($"{category}: {formatter(state, error)} {error?.Message}");
-            }
-        }
+        public void Log<TState>(LogLevel logLevel, EventId id, TState state, Exception? error, Func<TState, Exception?, string> format) =>
+            lines.Enqueue($"{category}: {format(state, error)} {error?.Message}");
 
         public void Dispose()
         {
