@@ -25,7 +25,7 @@ if [ -n "${KONSUL_PACKAGES:-}" ]; then
   cp "$KONSUL_PACKAGES"/Konsul.Mesh.{AspNetCore,Aspire.Hosting}.*.nupkg "$work/feed/" || abort_suite packages
 else
   for project in client/Konsul.Mesh.AspNetCore $hosting; do
-    eng/dotnet.sh pack $project -v q -nologo -o "$work/feed" || abort_suite "packing $project"
+    eng/dotnet.sh pack "$project" -v q -nologo -o "$work/feed" || abort_suite "packing $project"
   done
 fi
 

@@ -5,14 +5,15 @@ namespace Konsul.Mesh.Aspire.Hosting;
 
 /// <summary>
 /// A GET request to a local port. After a failed check Aspire waits up to five seconds, and those waits add up along a chain of
-/// <c>WaitFor</c>. Until it has passed once, this check therefore retries for a while before it reports a failure.
+/// <c>WaitFor</c>. The first run of this check therefore retries for a while before it reports a failure. The pause between attempts is a
+/// twentieth of the time so far, so a quick start is noticed quickly, and an app that stays unhealthy is not flooded.
 /// </summary>
 internal sealed class HttpCheck(EndpointReference endpoint, string path) : IHealthCheck
 {
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan RetryPeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RetryPeriod = TimeSpan.FromSeconds(20);
 
-    private volatile bool _hasPassed;
+    private bool _hasRun;
 
     public static HttpClient Client { get; } = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(30) };
 
@@ -25,19 +26,21 @@ internal sealed class HttpCheck(EndpointReference endpoint, string path) : IHeal
 
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
+        var isFirstRun = !Interlocked.Exchange(ref _hasRun, true);
         var time = TimeProvider.System;
         var began = time.GetTimestamp();
         while (await FindProblemAsync(cancellationToken) is { } problem)
         {
-            if (_hasPassed || time.GetElapsedTime(began) >= RetryPeriod)
+            var elapsed = time.GetElapsedTime(began);
+            if (!isFirstRun || elapsed >= RetryPeriod)
             {
                 return HealthCheckResult.Unhealthy(problem);
             }
 
-            await Task.Delay(RetryInterval, time, cancellationToken);
+            var pause = elapsed / 20;
+            await Task.Delay(pause > MinPause ? pause : MinPause, time, cancellationToken);
         }
 
-        _hasPassed = true;
         return HealthCheckResult.Healthy();
     }
 

@@ -50,7 +50,7 @@ public static class KonsulHostingExtensions
     /// <typeparam name="T">The kind of executable.</typeparam>
     /// <param name="executable">The executable.</param>
     /// <param name="konsul">The mesh.</param>
-    /// <param name="endpointName">The endpoint that receives the mesh's calls. Default: the first <c>http</c> one, or else the first.</param>
+    /// <param name="endpointName">The endpoint for the mesh's calls. Default: the first <c>http</c> one, or else the first.</param>
     public static IResourceBuilder<T> WithKonsul<T>(
         this IResourceBuilder<T> executable, IResourceBuilder<KonsulResource> konsul, [EndpointName] string? endpointName = null)
         where T : ExecutableResource
