@@ -13,6 +13,7 @@ demo_and_build 'eng/install-test-tools.sh; . eng/k8s/tools.sh; install_tools'
 if [ -z "$(why_no_images)" ]; then
   ARCH=$host_arch step release eng/release/build.sh || finish
   export_programs "$host_arch" dist
+  export KONSUL_PACKAGES=$PWD/dist/release
 else
   step dist eng/dist.sh || finish
 fi

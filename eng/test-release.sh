@@ -37,7 +37,7 @@ unset ARCH MAKEFLAGS MAKELEVEL
 expected_files() {
   local arch name
   printf '%s\n' "Konsul.Mesh.Client.$version.nupkg" "konsul-mesh-$version.tgz" "konsul-mesh-$version-licenses.tar.gz"
-  printf '%s\n' "Konsul.Mesh.AspNetCore.$version".{nupkg,spdx.json}
+  printf '%s\n' "Konsul.Mesh.AspNetCore.$version".{nupkg,spdx.json} "Konsul.Mesh.Aspire.Hosting.$version.nupkg"
   for arch in $architectures; do
     echo "konsul-mesh-$version-linux-$arch.tar.gz"
     for name in "${image_names[@]}"; do printf '%s\n' "$name-$version-linux-$arch".{oci.tar,spdx.json}; done

@@ -36,7 +36,7 @@ write_tarball() {
 # OUTPUT: its own artifacts folder keeps this apart from builds and tests that run at the same time.
 write_nuget_packages() {
   local project
-  for project in Client AspNetCore; do
+  for project in Client AspNetCore Aspire.Hosting; do
     eng/dotnet.sh pack client/Konsul.Mesh.$project -v q -nologo --artifacts-path artifacts/pack -p:RunAnalyzers=false \
       ${SOURCE_URL:+"-p:RepositoryUrl=$SOURCE_URL"} -o "$1"
   done
