@@ -55,7 +55,10 @@ internal sealed class DevelopmentMesh(IResourceBuilder<KonsulResource> server)
 
         var checks = new ResourceChecks(start.Services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value);
         checks.Add(konsul, new HttpCheck(konsul.Http, "/ready"));
-        server.WithArgs("--data-dir", start.Services.GetRequiredKeyedService<DataDirectory>(konsul).Path);
+
+        // A variable, so that the user's own --data-dir wins.
+        var data = start.Services.GetRequiredKeyedService<DataDirectory>(konsul);
+        server.WithEnvironment(context => context.EnvironmentVariables.TryAdd("KONSUL_DATA_DIR", data.DataPath));
 
         foreach (var member in graph.Members)
         {

@@ -33,6 +33,8 @@ public sealed class StarterTests(ITestOutputHelper output)
     public async Task DotnetRun_WithTheDashboard_ServesTheWeatherThroughTheMeshAndCleansUp(string profile)
     {
         var temporary = Directory.CreateTempSubdirectory();
+        var abandoned = temporary.CreateSubdirectory("konsul-aspire-killed").FullName;
+        File.WriteAllText(Path.Combine(abandoned, "app-host.lock"), "0");
         var start = new ProcessStartInfo("dotnet", ["run", "--no-build", "--launch-profile", profile])
         {
             WorkingDirectory = Path.Combine(Starter, "AppHost"),
@@ -56,9 +58,10 @@ public sealed class StarterTests(ITestOutputHelper output)
                 Assert.Equal(HttpRequestError.ConnectionError, refusal.HttpRequestError);
             }
 
+            Assert.False(Directory.Exists(abandoned));
             Assert.Single(temporary.GetDirectories("konsul*"));
             clock.Restart();
-            await Command.RunAsync("sh", "-c", $"kill {appHost.Id}");
+            await Command.RunAsync("sh", "-c", $"kill {ChildOf(appHost)}");
             await appHost.WaitForExitAsync().WaitAsync(TestApp.Patience);
             output.WriteLine($"It stopped in {clock.Elapsed.TotalSeconds:0.0} s.");
             Assert.Empty(temporary.GetDirectories("konsul*"));
@@ -111,6 +114,22 @@ public sealed class StarterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task SecondAppHost_LeavesTheDataOfARunningOne()
+    {
+        await using var first = new TestApp();
+        first.Builder.AddKonsul();
+        await first.StartAsync("konsul");
+        var server = await first.WaitAsync("konsul", state => state.EnvironmentVars.Length > 0);
+        var data = server.EnvironmentVars.Single(variable => variable.Name == "KONSUL_DATA_DIR").Value;
+
+        await using var second = new TestApp();
+        second.Builder.AddKonsul();
+        await second.StartAsync("konsul");
+
+        Assert.NotEmpty(Directory.GetFileSystemEntries(data!));
+    }
+
+    [Fact]
     public async Task TestingBuilder_OfTheStartersAppHost_RunsTheMesh()
     {
         await using var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.Starter_AppHost>();
@@ -122,6 +141,10 @@ public sealed class StarterTests(ITestOutputHelper output)
 
         Assert.Contains("<p>Drizzle</p>", await client.GetStringAsync("/weather"));
     }
+
+    /// <summary><c>dotnet run</c> does not pass on a signal. A terminal sends it to the app host too.</summary>
+    private static string ChildOf(Process parent) =>
+        string.Concat(Directory.GetDirectories($"/proc/{parent.Id}/task").Select(thread => File.ReadAllText($"{thread}/children")));
 
     private static string[] UrlsOf(string project, string profile)
     {
