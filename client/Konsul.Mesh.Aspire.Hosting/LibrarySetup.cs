@@ -9,6 +9,9 @@ internal static class LibrarySetup
     private const string Prefix = "Konsul__Mesh__";
     private const int ProbeTimeoutSeconds = 10;
 
+    /// <summary>The HTTPS port with which ASP.NET Core's middleware redirects nothing.</summary>
+    private const string NoHttpsRedirection = "-1";
+
     public static void Configure(MeshMember member, CallGraph graph, KonsulResource konsul, ResourceChecks checks)
     {
         var project = member.Resource;
@@ -51,10 +54,10 @@ internal static class LibrarySetup
                 OpenExternalEndpoint(variables, new EndpointReference(project, endpoint), endpoint.TargetHost);
             }
 
-            // UseHttpsRedirection would send callers to the closed port.
-            if (!member.MeshEndpoints.Any(endpoint => endpoint is { IsExternal: true, UriScheme: "https" }))
+            // The app sees the mesh's calls and probes as plain HTTP, so UseHttpsRedirection would send them out of the mesh.
+            if (closed.Count > 0 || graph.CallersOf(member).Any())
             {
-                variables.Remove("ASPNETCORE_HTTPS_PORT");
+                variables["ASPNETCORE_HTTPS_PORT"] = NoHttpsRedirection;
             }
         }));
     }

@@ -52,6 +52,10 @@ public sealed class StarterTests(ITestOutputHelper output)
             await TestApp.EventuallyAsync(async () => Assert.Contains("<p>Drizzle</p>", await TestApp.Http.GetStringAsync(weather)));
             output.WriteLine($"The first page came {clock.Elapsed.TotalSeconds:0.0} s after dotnet run.");
 
+            // With the profile https, the front end redirects from its last URL to its first.
+            using var page = await TestApp.Http.GetAsync($"{UrlsOf("Web", profile)[^1]}/weather");
+            Assert.Equal(weather, $"{page.RequestMessage!.RequestUri}");
+
             foreach (var closed in UrlsOf("ApiService", profile))
             {
                 var refusal = await Assert.ThrowsAsync<HttpRequestException>(() => TestApp.Http.GetAsync($"{closed}/weatherforecast"));
