@@ -123,8 +123,8 @@ public sealed class StarterTests(ITestOutputHelper output)
         await using var first = new TestApp();
         first.Builder.AddKonsul();
         await first.StartAsync("konsul");
-        var server = await first.WaitAsync("konsul", state => state.EnvironmentVars.Length > 0);
-        var data = server.EnvironmentVars.Single(variable => variable.Name == "KONSUL_DATA_DIR").Value;
+        var server = await first.WaitAsync("konsul", state => state.EnvironmentVariables.Length > 0);
+        var data = server.EnvironmentVariables.Single(variable => variable.Name == "KONSUL_DATA_DIR").Value;
 
         await using var second = new TestApp();
         second.Builder.AddKonsul();
