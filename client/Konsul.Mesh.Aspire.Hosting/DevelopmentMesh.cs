@@ -3,6 +3,7 @@ using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -59,6 +60,9 @@ internal sealed class DevelopmentMesh(IResourceBuilder<KonsulResource> server)
         // A variable, so that the user's own --data-dir wins.
         var data = start.Services.GetRequiredKeyedService<DataDirectory>(konsul);
         server.WithEnvironment(context => context.EnvironmentVariables.TryAdd("KONSUL_DATA_DIR", data.DataPath));
+
+        // Aspire's Run() does not dispose of its services.
+        start.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(data.Dispose);
 
         foreach (var member in graph.Members)
         {
