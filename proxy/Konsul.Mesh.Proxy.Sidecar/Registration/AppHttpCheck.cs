@@ -22,8 +22,10 @@ internal sealed class AppHttpCheck(HttpCheckOptions options)
         }
 
         if (_request is null && (_sentAt is not { } sent || time.GetElapsedTime(sent) >= options.Interval))
+        {
             _sentAt = time.GetTimestamp();
             _request = AppProber.OverSockets.RunAsync(options.Probe, "Konsul Health Check", time, cancellation);
+        }
 
         // The first result is awaited, or a hot restart would register a healthy app as critical.
         if (_request is not null && (_request.IsCompleted || !_hasResult))
