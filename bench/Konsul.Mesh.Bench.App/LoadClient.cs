@@ -23,8 +23,9 @@ internal sealed class LoadClient(HttpClient http, CallInvoker grpc)
         var handler = app.Services.GetRequiredService<IHttpMessageHandlerFactory>().CreateHandler("grpc");
         using var channel = GrpcChannel.ForAddress(app.Configuration["Target"]!, new GrpcChannelOptions { HttpHandler = handler });
         var client = new LoadClient(http, channel.CreateCallInvoker());
-        app.MapGet("/run/{protocol}", client.RunAsync);
-        app.MapGet("/collect/{protocol}", client.CollectGarbageAsync);
+        app.MapGet("/run/{protocol}", (string protocol, int callers, int milliseconds, bool? pauses) =>
+            client.RunAsync(protocol, callers, milliseconds, pauses ?? false));
+        app.MapGet("/collect/{protocol}", (string protocol) => client.CollectGarbageAsync(protocol));
         await app.RunAsync();
     }
 
@@ -35,7 +36,7 @@ internal sealed class LoadClient(HttpClient http, CallInvoker grpc)
     }
 
     /// <param name="pauses">Whether a caller waits for the next timer tick after each call, so that all threads fall asleep.</param>
-    private async Task<string> RunAsync(string protocol, int callers, int milliseconds, bool pauses = false)
+    private async Task<string> RunAsync(string protocol, int callers, int milliseconds, bool pauses)
     {
         Array.Clear(_latencies);
         Func<Task<byte[]>> call = protocol == "grpc" ? () => CallGrpcAsync(EchoServer.Echo) : () => http.GetByteArrayAsync(EchoServer.Path);

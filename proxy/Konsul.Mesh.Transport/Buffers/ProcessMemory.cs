@@ -7,7 +7,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Transport.Buffers;
 
-/// <summary>RssAnon on Linux (proc_pid_statm(5)), which has OpenSSL's memory as well as the collector's; elsewhere the working set.</summary>
+/// <summary>
+/// RssAnon on Linux (proc_pid_statm(5)), which has OpenSSL's memory as well as the collector's; elsewhere the working set.
+/// </summary>
 /// <remarks>It forces collections, so only a program may create it, and only one.</remarks>
 /// <param name="budget">The buffers of the whole process.</param>
 public sealed unsafe class ProcessMemory(BufferBudget budget) : IProcessMemory
