@@ -6,9 +6,12 @@ namespace Konsul.Mesh.Ca;
 /// <summary>Checks of CA certificates that were issued elsewhere. Each returns null, or a predicate such as "is not self-signed".</summary>
 internal static class CaRequirements
 {
+    /// <summary>How long a CA that nothing renews must stay valid.</summary>
+    public static readonly TimeSpan DefaultMinValidity = LeafPolicy.DefaultLifetime;
+
     /// <summary>For any certificate whose key is to sign the mesh's leaves.</summary>
-    public static string? CheckSigner(X509Certificate2 certificate, DateTimeOffset now) =>
-        CheckIssuer(certificate, now)
+    public static string? CheckSigner(X509Certificate2 certificate, DateTimeOffset now, TimeSpan minValidity) =>
+        CheckIssuer(certificate, now, minValidity)
         ?? (KeyUsage(certificate) is null ? "must have the key usage keyCertSign" : null)
         ?? (CertificateText.KeyId(certificate).Length == 0 ? "must have a subject key identifier" : null);
 
@@ -20,7 +23,7 @@ internal static class CaRequirements
             return "is not self-signed";
         }
 
-        if (CheckSigner(certificate, now) is { } error)
+        if (CheckSigner(certificate, now, DefaultMinValidity) is { } error)
         {
             return error;
         }
@@ -38,7 +41,7 @@ internal static class CaRequirements
     }
 
     /// <summary>For every certificate of a chain.</summary>
-    public static string? CheckIssuer(X509Certificate2 certificate, DateTimeOffset now)
+    public static string? CheckIssuer(X509Certificate2 certificate, DateTimeOffset now, TimeSpan minValidity)
     {
         if (BasicConstraints(certificate) is not { CertificateAuthority: true })
         {
@@ -53,11 +56,11 @@ internal static class CaRequirements
         DateTimeOffset from = certificate.NotBefore.ToUniversalTime(), until = certificate.NotAfter.ToUniversalTime();
         var problem = now < from ? $"is not valid before {from:u}"
             : now > until ? $"expired at {until:u}"
-            : now + LeafPolicy.DefaultLifetime > until ? $"expires at {until:u}"
+            : now + minValidity > until ? $"expires at {until:u}"
             : null;
-        return problem is null
-            ? null
-            : $"{problem}; it must be valid now and for at least {LeafPolicy.DefaultLifetime.TotalHours} more hours";
+        return problem is null || minValidity == TimeSpan.Zero
+            ? problem
+            : $"{problem}; it must be valid now and for at least {minValidity.TotalHours} more hours";
     }
 
     private static X509BasicConstraintsExtension? BasicConstraints(X509Certificate2 certificate) =>

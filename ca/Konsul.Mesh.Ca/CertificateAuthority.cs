@@ -17,11 +17,18 @@ public sealed class CertificateAuthority : IDisposable
     public static readonly TimeSpan MaxBackdate = TimeSpan.FromSeconds(30);
 
     private const int KeyIdBytesInName = 8;
+
+    /// <summary>A leaf that is cut to a cross-signed certificate still lasts this share of that: an hour of 48.</summary>
+    private const double MinShareOfCrossSigned = 1.0 / 48;
+
     private readonly SigningKey _key;
     private readonly CaSubject _subject;
     private readonly DateTimeOffset _notBefore;
     private readonly DateTimeOffset _notAfter;
     private readonly ImmutableArray<ReadOnlyMemory<byte>> _importedChain;
+
+    /// <summary>In a secondary datacenter, the certificate through which the other datacenters verify its leaves.</summary>
+    private readonly RootDescription? _linkToPrimary;
 
     private CertificateAuthority(SealedRoot root, X509Certificate2 certificate, SigningKey key)
     {
@@ -32,6 +39,10 @@ public sealed class CertificateAuthority : IDisposable
         _subject = CaSubject.Of(certificate);
         (_notBefore, _notAfter) = (certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime());
         _importedChain = root.Chain;
+        if (!root.CrossSigned.IsEmpty && AuthorityName.DatacenterOf(certificate) is not null)
+        {
+            _linkToPrimary = RootDescription.FromDer(root.CrossSigned.Span);
+        }
     }
 
     public TrustDomain TrustDomain { get; }
@@ -167,7 +178,7 @@ public sealed class CertificateAuthority : IDisposable
             return SigningResult.Reject(SigningError.IssuerNotValid, NotValid(now));
         }
 
-        var notAfter = Earlier(now + policy.Lifetime, _notAfter);
+        var notAfter = Earlier(now + policy.Lifetime, LatestExpiry(now));
         var notBefore = Later(now - Backdate(notAfter - now), _notBefore);
         var leaf = CertificateProfiles.Leaf(SubjectPublicKeyInfo.GetInstance(publicKey), _subject, id, policy)
             .Sign(_key, notBefore, notAfter);
@@ -182,6 +193,21 @@ public sealed class CertificateAuthority : IDisposable
             },
             SigningError.None,
             "");
+    }
+
+    /// <summary>
+    /// A leaf that outlived the primary's signature would stop working across datacenters before its holder renews it. While the primary
+    /// is unreachable that signature may lapse, and leaves must go on working locally, so they never become shorter than a minimum.
+    /// </summary>
+    private DateTimeOffset LatestExpiry(DateTimeOffset now)
+    {
+        if (_linkToPrimary is not { } link)
+        {
+            return _notAfter;
+        }
+
+        var shortest = LeafPolicy.MinLifetime + ((link.NotAfter - link.NotBefore) * MinShareOfCrossSigned);
+        return Earlier(Later(link.NotAfter, now + shortest), _notAfter);
     }
 
     /// <summary>

@@ -35,13 +35,15 @@ internal sealed class SigningKey : ISignatureFactory, IDisposable
 
     public SubjectPublicKeyInfo PublicKey { get; }
 
-    public static SigningKey Generate(KeySpec spec) => new(spec switch
+    public static SigningKey Generate(KeySpec spec) => new(GenerateKey(spec));
+
+    public static AsymmetricAlgorithm GenerateKey(KeySpec spec) => spec switch
     {
         { IsSupported: false } => throw new ArgumentException($"Unsupported key {spec}; use {KeySpec.Supported}.", nameof(spec)),
         { Type: KeySpec.Rsa } => RSA.Create(spec.Bits),
         { Bits: 384 } => ECDsa.Create(ECCurve.NamedCurves.nistP384),
         _ => ECDsa.Create(ECCurve.NamedCurves.nistP256),
-    });
+    };
 
     /// <exception cref="CryptographicException">Not a PKCS#8 key of the certificate's algorithm, or not the certificate's key.</exception>
     public static SigningKey Load(ReadOnlySpan<byte> pkcs8, X509Certificate2 certificate)

@@ -26,9 +26,11 @@ public static class CaImport
     /// <param name="keyPem">The CA's private key. Certificates next to it count as part of the chain.</param>
     /// <param name="password">Decrypts the key; empty for none.</param>
     /// <param name="now">The whole chain must be valid at this time.</param>
+    /// <param name="isRenewed">An external issuer renews the CA. It must then be an intermediate, and may expire at any time.</param>
     /// <exception cref="FormatException">The input is unusable. The message never quotes the key or the password.</exception>
     public static SealedRoot Read(
-        Guid clusterId, string certificatesPem, string keyPem, string password, ReadOnlySpan<byte> keyEncryptionKey, DateTimeOffset now)
+        Guid clusterId, string certificatesPem, string keyPem, string password, ReadOnlySpan<byte> keyEncryptionKey, DateTimeOffset now,
+        bool isRenewed = false)
     {
         if (certificatesPem.Length > MaxPemLength || keyPem.Length > MaxPemLength)
         {
@@ -45,9 +47,15 @@ public static class CaImport
             var (ca, key) = Match(certificates, pkcs8);
             using (key)
             {
-                return IssuerChain.IsSelfSigned(ca)
-                    ? ImportRoot(clusterId, ca, key, keyEncryptionKey, now)
-                    : ImportIntermediate(clusterId, ca, certificates, key, keyEncryptionKey, now);
+                if (!IssuerChain.IsSelfSigned(ca))
+                {
+                    var minValidity = isRenewed ? TimeSpan.Zero : CaRequirements.DefaultMinValidity;
+                    return ImportIntermediate(clusterId, ca, certificates, key, keyEncryptionKey, now, minValidity);
+                }
+
+                return isRenewed
+                    ? throw IssuerChain.Invalid(ca, "is self-signed; it must be an intermediate CA that your root has signed")
+                    : ImportRoot(clusterId, ca, key, keyEncryptionKey, now);
             }
         }
         catch (Exception e) when (e is CryptographicException or GeneralSecurityException)
@@ -76,14 +84,14 @@ public static class CaImport
 
     private static SealedRoot ImportIntermediate(
         Guid clusterId, X509Certificate2 ca, List<X509Certificate2> certificates, SigningKey key, ReadOnlySpan<byte> kek,
-        DateTimeOffset now)
+        DateTimeOffset now, TimeSpan minValidity)
     {
-        if (CaRequirements.CheckSigner(ca, now) is { } error)
+        if (CaRequirements.CheckSigner(ca, now, minValidity) is { } error)
         {
             throw IssuerChain.Invalid(ca, error);
         }
 
-        var path = IssuerChain.Build(ca, certificates, now);
+        var path = IssuerChain.Build(ca, certificates, now, minValidity);
         var (subject, domain) = (CaSubject.Of(ca), TrustDomain.ForCluster(clusterId));
 
         // Leaves never outlive the anchor, so they never outlive any certificate of the path.
@@ -94,7 +102,9 @@ public static class CaImport
         using var authority = CertificateAuthority.Open(root, kek);
         using var sampleKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var sampleId = SpiffeId.ForService(domain, Names.DefaultNamespace, "dc1", "sample");
-        IssuerChain.CheckLeaf(authority.Sign(sampleKey, sampleId, LeafPolicy.Default, now).Certificate!, path, now);
+        var sample = authority.Sign(sampleKey, sampleId, LeafPolicy.Default, now).Certificate
+            ?? throw IssuerChain.Invalid(ca, "is about to expire");
+        IssuerChain.CheckLeaf(sample, path, now);
         return root;
     }
 

@@ -18,7 +18,8 @@ internal static class IssuerChain
 
     /// <summary>The path from the CA to a self-signed root. Where several certificates fit, the first candidate wins.</summary>
     /// <exception cref="FormatException">There is no such path, or one of its certificates is unusable.</exception>
-    public static List<X509Certificate2> Build(X509Certificate2 ca, IReadOnlyList<X509Certificate2> candidates, DateTimeOffset now)
+    public static List<X509Certificate2> Build(
+        X509Certificate2 ca, IReadOnlyList<X509Certificate2> candidates, DateTimeOffset now, TimeSpan minValidity)
     {
         List<X509Certificate2> path = [ca];
         while (path[^1] is var last && !IsSelfSigned(last))
@@ -36,11 +37,11 @@ internal static class IssuerChain
             }
 
             var issuer = candidates.Except(path).Where(c => IsIssuedBy(last, c))
-                .OrderBy(c => CaRequirements.CheckIssuer(c, now) is not null).ThenByDescending(IsSelfSigned).FirstOrDefault()
+                .OrderBy(c => CaRequirements.CheckIssuer(c, now, minValidity) is not null).ThenByDescending(IsSelfSigned).FirstOrDefault()
                 ?? throw new FormatException(
                     $"RootCert: the chain is incomplete: no certificate \"{last.Issuer}\" that signed \"{last.Subject}\" was given. "
                     + "Include every issuer up to and including the root.");
-            if ((CaRequirements.CheckIssuer(issuer, now) ?? CheckKeyStrength(issuer)) is { } error)
+            if ((CaRequirements.CheckIssuer(issuer, now, minValidity) ?? CheckKeyStrength(issuer)) is { } error)
             {
                 throw Invalid(issuer, error);
             }

@@ -36,7 +36,7 @@ public static class RotationPlanner
 
     private static RotationStep Renewal(RotationStatus status, RotationPolicy policy)
     {
-        var renewAt = policy.RenewAt(status.Active);
+        var renewAt = status.HasIssuer && status.Active.IsIntermediate ? DateTimeOffset.MaxValue : policy.RenewAt(status.Active);
         var full = status.Retired.Length + 1 >= MaxRoots;
         return status.Now >= renewAt && !full && status.IsClockSteady
             ? new RotationStep(RotationAction.Publish, "", "the root nears the end of its life")

@@ -22,6 +22,9 @@ public sealed record RotationStatus
     /// <summary>False soon after a start or a clock step, when <see cref="Now"/> is no reason to add or remove a root.</summary>
     public bool IsClockSteady { get; init; } = true;
 
+    /// <summary>Whether an external issuer is to renew the CA. No generated root then replaces an intermediate.</summary>
+    public bool HasIssuer { get; init; }
+
     public RotationStage Stage =>
         Pending is not null ? RotationStage.Publishing : Retired.IsEmpty ? RotationStage.Idle : RotationStage.Retiring;
 }

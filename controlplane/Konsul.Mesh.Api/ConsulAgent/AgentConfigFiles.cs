@@ -100,7 +100,8 @@ public sealed partial class AgentConfigFiles
     {
         foreach (var (written, value) in block.Members!)
         {
-            var name = prefix == "connect.ca_config." ? WordBoundary().Replace(written, "_").ToLowerInvariant() : written;
+            var isCaConfig = prefix is "connect.ca_config." or "connect.ca_config.auth_method.";
+            var name = isCaConfig ? WordBoundary().Replace(written, "_").ToLowerInvariant() : written;
             var path = prefix + DisplayText.Of(name);
             if (value.IsNull)
             {

@@ -28,6 +28,8 @@ internal sealed record CaSettings
 
     public TimeSpan Skew { get; init; } = RotationPolicy.DefaultSkew;
 
+    public IssuerSettings Issuer { get; init; } = new();
+
     public CaSettings With(CaConfig? config) => config is null ? this : this with
     {
         LeafTtl = config.LeafCertTtl ?? LeafTtl,

@@ -120,6 +120,7 @@ internal static class ServerOptions
                 "File containing the key-encryption key for the CA's private key (default: the data directory's path plus .kek)"),
             OptionSpec.Integer("csr-max-per-second", "Maximum certificates signed per second; 0: no limit", 50),
             OptionSpec.Duration("drain-timeout", "How long to wait for in-flight requests after SIGTERM", "10s"))
+        .Add(IssuerSettings.Options)
         .Add(KekCommandSettings.Options)
         .Add(HttpsSettings.Options)
         .Add(PlatformRules.Options)
@@ -131,6 +132,7 @@ internal static class ServerOptions
 
         // An empty value, such as an unset shell variable, must not silently turn a protection off.
         .RequireValue(
+            "ca-issuer-cert", "ca-vault-addr", "ca-vault-ca-cert",
             "acl-enabled", "acl-key-list-policy", "initial-management-token", "default-intention-policy", "http-addr", "grpc-addr",
             "raft-addr", "dns-addr", "allow-write-http-from", "block-endpoints", "request-limits", "read-rate", "write-rate",
             "http-max-conns-per-client", "dns-responses-per-second", "ca-kek-file", "etcd-ca-cert", "https-only", "tls-verify-incoming",

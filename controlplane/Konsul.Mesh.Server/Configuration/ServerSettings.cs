@@ -250,6 +250,7 @@ internal sealed record ServerSettings
             CsrMaxPerSecond = values.Integer("csr-max-per-second"),
             PublishWait = values.Duration("ca-publish-wait"),
             Skew = values.Duration("ca-skew"),
+            Issuer = IssuerSettings.From(values),
         };
     }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Api.ConsulAgent;
+using Konsul.Mesh.Server.Configuration;
 
 namespace Konsul.Mesh.Server.ConsulAgent;
 
@@ -35,8 +36,11 @@ internal sealed class SecurityTranslator(AgentConfig config, Action<string, stri
 
     public void Ca()
     {
-        if (config.NonEmpty("connect.ca_provider") is not (null or "consul"))
-            throw config.Unsupported("connect.ca_provider", "give the built-in CA an intermediate with konsulctl ca import");
+        var provider = config.NonEmpty("connect.ca_provider") ?? CaProviders.BuiltIn;
+        if (provider == CaProviders.Vault)
+            VaultTranslator.Translate(config, set, enable);
+        else if (provider != CaProviders.BuiltIn)
+            throw config.Unsupported("connect.ca_provider", "use vault, or run konsul-server with an intermediate in --ca-issuer-cert");
         set("leaf-ttl", config.NonEmpty("connect.ca_config.leaf_cert_ttl"));
         set("ca-root-ttl", config.NonEmpty("connect.ca_config.root_cert_ttl"));
         set("csr-max-per-second", config.Text("connect.ca_config.csr_max_per_second"));

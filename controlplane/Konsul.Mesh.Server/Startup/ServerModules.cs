@@ -87,7 +87,7 @@ internal sealed class ServerModules
         var fleet = new FleetModule(server, HasLeader);
         _liveness = new LivenessModule(server, fleet);
         _discovery = ProxiesModule.Map(server, _links.Services, HasLeader, _liveness.Presence);
-        _roots = new RootsModule(server, _ca, Keys.Keyring, _discovery, _links.PrimaryCa);
+        _roots = new RootsModule(server, _ca, Keys.Keyring, Keys.Cipher, _discovery, _links.PrimaryCa);
         _roots.Map();
         _peering = new PeeringModule(server, _discovery);
         Sessions = new SessionsModule(server);
@@ -229,6 +229,7 @@ internal sealed class ServerModules
         orphans.Start();
         liveness.Start();
         rotation.Start();
+        _roots.FollowIssuer();
         Keys.Start();
         _database.Start();
         _peering.Start();

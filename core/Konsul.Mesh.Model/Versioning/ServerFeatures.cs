@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Model.Versioning;
 /// <summary>The features that servers announce. The names are stored and exchanged between releases, so they never change.</summary>
 public static class ServerFeatures
 {
+    /// <summary>An intermediate CA that an external issuer renews. An older leader would replace it with a generated root.</summary>
+    public const string CaIssuer = "ca_issuer";
+
     /// <summary>Revisions of config entries, and rollouts.</summary>
     public const string ConfigHistory = "config_history";
 
@@ -61,7 +64,7 @@ public static class ServerFeatures
     public static ImmutableArray<string> Current { get; } =
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
-            .AddRange(ConfigSets, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
+            .AddRange(CaIssuer, ConfigSets, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
             .Order(StringComparer.Ordinal),
     ];
 }

@@ -40,6 +40,15 @@ public sealed class CaMetrics
         _registry.ObservableGauge("konsul.ca.roots", "{root}", "Trusted root certificates.", [], sink => sink.Observe(read().Roots)),
     ];
 
+    /// <summary>The state of the external issuer; not exported while there is none.</summary>
+    public IDisposable[] ObserveIssuer(Func<(bool IsFailing, bool IsOverdue)?> read) =>
+    [
+        ObserveFlag("konsul.ca.issuer.failing", "1 if the last attempt to read the external issuer failed.", () => read()?.IsFailing),
+        ObserveFlag(
+            "konsul.ca.issuer.overdue", "1 if the external issuer's intermediate CA has less than a fifth of its lifetime left.",
+            () => read()?.IsOverdue),
+    ];
+
     /// <summary>Seconds until the active root expires; nothing is exposed while there is no root.</summary>
     public IDisposable ObserveRootExpiry(Func<TimeSpan?> left) => _registry.ObservableGauge(
         "konsul.ca.root.expiry", "s", "Time until the active root certificate expires.", [], sink =>
@@ -47,6 +56,15 @@ public sealed class CaMetrics
             if (left() is { } time)
             {
                 sink.Observe(time.TotalSeconds);
+            }
+        });
+
+    private IDisposable ObserveFlag(string name, string help, Func<bool?> read) => _registry.ObservableGauge(
+        name, "{state}", help, [], sink =>
+        {
+            if (read() is { } isSet)
+            {
+                sink.Observe(isSet ? 1 : 0);
             }
         });
 }

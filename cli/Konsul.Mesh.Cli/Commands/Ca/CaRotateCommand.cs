@@ -9,6 +9,11 @@ internal static class CaRotateCommand
 {
     private static readonly Option<bool> Abort = new("--abort") { Description = "Abort a rotation whose root is not active yet" };
 
+    private static readonly Option<bool> Generate = new("--generate")
+    {
+        Description = "Rotate to a generated root although the CA follows an issuer, until that issuer delivers again",
+    };
+
     private static readonly Option<string?> KeyType = new("--key-type")
     {
         Description = "Key type of this and later roots: ec or rsa [default: unchanged]",
@@ -20,7 +25,7 @@ internal static class CaRotateCommand
     };
 
     public static Command Create(CliEnvironment environment) =>
-        new Command("rotate", "Replace the active root with a newly generated one") { KeyType, KeyBits, Abort, CaApi.Force }
+        new Command("rotate", "Replace the active root with one that has a new key") { KeyType, KeyBits, Generate, Abort, CaApi.Force }
             .Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
@@ -34,6 +39,11 @@ internal static class CaRotateCommand
         if (run.Value(KeyBits) is { } bits)
         {
             key["PrivateKeyBits"] = bits;
+        }
+
+        if (run.Value(Generate) && (key.Count > 0 || run.Value(Abort)))
+        {
+            throw new CliException(CliExit.Usage, "--generate cannot be combined with --abort or key options");
         }
 
         if (run.Value(Abort))
@@ -50,6 +60,11 @@ internal static class CaRotateCommand
         }
 
         var body = new JsonObject { ["ForceWithoutCrossSigning"] = run.Value(CaApi.Force) };
+        if (run.Value(Generate))
+        {
+            body["Generate"] = true;
+        }
+
         return CaApi.Published((await run.Api.PutAsync(CaApi.RotationPath, body, run.Cancellation)).Object().Text("RootID"));
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 
@@ -12,10 +13,7 @@ internal static class CaStatusCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var status = await CaApi.GetRotationAsync(run);
-        var next = status.IsTrue("ActiveIsIntermediate")
-            ? $"imported intermediate; import its successor before {status.Text("RotatesAt")}"
-            : $"automatic rotation at {status.Text("RotatesAt")}";
-        List<string[]> rows = [[status.Text("ActiveRootID"), "signs", status.Text("ActiveNotAfter"), next]];
+        List<string[]> rows = [[status.Text("ActiveRootID"), "signs", status.Text("ActiveNotAfter"), NextStep(status)]];
         if (status.Member("Publishing") is { } pending)
         {
             var behind = $"waiting for {pending.Text("ServersBehind")} servers and {pending.Text("ProxiesBehind")} proxies";
@@ -30,5 +28,28 @@ internal static class CaStatusCommand
             Table = TableView.Of(["ROOT", "STATE", "EXPIRES", "NEXT"], rows),
             Names = [status.Text("Stage")],
         };
+    }
+
+    private static string NextStep(JsonNode status)
+    {
+        var rotatesAt = status.Text("RotatesAt");
+        var isIntermediate = status.IsTrue("ActiveIsIntermediate");
+        if (status.Member("Issuer") is not { } issuer)
+        {
+            return isIntermediate ? $"imported intermediate; import its successor before {rotatesAt}" : $"automatic rotation at {rotatesAt}";
+        }
+
+        var source = issuer.Text("Description");
+        if (issuer.Text("Problem") is { Length: > 0 } problem)
+        {
+            return $"cannot renew from {source}: {problem}";
+        }
+
+        if (issuer.IsTrue("Overdue"))
+        {
+            return $"renewal from {source} is overdue";
+        }
+
+        return isIntermediate ? $"renewal from {source} by {rotatesAt}" : $"replacement from {source}";
     }
 }

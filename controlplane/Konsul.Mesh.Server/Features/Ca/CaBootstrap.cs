@@ -5,6 +5,7 @@ using Konsul.Mesh.Ca;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Issuers;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Commands;
@@ -15,14 +16,16 @@ namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
 /// Opens the CA from the replicated state or, on the leader of a new cluster, creates it. A server without the key-encryption key fetches
-/// it from its peers. The root of a secondary datacenter joins the primary's trust domain and is cross-signed by it.
+/// it from its peers. The root of a secondary datacenter joins the primary's trust domain and is cross-signed by it. With an issuer in its
+/// options, a new primary waits for that issuer, so that it never trusts a generated root.
 /// </summary>
 internal sealed class CaBootstrap(
     ReplicatedState state, Keyring keys, Func<CaSettings> settings, Func<IPrimaryCa?> primaryCa, Func<bool> isAlone,
-    PeerKeyLookup queryPeers, TimeProvider time, ILogger log)
+    PeerKeyLookup queryPeers, IIssuer? issuer, IssuerAdoption adoption, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ElectionWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IssuerRetry = TimeSpan.FromSeconds(2);
     private string _lastLogged = "";
     private KeyEncryptionKey? _firstKey;
 
@@ -123,6 +126,14 @@ internal sealed class CaBootstrap(
             await CreateAsync(cancellationToken);
             return true;
         }
+        catch (IssuerException e)
+        {
+            if (_lastLogged != e.Message)
+                log.LogError("Cannot initialize the CA from {Issuer}: {Reason}. Retrying", issuer?.Description, e.Message);
+            _lastLogged = e.Message;
+            await Task.Delay(IssuerRetry, time, cancellationToken);
+            return false;
+        }
         catch (ApiException e)
         {
             // Another server is now the leader and will create the CA, or the primary datacenter is not reachable yet.
@@ -139,8 +150,10 @@ internal sealed class CaBootstrap(
         var trust = primary is null ? null : await primary.GetTrustAsync(cancellationToken);
         _firstKey ??= await keys.GetOrCreateAsync(cancellationToken);
         var now = time.GetUtcNow();
-        var made = CertificateAuthority.CreateRoot(
-            trust?.ClusterId ?? Guid.NewGuid(), _firstKey.Bytes, now, settings().RootTtl, datacenter: primary?.Datacenter);
+        var clusterId = trust?.ClusterId ?? Guid.NewGuid();
+        var made = primary is null && issuer is not null
+            ? await adoption.FetchFirstAsync(issuer, clusterId, settings().Key, _firstKey, cancellationToken)
+            : CertificateAuthority.CreateRoot(clusterId, _firstKey.Bytes, now, settings().RootTtl, datacenter: primary?.Datacenter);
         var description = RootDescription.FromDer(made.Certificate.Span);
         var root = new CaRoot
         {

@@ -24,7 +24,12 @@ internal sealed class CaConfigRequest
     /// <summary>Decrypts <see cref="PrivateKey"/>. Never stored, logged or returned.</summary>
     public string PrivateKeyPassword { get; private set; } = "";
 
-    private static JsonShape<CaConfigRequest> Values { get; } = new JsonShape<CaConfigRequest>(() => new CaConfigRequest())
+    /// <summary>Only the vault provider uses it.</summary>
+    public TimeSpan? IntermediateCertTtl { get; private set; }
+
+    public VaultProviderConfig Vault { get; private set; } = new();
+
+    private static JsonShape<CaConfigRequest> Values { get; } = VaultProviderConfig.AddTo(new(() => new CaConfigRequest()))
         .Add("LeafCertTTL", static (ref r, d, p) => d.Config = d.Config with { LeafCertTtl = JsonValues.Duration(ref r, p) })
         .Add("RootCertTTL", static (ref r, d, p) => d.Config = d.Config with { RootCertTtl = JsonValues.Duration(ref r, p) })
         .Add("CSRMaxPerSecond", static (ref r, d, p) => d.Config = d.Config with { CsrMaxPerSecond = JsonValues.Count(ref r, p) })
@@ -34,7 +39,8 @@ internal sealed class CaConfigRequest
         .Add("RootCert", static (ref r, d, p) => d.RootCert = JsonValues.String(ref r, p))
         .Add("PrivateKey", static (ref r, d, p) => d.PrivateKey = JsonValues.String(ref r, p))
         .Add("PrivateKeyPassword", static (ref r, d, p) => d.PrivateKeyPassword = Secret(ref r, p))
-        .Ignore("IntermediateCertTTL", "RotationPeriod", "SkipValidate");
+        .Add("IntermediateCertTTL", static (ref r, d, p) => d.IntermediateCertTtl = JsonValues.Duration(ref r, p), "intermediate_cert_ttl")
+        .Ignore("RotationPeriod", "SkipValidate");
 
     public static JsonShape<CaConfigRequest> Shape { get; } = new JsonShape<CaConfigRequest>(() => new CaConfigRequest())
         .Add("Provider", static (ref r, d, p) => d.Provider = JsonValues.String(ref r, p))
@@ -55,9 +61,16 @@ internal sealed class CaConfigRequest
     };
 
     /// <summary>Unlike <see cref="JsonValues.String"/>, does not quote a value of the wrong type.</summary>
-    private static string Secret(ref Utf8JsonReader reader, string path) =>
+    public static string Secret(ref Utf8JsonReader reader, string path) =>
         reader.TokenType == JsonTokenType.String ? reader.GetString()! : throw new DecodeException($"field \"{path}\" must be a string");
 
-    private void Take(CaConfigRequest values) =>
-        (Config, RootCert, PrivateKey, PrivateKeyPassword) = (values.Config, values.RootCert, values.PrivateKey, values.PrivateKeyPassword);
+    private void Take(CaConfigRequest values)
+    {
+        Config = values.Config;
+        RootCert = values.RootCert;
+        PrivateKey = values.PrivateKey;
+        PrivateKeyPassword = values.PrivateKeyPassword;
+        IntermediateCertTtl = values.IntermediateCertTtl;
+        Vault = values.Vault;
+    }
 }

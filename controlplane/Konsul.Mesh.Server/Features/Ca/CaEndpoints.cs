@@ -5,6 +5,7 @@ using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Import;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Issuers;
 using Konsul.Mesh.State.Authority;
 
 namespace Konsul.Mesh.Server.Features.Ca;
@@ -14,9 +15,10 @@ namespace Konsul.Mesh.Server.Features.Ca;
 /// rotation.
 /// </summary>
 internal sealed class CaEndpoints(
-    ReplicatedState state, RootPublisher roots, BundlePropagation propagation, CaSettings options, TimeProvider time) : IEndpoints
+    ReplicatedState state, RootPublisher roots, CaChanges changes, IssuerChoice issuers, BundlePropagation propagation, CaSettings options,
+    TimeProvider time) : IEndpoints
 {
-    private const string Provider = "consul";
+    private const string KeyChanged = "the key of the configuration changed";
     private static readonly TimeSpan ShortestLeaf = TimeSpan.FromHours(1);
     private readonly RotationStatusReader _rotation = new();
 
@@ -31,6 +33,8 @@ internal sealed class CaEndpoints(
 
     private CaSettings Settings => options.With(state.View.Ca?.Config);
 
+    private VaultSettings? Vault => (issuers.Current as VaultIssuer)?.Settings;
+
     private CaTable Ca => state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
 
     private async Task ConfigurationAsync(ApiContext context)
@@ -38,7 +42,8 @@ internal sealed class CaEndpoints(
         if (context.Read.Consistency != "stale")
             await state.BarrierAsync(context.Aborted);
         var ca = Ca;
-        await context.JsonAsync(w => RotationResponse.WriteConfiguration(w, Settings, ca));
+        var vault = Vault;
+        await context.JsonAsync(w => RotationResponse.WriteConfiguration(w, Settings, vault, ca));
     }
 
     /// <summary>Publishes the root first, so that a rejected root leaves the configuration unchanged.</summary>
@@ -50,12 +55,11 @@ internal sealed class CaEndpoints(
         var config = body.Replace(ca.Config);
         var wanted = options.With(config);
         Validate(body, wanted);
-        var imported = NewImport(body, ca);
-        if (imported is not null || (body.RootCert.Length == 0 && ChangesKey(body.Config, ca, before, wanted)))
-        {
-            var reason = imported is null ? "the key of the configuration changed" : "the configuration brought a root";
-            await roots.PublishAsync(wanted, reason, body.ForceWithoutCrossSigning, imported, context.Aborted);
-        }
+        var changesKey = body.RootCert.Length == 0 && ChangesKey(body.Config, ca, before, wanted);
+        if (body.Provider == CaProviders.Vault || (body.Provider.Length == 0 && Vault is not null))
+            await ConfigureVaultAsync(context, body, wanted, changesKey);
+        else
+            await ConfigureBuiltInAsync(body, wanted, changesKey, context.Aborted);
 
         await state.ProposeAsync(
             new SetCaConfig { Config = config, LeafCertTtlBefore = before.LeafTtl, Cas = Ca.Revision },
@@ -63,10 +67,44 @@ internal sealed class CaEndpoints(
         await context.EmptyAsync();
     }
 
+    private async Task ConfigureBuiltInAsync(CaConfigRequest body, CaSettings wanted, bool changesKey, CancellationToken cancellation)
+    {
+        if (!body.Vault.IsEmpty)
+            throw ApiException.BadRequest($"Config has fields of the vault provider, but Provider is not \"{CaProviders.Vault}\"");
+        var imported = NewImport(body, Ca);
+        if (Vault is not null)
+            await changes.LeaveVaultAsync(imported, wanted, body.ForceWithoutCrossSigning, cancellation);
+        else if (imported is not null)
+            await changes.ImportAsync(imported, wanted, body.ForceWithoutCrossSigning, cancellation);
+        else if (changesKey)
+            await changes.RotateAsync(wanted, KeyChanged, body.ForceWithoutCrossSigning, cancellation);
+    }
+
+    private async Task ConfigureVaultAsync(ApiContext context, CaConfigRequest body, CaSettings wanted, bool changesKey)
+    {
+        if (body.RootCert.Length > 0)
+            throw new ApiException(409, $"The vault provider would replace an imported CA; set Provider to \"{CaProviders.BuiltIn}\"");
+        if (body.Vault.HasIntermediateMount)
+            context.Warn("IntermediatePKIPath has no effect: the servers keep the intermediate's key and sign the leaves");
+
+        // A request that names no provider is about the other settings.
+        var current = Vault;
+        var vault = body.Vault.ApplyTo(current, merges: body.Merge || body.Provider.Length == 0, body.IntermediateCertTtl);
+        if (vault != current)
+        {
+            VaultProviderConfig.Validate(vault);
+            await changes.UseVaultAsync(vault, wanted, isForced: changesKey, context.Aborted);
+        }
+        else if (changesKey)
+        {
+            await changes.RotateAsync(wanted, KeyChanged, body.ForceWithoutCrossSigning, context.Aborted);
+        }
+    }
+
     private static void Validate(CaConfigRequest body, CaSettings wanted)
     {
-        if (body.Provider is not ("" or Provider))
-            throw ApiException.BadRequest($"Provider must be \"{Provider}\"; no other provider is supported");
+        if (body.Provider is not ("" or CaProviders.BuiltIn or CaProviders.Vault))
+            throw ApiException.BadRequest($"Provider must be \"{CaProviders.BuiltIn}\" or \"{CaProviders.Vault}\"");
         if (body.RootCert.Length > 0 != body.PrivateKey.Length > 0)
             throw ApiException.BadRequest("RootCert and PrivateKey must be set together");
         if (body.PrivateKeyPassword.Length > 0 && body.PrivateKey.Length == 0)
@@ -106,7 +144,8 @@ internal sealed class CaEndpoints(
         var ca = Ca;
         var missing = ca.Rotation is null ? (0, 0) : await propagation.MissingAsync(ca.Index, context.Aborted);
         var status = _rotation.Read(ca, time.GetUtcNow());
-        await context.JsonAsync(w => RotationResponse.WriteRotation(w, ca, status, Settings.PolicyFor(ca.Active), missing));
+        var issuer = IssuerHealth.Read(state.View);
+        await context.JsonAsync(w => RotationResponse.WriteRotation(w, ca, status, Settings.PolicyFor(ca.Active), issuer, missing));
     }
 
     private async Task RotateAsync(ApiContext context)
@@ -115,7 +154,9 @@ internal sealed class CaEndpoints(
             ? RotationRequest.Shape.Decode(given.Span)
             : new RotationRequest();
         await state.BarrierAsync(context.Aborted);
-        var id = await roots.PublishAsync(Settings, "an operator asked for it", body.ForceWithoutCrossSigning, null, context.Aborted);
+        var id = body.Generate
+            ? await changes.GenerateAsync(Settings, body.ForceWithoutCrossSigning, context.Aborted)
+            : await changes.RotateAsync(Settings, "an operator asked for it", body.ForceWithoutCrossSigning, context.Aborted);
         await RespondAsync(context, id);
     }
 

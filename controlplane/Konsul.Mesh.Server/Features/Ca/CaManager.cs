@@ -78,7 +78,7 @@ internal sealed class CaManager(ReplicatedState state, Keyring keys, TimeProvide
         keys.Added -= QueueFollow;
     }
 
-    private static SealedRoot Sealed(CaTable ca, CaRoot root) =>
+    public static SealedRoot Sealed(CaTable ca, CaRoot root) =>
         new(ca.ClusterId, root.Certificate, root.SealedKey, RootDescription.FromDer(root.Certificate.Span).SigningKeyId)
         {
             CrossSigned = root.CrossSigned?.Certificate ?? default,

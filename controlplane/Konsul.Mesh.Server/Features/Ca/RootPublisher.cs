@@ -45,8 +45,7 @@ internal sealed class RootPublisher(
         CaSettings settings, string reason, bool force, SealedRoot? imported, CancellationToken cancellationToken)
     {
         var ca = state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
-        if (ca.Rotation is { } other)
-            throw new ApiException(409, $"A rotation is in progress: root {other.RootId} is waiting for activation");
+        RequireNoRotation(ca);
         var (now, primary) = (time.GetUtcNow(), primaryCa());
         var next = imported ?? WithKek(
             ca, kek => CertificateAuthority.CreateRoot(ca.ClusterId, kek.Bytes, now, settings.RootTtl, settings.Key, primary?.Datacenter));
@@ -85,6 +84,13 @@ internal sealed class RootPublisher(
         await state.ProposeAsync(new AbandonRoot { RootId = rotation.RootId, Cas = ca.Revision }, cancellationToken);
         log.LogInformation("Aborted the rotation to CA root {RootId}", rotation.RootId);
         return rotation.RootId;
+    }
+
+    /// <exception cref="ApiException">409 if a root is waiting for its activation.</exception>
+    public static void RequireNoRotation(CaTable ca)
+    {
+        if (ca.Rotation is { } other)
+            throw new ApiException(409, $"A rotation is in progress: root {other.RootId} is waiting for activation");
     }
 
     /// <summary>A server without that feature cannot open such a key and would drop out of the cluster.</summary>

@@ -4,6 +4,7 @@ using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Rotation;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Issuers;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
@@ -31,6 +32,7 @@ internal sealed class RootRotation : IAsyncDisposable
     private readonly RootRepair _repair;
     private readonly ClockMonitor _clock;
     private readonly BundlePropagation _propagation;
+    private readonly IssuerChoice _issuers;
     private readonly Func<CaSettings> _settings;
     private readonly Func<string, bool, CancellationToken, Task<bool>> _isTrustedRemotely;
     private readonly TimeProvider _time;
@@ -42,9 +44,10 @@ internal sealed class RootRotation : IAsyncDisposable
     /// <param name="isTrustedRemotely">Whether other datacenters have a root, given its ID and whether it is an intermediate.</param>
     public RootRotation(
         ReplicatedState state, CaManager authority, RootPublisher roots, RootRepair repair, BundlePropagation propagation,
-        Func<CaSettings> settings, Func<string, bool, CancellationToken, Task<bool>> isTrustedRemotely, TimeProvider time,
-        ILogger<RootRotation> log)
+        IssuerChoice issuers, Func<CaSettings> settings, Func<string, bool, CancellationToken, Task<bool>> isTrustedRemotely,
+        TimeProvider time, ILogger<RootRotation> log)
     {
+        _issuers = issuers;
         (_state, _authority, _roots, _propagation) = (state, authority, roots, propagation);
         (_settings, _isTrustedRemotely, _time, _log) = (settings, isTrustedRemotely, time, log);
         (_repair, _clock) = (repair, new ClockMonitor(time, log));
@@ -107,7 +110,7 @@ internal sealed class RootRotation : IAsyncDisposable
         var policy = settings.PolicyFor(ca.Active);
         var (now, steadyFor) = _clock.Read();
         var isClockSteady = steadyFor >= ClockProbation || steadyFor >= settings.LeafTtl;
-        var status = _status.Read(ca, now, acknowledged) with { IsClockSteady = isClockSteady };
+        var status = _status.Read(ca, now, acknowledged) with { IsClockSteady = isClockSteady, HasIssuer = _issuers.HasIssuer };
         if (await _repair.TryRepairAsync(ca, status, settings, _stopping.Token))
             return;
         WarnOfExpiry(status, policy);
@@ -140,12 +143,21 @@ internal sealed class RootRotation : IAsyncDisposable
 
     private void WarnOfExpiry(RotationStatus status, RotationPolicy policy)
     {
-        if (!status.Active.IsIntermediate || status.Pending is not null
-            || status.Now < policy.WarnAt(status.Active) || (status.Now - _warnedAt).Duration() < WarningInterval)
+        if (!status.Active.IsIntermediate || status.Pending is not null || (status.Now - _warnedAt).Duration() < WarningInterval)
             return;
-        _warnedAt = status.Now;
-        _log.LogWarning(
-            "The imported CA expires at {NotAfter:u}. Import its successor before {Until:u}, or a generated root will replace it",
-            status.Active.NotAfter, policy.RenewAt(status.Active));
+        if (status.HasIssuer && IssuerHealth.Read(_state.View)?.IsOverdue(status.Now) == true)
+        {
+            _warnedAt = status.Now;
+            _log.LogWarning(
+                "The issuer has not renewed the CA, which expires at {NotAfter:u}. Calls in the mesh fail from then on",
+                status.Active.NotAfter);
+        }
+        else if (!status.HasIssuer && status.Now >= policy.WarnAt(status.Active))
+        {
+            _warnedAt = status.Now;
+            _log.LogWarning(
+                "The imported CA expires at {NotAfter:u}. Import its successor before {Until:u}, or a generated root will replace it",
+                status.Active.NotAfter, policy.RenewAt(status.Active));
+        }
     }
 }

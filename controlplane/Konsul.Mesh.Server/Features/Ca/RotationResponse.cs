@@ -9,11 +9,13 @@ namespace Konsul.Mesh.Server.Features.Ca;
 /// <summary>Writes the CA configuration and rotation status.</summary>
 internal static class RotationResponse
 {
-    public static void WriteConfiguration(Utf8JsonWriter writer, CaSettings settings, CaTable ca)
+    public static void WriteConfiguration(Utf8JsonWriter writer, CaSettings settings, VaultSettings? vault, CaTable ca)
     {
         writer.WriteStartObject();
-        writer.WriteString("Provider", "consul");
+        writer.WriteString("Provider", vault is null ? CaProviders.BuiltIn : CaProviders.Vault);
         writer.WriteStartObject("Config");
+        if (vault is not null)
+            VaultProviderConfig.Write(writer, vault);
         writer.WriteDuration("LeafCertTTL", settings.LeafTtl);
         writer.WriteDuration("RootCertTTL", settings.RootTtl);
         writer.WriteNumber("CSRMaxPerSecond", settings.CsrMaxPerSecond);
@@ -29,7 +31,8 @@ internal static class RotationResponse
     }
 
     public static void WriteRotation(
-        Utf8JsonWriter writer, CaTable ca, RotationStatus status, RotationPolicy policy, (int Servers, int Proxies) missing)
+        Utf8JsonWriter writer, CaTable ca, RotationStatus status, RotationPolicy policy, IssuerHealth? issuer,
+        (int Servers, int Proxies) missing)
     {
         writer.WriteStartObject();
         writer.WriteString("Stage", status.Stage switch
@@ -42,7 +45,17 @@ internal static class RotationResponse
         writer.WriteTime("ActiveNotAfter", status.Active.NotAfter);
         if (status.Active.IsIntermediate)
             writer.WriteBoolean("ActiveIsIntermediate", true);
-        writer.WriteTime("RotatesAt", policy.RenewAt(status.Active));
+        writer.WriteTime("RotatesAt", issuer?.RenewAt ?? policy.RenewAt(status.Active));
+        if (issuer is not null)
+        {
+            writer.WriteStartObject("Issuer");
+            writer.WriteString("Kind", issuer.Status.Kind.ToString());
+            writer.WriteString("Description", issuer.Status.Description);
+            writer.WriteString("Problem", issuer.Status.Problem);
+            writer.WriteBoolean("Overdue", issuer.IsOverdue(status.Now));
+            writer.WriteEndObject();
+        }
+
         if (ca.Rotation is { } rotation)
         {
             writer.WriteStartObject("Publishing");

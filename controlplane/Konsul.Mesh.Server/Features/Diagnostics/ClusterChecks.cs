@@ -79,9 +79,14 @@ internal sealed class ClusterChecks(MeshFacts facts)
         var root = new RotationStatusReader().Read(ca, facts.Now).Active;
         var policy = settings.With(ca.Config).PolicyFor(ca.Active);
 
-        // The servers replace a root of their own. Only an operator can replace an intermediate.
-        if (facts.Now >= (root.IsIntermediate ? policy.WarnAt(root) : policy.RenewAt(root) + (2 * policy.PublishWait)))
+        if (IssuerHealth.Read(facts.View) is { } issuer)
         {
+            foreach (var finding in new IssuerFindings(issuer, facts.Now).All())
+                yield return finding.About("CA");
+        }
+        else if (facts.Now >= (root.IsIntermediate ? policy.WarnAt(root) : policy.RenewAt(root) + (2 * policy.PublishWait)))
+        {
+            // The servers replace a root of their own. Only an operator can replace an intermediate.
             yield return new Finding(
                 facts.Now >= root.NotAfter ? Outcome.Error : Outcome.Warning,
                 $"The active CA certificate {(facts.Now >= root.NotAfter ? "expired" : "expires")} at {root.NotAfter:u}.",

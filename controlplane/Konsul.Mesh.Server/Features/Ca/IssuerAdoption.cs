@@ -1,0 +1,89 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Ca;
+using Konsul.Mesh.Ca.Import;
+using Konsul.Mesh.Ca.Rotation;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Issuers;
+using Konsul.Mesh.Server.Features.Keys;
+using Konsul.Mesh.State.Authority;
+
+namespace Konsul.Mesh.Server.Features.Ca;
+
+/// <summary>Gets an intermediate from an issuer, validates it like an import, and starts a rotation to it.</summary>
+internal sealed class IssuerAdoption(ReplicatedState state, RootPublisher roots, Keyring keys, TimeProvider time)
+{
+    /// <summary>When a Vault is asked for the successor of a root: halfway between its adoption and its expiry.</summary>
+    public static DateTimeOffset RenewAt(CaRoot root, IssuerTerm term) => root.CreatedAt + ((term.NotAfter - root.CreatedAt) / 2);
+
+    /// <summary>The first CA of a new cluster.</summary>
+    /// <exception cref="IssuerException">The issuer has no valid intermediate.</exception>
+    public async Task<SealedRoot> FetchFirstAsync(
+        IIssuer issuer, Guid clusterId, KeySpec key, KeyEncryptionKey kek, CancellationToken cancellation)
+    {
+        var response = await issuer.FetchAsync(new IssuerRequest(TrustDomain.ForCluster(clusterId), key), cancellation);
+        return Validate(response!, clusterId, kek);
+    }
+
+    /// <summary>The intermediate that should replace the active CA; null if that is still right. Changes no state.</summary>
+    /// <param name="isForced">Asks for a new intermediate even if none is due.</param>
+    /// <exception cref="IssuerException">The issuer failed, or its intermediate is invalid or worse than the active CA.</exception>
+    /// <exception cref="ApiException">409: the cluster cannot start a rotation now.</exception>
+    public async Task<SealedRoot?> FetchNextAsync(IIssuer issuer, KeySpec key, bool isForced, CancellationToken cancellation)
+    {
+        await state.Features.RequireAsync(ServerFeatures.CaIssuer, cancellation, status: 409);
+        var ca = state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
+        RootPublisher.RequireNoRotation(ca);
+        var active = IssuerTerm.Of(ca.Active.Certificate, ca.Active.SealedKey);
+        var request = new IssuerRequest(TrustDomain.ForCluster(ca.ClusterId), key)
+        {
+            Active = isForced ? null : active,
+            IsDue = active is not null && time.GetUtcNow() >= RenewAt(ca.Active, active),
+        };
+        if (await issuer.FetchAsync(request, cancellation) is not { } response)
+            return null;
+
+        var next = Validate(response, ca.ClusterId, keys.InUse(ca));
+        var known = ca.Roots.FirstOrDefault(root => root.Datacenter is null && CaImport.IsSame(next, CaManager.Sealed(ca, root)));
+        if (known is { Active: true })
+            return null;
+        var objection = known is null
+            ? IssuerTerm.Of(next.Certificate, next.Key)!.WhyNotReplace(active, time.GetUtcNow())
+            : "has already been replaced";
+        return objection is null ? next : throw new IssuerException($"the intermediate in {response.Origin} {objection}");
+    }
+
+    /// <summary>Starts the rotation to a result of <see cref="FetchNextAsync"/>, and returns the ID of its root.</summary>
+    public Task<string> PublishAsync(SealedRoot next, CaSettings settings, string reason, CancellationToken cancellation)
+    {
+        var activeExpiry = RootDescription.FromDer(state.View.Ca!.Active.Certificate.Span).NotAfter;
+        var nextExpiry = RootDescription.FromDer(next.Certificate.Span).NotAfter;
+        var now = time.GetUtcNow();
+
+        // A proxy that never acknowledges must not delay the activation until either CA has expired.
+        TimeSpan[] limits = [settings.PublishWait, (activeExpiry - now) / 4, (nextExpiry - now) / 4];
+        var wait = TimeSpan.FromTicks(Math.Max(limits.Min().Ticks, 0));
+        var canCrossSign = activeExpiry - now > LeafPolicy.MinLifetime;
+        return roots.PublishAsync(settings with { PublishWait = wait }, reason, force: !canCrossSign, next, cancellation);
+    }
+
+    private SealedRoot Validate(IssuerResponse response, Guid clusterId, KeyEncryptionKey kek)
+    {
+        try
+        {
+            return CaImport.Read(
+                clusterId, response.CertificatesPem, response.KeyPem, response.Password, kek.Bytes, time.GetUtcNow(), isRenewed: true);
+        }
+        catch (FormatException e)
+        {
+            // An import's errors name the fields of the API.
+            var message = e.Message.TrimEnd('.')
+                .Replace("PrivateKeyPassword", "--ca-issuer-password-file", StringComparison.Ordinal)
+                .Replace("PrivateKey", "--ca-issuer-key", StringComparison.Ordinal)
+                .Replace("RootCert", response.Origin, StringComparison.Ordinal);
+            throw new IssuerException(message);
+        }
+    }
+}
