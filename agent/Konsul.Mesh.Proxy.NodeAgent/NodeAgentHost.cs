@@ -60,7 +60,10 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         _metrics = new AgentMetrics(context.Metrics);
         _local = new LocalCatalog(directory, options.Node) { Log = _log };
         _trust = new ServerTrust(options.ServerRoots, directory, time, _log);
-        _pool = new ServerPool([.. options.Servers.OrderBy(_ => SystemRandom.Instance.NextDouble())], _trust, options.Token, time, _log);
+        _pool = new ServerPool([.. options.Servers.OrderBy(_ => SystemRandom.Instance.NextDouble())], _trust, options.Token, time, _log)
+        {
+            IssuerRoots = options.IssuerRoots,
+        };
         _ownTokens.Changed += OnToken;
         _ownTokens.TrySet("default", options.DefaultToken ?? "");
         _servers = new ServerClient(_pool, options.Node, time);

@@ -9,9 +9,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
-using TrustBundle = Konsul.Mesh.Model.Identity.TrustBundle;
 
 namespace Konsul.Mesh.Proxy.Control;
 
@@ -29,6 +27,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     private volatile IIdentitySource? _identity;
     private volatile AclCredential _credential = new(token);
     private volatile int _preferred;
+    private volatile bool _isRefreshingRoots;
 
     public event Action? TokenChanged;
 
@@ -46,6 +45,9 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     /// <summary>A Unix socket that every link dials instead of its address.</summary>
     public string? SocketPath { get; init; }
+
+    /// <summary>Null unless --issuer-root is set.</summary>
+    public IssuerRoots? IssuerRoots { get; init; }
 
     public IReadOnlyList<string> Addresses { get; } = [.. servers.Select(s => s.ToString())];
 
@@ -162,29 +164,31 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     /// <summary>
     /// Establishes trust on first use if no roots are pinned. The first server's certificate must chain to the roots that it returns, and
-    /// all later servers are verified against them.
+    /// to any <see cref="IssuerRoots"/>. All later servers are verified against the returned roots.
     /// </summary>
     /// <returns>Null on success, otherwise the reason.</returns>
-    public async Task<string?> EnsureTrustAsync(CancellationToken cancellation)
-    {
-        if (trust.Pinned is not null)
-        {
-            return null;
-        }
+    public async Task<string?> EnsureTrustAsync(CancellationToken cancellation) =>
+        trust.Pinned is null ? await FetchRootsAsync(cancellation) : null;
 
+    private async Task<string?> FetchRootsAsync(CancellationToken cancellation)
+    {
         var reason = "";
         for (var i = 0; i < Addresses.Count; i++)
         {
             var address = Addresses[(_preferred + i) % Addresses.Count];
             try
             {
-                if (await TrustOnFirstUseAsync(address, cancellation) is not { } refusal)
+                if (await PinRootsOfAsync(address, cancellation) is not { } refusal)
                 {
                     _preferred = (_preferred + i) % Addresses.Count;
                     return null;
                 }
 
                 reason = $"{address}: {refusal}";
+            }
+            catch (InvalidDataException e)
+            {
+                reason = $"{address}: {e.Message}";
             }
             catch (RpcException e)
             {
@@ -217,10 +221,20 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     }
 
     /// <summary>Throws instead of returning false, so that the request fails with the reason.</summary>
-    private bool Validate(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
-        trust.Validate(sender, certificate, chain, errors)
-            ? true
-            : throw new AuthenticationException(trust.LastRefusal ?? "The server's certificate is not trusted.");
+    private bool Validate(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (trust.Validate(sender, certificate, chain, errors))
+        {
+            return true;
+        }
+
+        if (IssuerRoots is not null)
+        {
+            _ = Task.Run(RefreshRootsAsync);
+        }
+
+        throw new AuthenticationException(trust.LastRefusal ?? "The server's certificate is not trusted.");
+    }
 
     private void RemoveAll(Action<ServerLink> close)
     {
@@ -230,39 +244,56 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         }
     }
 
-    private async Task<string?> TrustOnFirstUseAsync(string address, CancellationToken cancellation)
+    /// <summary>After a long absence, every pinned root may have been replaced. The caller's next attempt uses the result.</summary>
+    private async Task RefreshRootsAsync()
     {
-        string? refusal = "The server presented no certificate.";
-        X509Certificate2? leaf = null;
-        X509Certificate2Collection others = [];
-        using var link = new ServerLink(address, (_, certificate, chain, _) =>
+        if (Interlocked.Exchange(ref _isRefreshingRoots, true))
         {
-            leaf = certificate is null ? null : X509CertificateLoader.LoadCertificate(certificate.GetRawCertData());
-            others.AddRange(chain?.ChainPolicy.ExtraStore ?? []);
-            return leaf is not null;
-        }, time)
-        { SocketPath = SocketPath };
-        using var call = new Certificates.CertificatesClient(link.Invoker).GetTrustBundleAsync(
-            new TrustBundleRequest(), Headers, (time.GetUtcNow() + ServerLink.ConnectTimeout).UtcDateTime, cancellation);
-        var response = await call.ResponseAsync;
-        if (leaf is null || !TrustDomain.TryParse(response.TrustDomain, out var domain))
-        {
-            return leaf is null ? refusal : "The server's trust domain is invalid.";
+            return;
         }
 
-        var bundle = new TrustBundle(domain, [.. response.Roots.Select(root => (ReadOnlyMemory<byte>)root.ToByteArray())]);
+        try
+        {
+            if (await FetchRootsAsync(CancellationToken.None) is { } reason)
+            {
+                log.LogWarning("Cannot fetch the current CA roots: {Reason}", reason);
+            }
+        }
+        finally
+        {
+            _isRefreshingRoots = false;
+        }
+    }
+
+    private async Task<string?> PinRootsOfAsync(string address, CancellationToken cancellation)
+    {
+        var offered = await UnverifiedRoots.FetchAsync(address, SocketPath, time, cancellation);
+        var domain = offered.Bundle.TrustDomain;
         using var chain = new X509Chain();
-        chain.ChainPolicy.ExtraStore.AddRange(others);
-        refusal = trust.Refusal(leaf, chain, bundle);
-        if (refusal is null)
+        chain.ChainPolicy.ExtraStore.AddRange(offered.Presented);
+        var refusal = trust.Refusal(offered.Leaf, chain, offered.Bundle)
+            ?? IssuerRoots?.Refusal(offered.Leaf, offered.IssuerChain, domain, time.GetUtcNow());
+        if (refusal is not null)
         {
-            trust.Pin(bundle);
-            var level = IsLoopback(address) ? LogLevel.Information : LogLevel.Warning;
-            log.Log(level, "Trusting the CA roots of {Server} (trust domain {Domain}) on first use; set --ca-cert to verify them.", address,
-                domain);
+            return refusal;
         }
 
-        return refusal;
+        if (trust.Pinned is { } pinned && pinned.TrustDomain != domain)
+        {
+            return $"The server is in trust domain {domain}, not {pinned.TrustDomain}.";
+        }
+
+        trust.Pin(offered.Bundle);
+        if (IssuerRoots is not null)
+        {
+            log.LogInformation("Trusting the CA roots of {Server} (trust domain {Domain}), verified by --issuer-root.", address, domain);
+            return null;
+        }
+
+        var level = IsLoopback(address) ? LogLevel.Information : LogLevel.Warning;
+        log.Log(level, "Trusting the CA roots of {Server} (trust domain {Domain}) on first use; set --ca-cert to verify them.", address,
+            domain);
+        return null;
     }
 
     private static bool IsLoopback(string address) => HostPort.TryParse(address, out var parsed) && parsed.IsLoopback;

@@ -74,6 +74,7 @@ internal sealed class AgentOptions
             .FirstOrDefault(token => token is not null);
         Login = CredentialOptions.ReadLogin(values);
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path) : null;
+        IssuerRoots = IssuerRoots.From(values);
 
         Directory = keys.NonEmpty("data_dir") is { } data && !values.IsSet("cache-dir")
             ? Path.Combine(data, "konsul-agent")
@@ -138,6 +139,8 @@ internal sealed class AgentOptions
     public string? DefaultToken { get; }
 
     public TrustBundle? ServerRoots { get; }
+
+    public IssuerRoots? IssuerRoots { get; }
 
     /// <summary>Null: nothing outlasts the process.</summary>
     public string? Directory { get; }

@@ -45,6 +45,7 @@ internal static class AgentSchema
             {
                 Placeholder = "FILE",
             },
+            IssuerRoots.Option,
             OptionSpec.Text("cache-dir", "Keep registrations, the cache and the write queue here across restarts") with
             {
                 Placeholder = "DIR",
@@ -84,5 +85,5 @@ internal static class AgentSchema
             OptionSpec.Integer("mqtt-qos", "Edge: QoS of the subscription", 1, 0, 2),
             OptionSpec.Text("mqtt-username", "Edge: user name for the broker"),
             OptionSpec.Secret("mqtt-password", "Edge: password for the broker"))
-        .RequireValue("ca-cert");
+        .RequireValue("ca-cert", "issuer-root");
 }

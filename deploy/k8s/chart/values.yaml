@@ -92,6 +92,23 @@ etcd:
   # A Secret with a client certificate (keys: tls.crt, tls.key).
   clientCertSecret: ""
 
+# Sign with an intermediate of your own CA, and follow its renewals; see docs/guides/issuer.md. Set issuerSecret or vault.
+ca:
+  # A Secret that cert-manager renews (keys: tls.crt, tls.key, and ca.crt unless tls.crt ends with the root).
+  issuerSecret: ""
+  vault:
+    # Such as https://vault.vault.svc:8200.
+    address: ""
+    # The mount of the PKI engine that signs the intermediate.
+    pkiPath: pki
+    intermediateTTL: 8760h
+    # The role that Vault's Kubernetes auth method grants to the service account konsul-server.
+    role: konsul-server
+    authMount: kubernetes
+    namespace: ""
+    # A Secret with the CA that verifies Vault (key: ca.crt). Default: the image's trust store.
+    caSecret: ""
+
 # The chart generates each Secret below once, unless `existingSecret` names your own.
 # Tools that render without access to the cluster, such as Argo CD, need your own.
 kek:

@@ -33,6 +33,7 @@ internal static class ProxySchema
             {
                 Placeholder = "FILE",
             },
+            IssuerRoots.Option,
             OptionSpec.Listen("admin-addr", "Admin API address: metrics, readiness and config dump", "127.0.0.1:9090"),
             OptionSpec.List("admin-allow-write-from",
                 "CIDR ranges allowed to use the admin API's POST routes, such as 127.0.0.0/8; default: any") with
@@ -157,7 +158,7 @@ internal static class ProxySchema
         .Verb(WaitOptions.Verb, "Wait until a running proxy is ready",
             OptionSpec.Listen("health-addr", "The proxy's --health-addr", "127.0.0.1:20200"),
             OptionSpec.Duration("timeout", "Maximum time to wait", "2m"))
-        .RequireValue("ca-cert", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", "admin-allow-write-from");
+        .RequireValue("ca-cert", "issuer-root", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", "admin-allow-write-from");
 
     public const string DefaultOutbound = "127.0.0.1:15001";
 

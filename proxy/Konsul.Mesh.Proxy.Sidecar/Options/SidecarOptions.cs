@@ -74,6 +74,8 @@ internal sealed record SidecarOptions
     /// <summary>From --ca-cert; null: trust on first use.</summary>
     public TrustBundle? ServerRoots { get; private init; }
 
+    public IssuerRoots? IssuerRoots { get; private init; }
+
     public required HostPort AdminAddress { get; init; }
 
     /// <summary>The networks that may use the admin API's POST routes; empty for any.</summary>
@@ -216,6 +218,7 @@ internal sealed record SidecarOptions
         HealthAddress = values.HostPortOrNull("health-addr"),
         Node = values.Text("node"),
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path) : null,
+        IssuerRoots = IssuerRoots.From(values),
         AdminAddress = values.HostPort("admin-addr"),
         AdminWriteFrom = [.. values.List("admin-allow-write-from").Select(text => IPNetwork.Parse(text))],
         AllowedHosts = [.. values.List("allowed-hosts")],

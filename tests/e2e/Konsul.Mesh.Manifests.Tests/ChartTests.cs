@@ -70,6 +70,8 @@ public sealed partial class ChartTests
     [InlineData("global.federation.enabled=true", "requires global.primaryDatacenter")]
     [InlineData("externalServers.hosts={a.example}", "requires clusterName")]
     [InlineData("externalServers.grpcPort=1", "require externalServers.hosts")]
+    [InlineData("ca.vault.role=mesh", "require ca.vault.address")]
+    [InlineData("ca.vault.address=https://vault,ca.issuerSecret=issuer", "only one of")]
     [InlineData("peering.enabled=true", "requires meshGateway.enabled")]
     [InlineData("tls.enabled=false", "controller.enabled requires tls.enabled")]
     [InlineData("controller.webhookPort=443", "webhookPort")]

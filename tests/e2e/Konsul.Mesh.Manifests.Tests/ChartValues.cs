@@ -33,6 +33,13 @@ internal static class ChartValues
             ("persistence.size=20Gi", Servers, "storage:20Gi"),
             ("persistence.storageClass=fast", Servers, "storageClassName:fast"),
             ("server.defaultIntentionPolicy=allow", Config, "default_intention_policy: allow"),
+            ("ca.vault.address=https://vault:8200", Config, "ca_vault_addr: https://vault:8200"),
+            ("ca.vault.pkiPath=mesh-pki", Config, "ca_vault_pki_path: mesh-pki"),
+            ("ca.vault.intermediateTTL=48h", Config, "ca_vault_ttl: 48h"),
+            ("ca.vault.role=mesh-role", Config, "mesh-role"),
+            ("ca.vault.authMount=east", Config, "ca_vault_auth_mount: east"),
+            ("ca.vault.namespace=platform", Config, "ca_vault_namespace: platform"),
+            ("ca.vault.caSecret=vault-root", Servers, "secretName:vault-root"),
             ("server.leafTTL=12h", Config, "leaf_ttl: 12h"),
             ("server.extraConfig.dns_only_passing=true", Config, "dns_only_passing: true"),
             ("server.extraVolumes[0].name=audit,server.extraVolumes[0].emptyDir.sizeLimit=1Gi", Servers, "sizeLimit:1Gi"),
@@ -145,6 +152,7 @@ internal static class ChartValues
         ["minimal"] =
         [
             ("cluster.enabled=false", Servers, "--bootstrap-expect=1]"),
+            ("ca.issuerSecret=mesh-issuer", Servers, "secretName:mesh-issuer"),
             ("persistence.enabled=false", Servers, "name:data,emptyDir:{}"),
             ("acl.enabled=false", "Secret/konsul-management-token", Absent),
             ("tls.enabled=false", Config, "http_addr: '[::]:8500'"),

@@ -39,6 +39,7 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
     {
         var response = new TrustBundleResponse { TrustDomain = issuer.Authority.TrustDomain.Name };
         response.Roots.AddRange(Roots());
+        response.IssuerChain.AddRange(issuer.Authority.Root.Chain.Select(der => ByteString.CopyFrom(der.Span)));
         return Task.FromResult(response);
     }
 

@@ -165,12 +165,27 @@ groups:
           summary: The servers' states differ ({{ $labels.verdict }}).
           fix: Replace a diverged server, which stops itself. In a dispute, decide whose data to keep and replace the other servers.
       - alert: KonsulRootCertificateExpiring
-        expr: min by (datacenter) (konsul_ca_root_expiry_seconds) < 1209600
+        # An issuer's intermediates may always be that short-lived, so they have the two alerts below.
+        expr: min by (datacenter) (konsul_ca_root_expiry_seconds) < 1209600 unless on (datacenter) konsul_ca_issuer_overdue
         for: 10m
         labels: {severity: critical}
         annotations:
           summary: The signing certificate of the CA expires in {{ $value | humanizeDuration }}.
           fix: Import a renewed certificate or run `konsulctl ca rotate`.
+      - alert: KonsulIssuerFailing
+        expr: max by (datacenter) (konsul_ca_issuer_failing) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The servers cannot get a valid intermediate CA from its issuer.
+          fix: Run `konsulctl ca status` for the reason. The active CA stays in use until it expires.
+      - alert: KonsulIssuerOverdue
+        expr: max by (datacenter) (konsul_ca_issuer_overdue) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The intermediate CA has less than a fifth of its lifetime left. Calls fail once it expires.
+          fix: Repair its issuer, or run `konsulctl ca rotate --generate` to sign with a generated root meanwhile.
       - alert: KonsulServerCertificateExpiring
         expr: konsul_ca_leaf_expiry_seconds / clamp_min(max_over_time(konsul_ca_leaf_expiry_seconds[1d]), 1) < 0.25
         for: 2m

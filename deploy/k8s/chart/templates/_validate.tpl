@@ -11,6 +11,8 @@
   {{- fail (printf "global.%s is not a value of this chart" $key) }}
 {{- end }}
 {{- end }}
+{{- $vault := merge (deepCopy (($v.ca).vault | default dict)) (dict "address" "") }}
+{{- $vaultDefaults := include "konsul.vaultDefaults" . | fromJson }}
 {{- $external := $v.externalServers | default dict }}
 {{- $ports := print ($external.httpsPort | default 8501) "," ($external.grpcPort | default 8503) }}
 {{- if and (not $external.hosts) (or $external.kubernetesURL $external.tlsServerName (ne $ports "8501,8503")) }}
@@ -19,6 +21,12 @@
   {{- fail "externalServers.hosts requires clusterName, externalServers.kubernetesURL, acl.existingSecret and tls.existingSecret" }}
 {{- else if and $external.hosts (or $federation.enabled $v.etcd.endpoints $v.audit.enabled $v.kek.existingSecret $v.joinToken.existingSecret $v.server.extraConfig (ne $v.server.defaultIntentionPolicy "deny")) }}
   {{- fail "with externalServers.hosts, set global.federation, etcd, audit, kek, joinToken and server where the servers run" }}
+{{- else if and $external.hosts (or ($v.ca).issuerSecret $vault.address) }}
+  {{- fail "with externalServers.hosts, set the CA's issuer where the servers run" }}
+{{- else if and ($v.ca).issuerSecret $vault.address }}
+  {{- fail "set only one of ca.issuerSecret and ca.vault.address" }}
+{{- else if and (not $vault.address) (ne (merge (deepCopy $vault) $vaultDefaults | toJson) (merge (dict "address" "") $vaultDefaults | toJson)) }}
+  {{- fail "the other ca.vault values require ca.vault.address" }}
 {{- else if and (or $v.clusterName ($v.peering).enabled) (not $v.controller.enabled) }}
   {{- fail "clusterName and peering.enabled require controller.enabled" }}
 {{- else if and ($v.peering).enabled (not (or $v.meshGateway.enabled $external.hosts)) }}

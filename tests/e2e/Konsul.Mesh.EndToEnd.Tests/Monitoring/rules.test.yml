@@ -70,6 +70,9 @@ tests:
       # A diverged server is seen briefly, because it stops.
       - {series: 'konsul_raft_state_differing{instance="s1", verdict="diverged"}', values: 0x49 1 0x9}
       - {series: 'konsul_ca_root_expiry_seconds{instance="s1"}', values: 1211460-60x60}
+      - {series: 'konsul_ca_root_expiry_seconds{datacenter="dc2", instance="s4"}', values: 36000-60x60}
+      - {series: 'konsul_ca_issuer_failing{datacenter="dc2", instance="s4"}', values: 0x30 1x29}
+      - {series: 'konsul_ca_issuer_overdue{datacenter="dc2", instance="s4"}', values: 0x30 1x29}
       - {series: 'konsul_ca_leaf_expiry_seconds{instance="s1"}', values: 2600-60x60}
       - {series: 'konsul_peering_healthy{peer_name="east", instance="s1"}', values: 1x30 0x29}
       - {series: 'konsul_datacenter_up{datacenter="dc2", instance="s1"}', values: 1x30 0x29}
@@ -114,6 +117,8 @@ tests:
           - {labels: '{alertname="KonsulApiErrors"}', value: 1}
           - {labels: '{alertname="KonsulStateDiverged"}', value: 1}
           - {labels: '{alertname="KonsulRootCertificateExpiring"}', value: 1}
+          - {labels: '{alertname="KonsulIssuerFailing"}', value: 1}
+          - {labels: '{alertname="KonsulIssuerOverdue"}', value: 1}
           - {labels: '{alertname="KonsulServerCertificateExpiring"}', value: 1}
           - {labels: '{alertname="KonsulDatacenterDown"}', value: 1}
           - {labels: '{alertname="KonsulReplicationLag"}', value: 1}

@@ -28,7 +28,8 @@ public sealed class AgentSafetyTests
     [InlineData("""http_config { block_endpoint = ["/v1/kv"] }""", "invalid config key http_config.block_endpoint")]
     [InlineData("""limits { request_limits { mod = "enforcing" } }""", "invalid config key limits.request_limits.mod")]
     [InlineData("""limits { kv_max_value_size = 1024 }""", "limits.kv_max_value_size is not supported")]
-    [InlineData("""connect { ca_provider = "vault" ca_config { address = "a" } }""", "connect.ca_provider is not supported")]
+    [InlineData("""connect { ca_provider = "aws-pca" }""", "connect.ca_provider is not supported")]
+    [InlineData("""connect { ca_provider = "vault" }""", "the vault provider requires connect.ca_config.address")]
     [InlineData("""connect { ca_config { PrivateKey = "a" } }""", "connect.ca_config.private_key is not supported")]
     [InlineData("""watches = [{ type = "key" key = "a" }]""", "watches is not supported: run konsulctl watch")]
     [InlineData("""audit { enabled = true }""", "audit.enabled is not supported")]
@@ -54,6 +55,14 @@ public sealed class AgentSafetyTests
     [InlineData(
         """connect { ca_provider = "consul" ca_config { LeafCertTTL = "1h" root_cert_ttl = "99h" CSRMaxPerSecond = 7 } }""",
         "--leaf-ttl=1h --ca-root-ttl=99h --csr-max-per-second=7")]
+    [InlineData(
+        """
+        connect { ca_provider = "vault" ca_config {
+          Address = "https://v:8200" RootPKIPath = "root" IntermediatePKIPath = "unused" intermediate_cert_ttl = "48h" CAFile = "ca.pem"
+          TLSSkipVerify = "true" auth_method = [{ Type = "kubernetes" mount_path = "k8s" params { role = "ca" } }] } }
+        """,
+        "--ca-vault-addr=https://v:8200 --ca-vault-pki-path=root --ca-vault-ttl=48h --ca-vault-ca-cert=ca.pem --ca-vault-tls-skip-verify "
+        + """--ca-vault-auth-method=kubernetes --ca-vault-auth-mount=k8s --ca-vault-auth-params={"role":"ca"}""")]
     [InlineData("""tls_min_version = "tls13" """, "--tls-min-version=TLSv1_3")]
     [InlineData("""dns_config { enable_additional_node_meta_txt = false }""", "--dns-node-meta-txt=false")]
     [InlineData(

@@ -1,3 +1,7 @@
+{{- /* As in values.yaml, which helm upgrade --reuse-values does not read. */ -}}
+{{- define "konsul.vaultDefaults" -}}
+{"pkiPath": "pki", "intermediateTTL": "8760h", "role": "konsul-server", "authMount": "kubernetes", "namespace": "", "caSecret": ""}
+{{- end -}}
 {{- define "konsul.serverConfig" -}}
 {{- $v := .Values }}
 {{- /* [::] is both IP families, or IPv4 alone where the kernel lacks IPv6. */}}
@@ -33,6 +37,16 @@
   {{- end }}
 {{- else }}
   {{- $_ := set $config "raft_addr" "[::]:7000" }}
+{{- end }}
+{{- if ($v.ca).issuerSecret }}
+  {{- $config = merge $config (dict "ca_issuer_cert" (list "/var/run/konsul/issuer") "ca_issuer_key" "/var/run/konsul/issuer/tls.key") }}
+{{- end }}
+{{- if (($v.ca).vault).address }}
+  {{- $vault := merge (deepCopy $v.ca.vault) (include "konsul.vaultDefaults" . | fromJson) }}
+  {{- $config = merge $config (dict "ca_vault_addr" $vault.address "ca_vault_pki_path" $vault.pkiPath "ca_vault_ttl" $vault.intermediateTTL
+    "ca_vault_auth_method" "kubernetes" "ca_vault_auth_mount" $vault.authMount "ca_vault_auth_params" (dict "role" $vault.role | toJson)) }}
+  {{- with $vault.namespace }}{{ $_ := set $config "ca_vault_namespace" . }}{{ end }}
+  {{- if $vault.caSecret }}{{ $_ := set $config "ca_vault_ca_cert" "/var/run/konsul/vault-ca/ca.crt" }}{{ end }}
 {{- end }}
 {{- range $key, $value := $v.server.extraConfig }}
   {{- if or (hasKey $config $key) (has $key (list "node_id" "bootstrap_expect" "retry_join" "ca_kek_file" "join_token" "initial_management_token")) }}

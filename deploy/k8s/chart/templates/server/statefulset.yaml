@@ -14,7 +14,8 @@
   {{- $peers = append $peers (printf "konsul-server-%d.konsul-server-peers.%s.svc:7000" . $.Release.Namespace) }}
 {{- end }}
 {{- $mounted := dict "kek" $v.secrets.kek.name "tls" (dig "tls" "name" "" $v.secrets)
-  "etcd-user" $v.etcd.passwordSecret "etcd-ca" $v.etcd.caSecret "etcd-client" $v.etcd.clientCertSecret }}
+  "etcd-user" $v.etcd.passwordSecret "etcd-ca" $v.etcd.caSecret "etcd-client" $v.etcd.clientCertSecret
+  "issuer" ($v.ca).issuerSecret "vault-ca" (($v.ca).vault).caSecret }}
 {{- $expected := list }}
 {{- range pick $v.secrets "kek" "join" "token" "tls" }}{{ if .existing }}{{ $expected = append $expected .name }}{{ end }}{{ end -}}
 apiVersion: apps/v1
@@ -52,7 +53,7 @@ spec:
         {{- end }}
     spec:
       serviceAccountName: konsul-server
-      automountServiceAccountToken: {{ and $v.acl.enabled $v.controller.enabled }}
+      automountServiceAccountToken: {{ or (and $v.acl.enabled $v.controller.enabled) (not (empty (($v.ca).vault).address)) }}
       # On SIGTERM a server transfers leadership, drains requests (--drain-timeout) and closes its log.
       terminationGracePeriodSeconds: 45
       {{- include "konsul.pod" (list . "server" $v.server 1654) | nindent 6 }}

@@ -1,0 +1,63 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Grpc.Core;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Wire.V1;
+using TrustBundle = Konsul.Mesh.Model.Identity.TrustBundle;
+
+namespace Konsul.Mesh.Proxy.Control;
+
+/// <summary>The trust bundle of a server that has not been verified, and the certificates with which it can be.</summary>
+/// <param name="Leaf">The certificate whose key the server has proved.</param>
+/// <param name="Presented">The rest of its TLS chain.</param>
+/// <param name="IssuerChain">What it claims as the chain from its CA to the organization's root.</param>
+internal sealed record UnverifiedRoots(
+    TrustBundle Bundle, X509Certificate2 Leaf, X509Certificate2Collection Presented, X509Certificate2Collection IssuerChain)
+{
+    /// <summary>Sends no token, because the server could be anyone.</summary>
+    /// <exception cref="RpcException">The call failed.</exception>
+    /// <exception cref="InvalidDataException">The response is unusable.</exception>
+    public static async Task<UnverifiedRoots> FetchAsync(
+        string address, string? socketPath, TimeProvider time, CancellationToken cancellation)
+    {
+        X509Certificate2? leaf = null;
+        X509Certificate2Collection presented = [];
+        using var link = new ServerLink(address, (_, certificate, chain, _) =>
+        {
+            // The response must come from the holder of the certificate that is verified, even if the link connects twice.
+            if (certificate is null || leaf?.RawData.AsSpan().SequenceEqual(certificate.GetRawCertData()) == false)
+            {
+                return false;
+            }
+
+            leaf = X509CertificateLoader.LoadCertificate(certificate.GetRawCertData());
+            presented = [.. chain?.ChainPolicy.ExtraStore ?? []];
+            return true;
+        }, time)
+        { SocketPath = socketPath };
+        var deadline = (time.GetUtcNow() + ServerLink.ConnectTimeout).UtcDateTime;
+        using var call = new Certificates.CertificatesClient(link.Invoker)
+            .GetTrustBundleAsync(new TrustBundleRequest(), headers: null, deadline, cancellation);
+        var response = await call.ResponseAsync;
+        if (!TrustDomain.TryParse(response.TrustDomain, out var domain))
+        {
+            throw new InvalidDataException("The server's trust domain is invalid.");
+        }
+
+        var bundle = new TrustBundle(domain, [.. response.Roots.Select(root => (ReadOnlyMemory<byte>)root.ToByteArray())]);
+        return new UnverifiedRoots(
+            bundle, leaf ?? throw new InvalidDataException("The server presented no certificate."), presented, LoadIssuerChain(response));
+    }
+
+    private static X509Certificate2Collection LoadIssuerChain(TrustBundleResponse response)
+    {
+        try
+        {
+            return [.. response.IssuerChain.Select(der => X509CertificateLoader.LoadCertificate(der.Span))];
+        }
+        catch (CryptographicException)
+        {
+            throw new InvalidDataException("The server's issuer chain is malformed.");
+        }
+    }
+}
