@@ -109,8 +109,11 @@ internal sealed class RootRotation : IAsyncDisposable
         var settings = _settings();
         var policy = settings.PolicyFor(ca.Active);
         var (now, steadyFor) = _clock.Read();
-        var isClockSteady = steadyFor >= ClockProbation || steadyFor >= settings.LeafTtl;
-        var status = _status.Read(ca, now, acknowledged) with { IsClockSteady = isClockSteady, HasIssuer = _issuers.HasIssuer };
+        var status = _status.Read(ca, now, acknowledged) with { HasIssuer = _issuers.HasIssuer };
+
+        // No leaf outlasts the active root, which an issuer can make shorter than the leaves' own lifetime.
+        var rootLifetime = status.Active.NotAfter - status.Active.NotBefore;
+        status = status with { IsClockSteady = steadyFor >= ClockProbation || steadyFor >= settings.LeafTtl || steadyFor >= rootLifetime };
         if (await _repair.TryRepairAsync(ca, status, settings, _stopping.Token))
             return;
         WarnOfExpiry(status, policy);

@@ -88,6 +88,26 @@ public sealed class VaultIssuerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Issuer_BackAfterTheIntermediateExpired_TheMeshRecoversWithoutARestart()
+    {
+        await StartSidecarAsync("api", Keep(await EchoApp.StartAsync("api-1")).Port);
+        using var web = await StartCallerAsync("web");
+        await File.WriteAllTextAsync(TokenFile, "revoked");
+        await Eventually.HoldsAsync("the intermediate has expired", async () =>
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(250));
+            return (await ActiveAsync()).NotAfter.ToUniversalTime().AddSeconds(5) < DateTime.UtcNow;
+        });
+
+        await File.WriteAllTextAsync(TokenFile, await _vault.NewTokenAsync());
+
+        await UntilRenewedAsync();
+        using var newcomer = await StartCallerAsync("newcomer");
+        await Eventually.HoldsAsync("api responds again", async () => (await web.GetAsync("/")).IsSuccessStatusCode);
+        await _cluster.AreReadyAsync();
+    }
+
+    [Fact]
     public async Task Sidecar_WithAnotherOrganizationsRoot_TrustsNoServer()
     {
         await File.WriteAllTextAsync(RootsFile, ExternalCa.Root().Pem);
