@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.Directories;
 using Konsul.Mesh.Wire.V1;
@@ -30,7 +31,7 @@ public sealed class ServiceLoader : IServiceLoader
 
     public ValueTask<bool> LoadAsync(IPAddress address) => LoadAsync(DirectoryKey.Of(address));
 
-    public ValueTask<bool> LoadAsync(string host) => LoadAsync(DirectoryKey.Of(host));
+    public ValueTask<bool> LoadAsync(string host) => LoadAsync(DirectoryKey.Of(ServiceHostAlias.Of(host)?.Local ?? host));
 
     /// <summary>Loads services by qualified name, ignoring those that are not in the directory.</summary>
     /// <returns>False if one of them is invalid.</returns>

@@ -14,5 +14,5 @@ internal sealed record EngineModel(
 
     /// <param name="host">Normalised.</param>
     public RoutedCluster? Route(string host) =>
-        Snapshot.Routes.TryGetValue(host, out var route) && Clusters.TryGetValue(route.Cluster, out var cluster) ? cluster : null;
+        Snapshot.FindRoute(host) is { } route && Clusters.TryGetValue(route.Cluster, out var cluster) ? cluster : null;
 }

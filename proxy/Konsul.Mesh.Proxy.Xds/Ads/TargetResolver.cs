@@ -18,7 +18,7 @@ internal sealed class TargetResolver(WorkloadState state, IServiceLoader loader)
         {
             await loader.LoadAsync(host);
             var snapshot = state.Snapshot;
-            if (snapshot.Routes.GetValueOrDefault(host) is not { } route)
+            if (snapshot.FindRoute(host) is not { } route)
                 continue;
             if (port == 0 || snapshot.Clusters[route.Cluster].ManualPorts is not [var clusterIp, ..])
                 return route.Cluster;

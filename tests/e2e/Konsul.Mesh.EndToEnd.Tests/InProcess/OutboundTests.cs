@@ -24,7 +24,11 @@ public sealed class OutboundTests(InProcessFixture fixture)
     {
         await using var pair = await fixture.StartPairAsync();
         var api = pair.ApiName;
-        string[] origins = [$"https://{api}", $"https+http://{api}", $"http://{api}.service.konsul", $"http://{api}.:8080"];
+        string[] origins =
+        [
+            $"https://{api}", $"https+http://{api}", $"http://{api}.service.konsul", $"http://{api}.:8080",
+            $"http://{api}.service.default.ns.konsul", $"http://{api}.service.dc1.consul", $"http://{api}.service.default.ns.dc1.dc.konsul",
+        ];
 
         foreach (var origin in origins)
         {
