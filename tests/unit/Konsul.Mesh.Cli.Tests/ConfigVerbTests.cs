@@ -53,6 +53,16 @@ public sealed class ConfigVerbTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Write_OneOfSeveralEntriesRefused_NamesItAndWhatWasWritten()
+    {
+        _server.On("PUT /v1/config", "no such subset", status: 400);
+
+        var run = await CliRun.OfAsync(["--address", _server.Address, "config", "write", "-"], input: $"{Defaults}---\n{Router}");
+
+        Assert.StartsWith("konsulctl: service-defaults/web: no such subset (nothing was written;", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Write_StandardInputWithCas_AsksForThatIndex()
     {
         _server.On("PUT /v1/config?cas=7", "false");

@@ -40,14 +40,27 @@ internal static class ConfigWriteCommand
         foreach (var entry in documents.Select(d => d.Read(run.Settings.Namespace)).ToList())
         {
             run.Environment.WarnAbout(entry, SettingWarnings.OfInput(entry));
-            var response = await ConfigCommands.PutAsync(run, entry, cas);
-            if (response.Text != "true")
+            var name = $"{entry.Kind}/{entry.Name}";
+            try
             {
-                throw new CliException(CliExit.Failed, $"{entry.Kind}/{entry.Name} was not written: its ModifyIndex does not match --cas");
+                var response = await ConfigCommands.PutAsync(run, entry, cas);
+                if (response.Text != "true")
+                {
+                    throw new CliException(CliExit.Failed, $"{name} was not written: its ModifyIndex does not match --cas");
+                }
+            }
+            catch (CliException e) when (documents.Count > 1 && e.Status != 0)
+            {
+                var earlier = written.Count > 0 ? $"already written: {string.Join(", ", written)}" : "nothing was written";
+                throw new CliException(e.Code, $"{name}: {e.Message} ({earlier}; config apply writes all entries or none)")
+                {
+                    Status = e.Status,
+                    Error = e.Error,
+                };
             }
 
             await ConfigHistory.WarnUnlessNamedAsync(run, entry);
-            written.Add($"{entry.Kind}/{entry.Name}");
+            written.Add(name);
         }
 
         return new CommandResult { Names = written, Message = $"Wrote {string.Join(", ", written)}." };
