@@ -60,6 +60,7 @@ internal sealed class InProcessMember : IAsyncDisposable
     /// <exception cref="StartupException">An address cannot be bound.</exception>
     public async Task StartAsync()
     {
+        UpstreamPorts.RequireFree(_member.Options);
         await _ports.StartAsync();
         await _plane.StartAsync();
         var hooks = new MemberHooks

@@ -112,18 +112,20 @@ public sealed class LifetimeTests(InProcessFixture fixture)
         await app.StopAsync();
     }
 
-    [Fact]
-    public async Task TakenPort_FailsTheStartByName()
+    [Theory]
+    [InlineData("HealthAddr", "127.0.0.1")]
+    [InlineData("Upstream", "db")]
+    public async Task TakenPort_FailsTheStartByName(string setting, string beforePort)
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         var builder = fixture.CreateBuilder(fixture.NewName("web"));
-        builder.Configuration["Konsul:Mesh:HealthAddr"] = taken.LocalEndpoint.ToString();
+        builder.Configuration[$"Konsul:Mesh:{setting}"] = $"{beforePort}:{((IPEndPoint)taken.LocalEndpoint).Port}";
         await using var app = builder.Build();
 
         var failure = await Assert.ThrowsAsync<OptionsValidationException>(() => app.StartAsync());
 
-        Assert.StartsWith("cannot listen on Konsul:Mesh:HealthAddr", failure.Message);
+        Assert.StartsWith($"cannot listen on Konsul:Mesh:{setting}", failure.Message);
     }
 
     [Fact]
