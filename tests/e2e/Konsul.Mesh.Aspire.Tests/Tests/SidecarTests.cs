@@ -37,9 +37,13 @@ public sealed class SidecarTests(SidecarTests.Mesh mesh) : IClassFixture<Sidecar
     [Fact]
     public async Task Job_WithoutEndpoints_CallsTheAddressInItsArgumentsAtOnce()
     {
-        var job = await _app.WaitAsync("job", state => state.ExitCode is not null);
+        var first = await _app.WaitAsync("job", state => state.ExitCode is not null);
+        Assert.Equal(0, first.ExitCode);
 
-        Assert.Equal(0, job.ExitCode);
+        // The server keeps traffic in memory, and another test may have restarted it since the first run.
+        Assert.True((await _app.App.ResourceCommands.ExecuteCommandAsync("job", KnownResourceCommands.StartCommand)).Success);
+        await _app.WaitAsync("job", state => state.StartTimeStamp > first.StartTimeStamp && state.ExitCode == 0);
+
         await TestApp.EventuallyAsync(async () => Assert.Matches(@"job\s+back", await CtlAsync("edges")));
     }
 
