@@ -234,7 +234,8 @@ internal sealed class SelfRegistration(
         if (owner.Host == address && (_inboundPort == 0 || owner.Port == _inboundPort))
             return false;
 
-        Rejection = $"{id} is registered on this node by another proxy, at {owner}; choose another --service-id or --node";
+        Rejection = $"{id} is registered on this node by another proxy, at {owner}; choose another --service-id or --node, "
+            + "and share no --cache-dir, which keeps a generated ID";
         if (!_isStandby)
             log.LogError("Registration conflict: {Reason}", Rejection);
         return _isStandby = true;

@@ -152,6 +152,7 @@ internal sealed class UpstreamStep(MeshFacts facts, ResolvedCall call)
     {
         var cluster = new PathFindings(facts).Name(_path.Clusters[0]);
         var protocol = _path.Protocol == ServiceProtocol.Auto ? "detected" : _path.Protocol.ToString().ToLowerInvariant();
-        return Finding.Ok($"{_path.Listener} leads to {cluster}; the protocol is {protocol}.");
+        var isLibrary = _path.Listener == UpstreamPath.Captured && call.ProxiesWithUpstream.All(proxy => proxy.IsInProcess());
+        return Finding.Ok($"{(isLibrary ? "The app's HTTP client" : _path.Listener)} leads to {cluster}; the protocol is {protocol}.");
     }
 }
