@@ -223,17 +223,13 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     /// <summary>Throws instead of returning false, so that the request fails with the reason.</summary>
     private bool Validate(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
-        if (trust.Validate(sender, certificate, chain, errors))
-        {
-            return true;
-        }
-
-        if (IssuerRoots is not null)
+        var isTrusted = trust.Validate(sender, certificate, chain, errors);
+        if (!isTrusted && IssuerRoots is not null)
         {
             _ = Task.Run(RefreshRootsAsync);
         }
 
-        throw new AuthenticationException(trust.LastRefusal ?? "The server's certificate is not trusted.");
+        return isTrusted ? true : throw new AuthenticationException(trust.LastRefusal ?? "The server's certificate is not trusted.");
     }
 
     private void RemoveAll(Action<ServerLink> close)

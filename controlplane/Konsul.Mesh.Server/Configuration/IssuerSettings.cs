@@ -10,7 +10,7 @@ internal sealed record IssuerSettings
     public static OptionSpec[] Options { get; } =
     [
         OptionSpec.List("ca-issuer-cert",
-            "PEM files, or directories of them, with an intermediate CA and its chain; the mesh signs with it and follows its renewals") with
+            "PEM files, or directories of them, with an intermediate CA and its chain; the mesh signs with it and its renewals") with
         {
             Placeholder = "FILE",
         },

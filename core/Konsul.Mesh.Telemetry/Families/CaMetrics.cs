@@ -43,10 +43,23 @@ public sealed class CaMetrics
     /// <summary>The state of the external issuer; not exported while there is none.</summary>
     public IDisposable[] ObserveIssuer(Func<(bool IsFailing, bool IsOverdue)?> read) =>
     [
-        ObserveFlag("konsul.ca.issuer.failing", "1 if the last attempt to read the external issuer failed.", () => read()?.IsFailing),
-        ObserveFlag(
-            "konsul.ca.issuer.overdue", "1 if the external issuer's intermediate CA has less than a fifth of its lifetime left.",
-            () => read()?.IsOverdue),
+        _registry.ObservableGauge(
+            "konsul.ca.issuer.failing", "{state}", "1 if the last attempt to read the external issuer failed.", [], sink =>
+            {
+                if (read() is { } issuer)
+                {
+                    sink.Observe(issuer.IsFailing ? 1 : 0);
+                }
+            }),
+        _registry.ObservableGauge(
+            "konsul.ca.issuer.overdue", "{state}", "1 if the external issuer's intermediate CA has less than a fifth of its lifetime left.",
+            [], sink =>
+            {
+                if (read() is { } issuer)
+                {
+                    sink.Observe(issuer.IsOverdue ? 1 : 0);
+                }
+            }),
     ];
 
     /// <summary>Seconds until the active root expires; nothing is exposed while there is no root.</summary>
@@ -56,15 +69,6 @@ public sealed class CaMetrics
             if (left() is { } time)
             {
                 sink.Observe(time.TotalSeconds);
-            }
-        });
-
-    private IDisposable ObserveFlag(string name, string help, Func<bool?> read) => _registry.ObservableGauge(
-        name, "{state}", help, [], sink =>
-        {
-            if (read() is { } isSet)
-            {
-                sink.Observe(isSet ? 1 : 0);
             }
         });
 }

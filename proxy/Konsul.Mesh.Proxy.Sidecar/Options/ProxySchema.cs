@@ -158,7 +158,8 @@ internal static class ProxySchema
         .Verb(WaitOptions.Verb, "Wait until a running proxy is ready",
             OptionSpec.Listen("health-addr", "The proxy's --health-addr", "127.0.0.1:20200"),
             OptionSpec.Duration("timeout", "Maximum time to wait", "2m"))
-        .RequireValue("ca-cert", "issuer-root", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", "admin-allow-write-from");
+        .RequireValue(
+            "ca-cert", "issuer-root", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", "admin-allow-write-from");
 
     public const string DefaultOutbound = "127.0.0.1:15001";
 

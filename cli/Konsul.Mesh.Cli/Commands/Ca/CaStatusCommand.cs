@@ -36,7 +36,9 @@ internal static class CaStatusCommand
         var isIntermediate = status.IsTrue("ActiveIsIntermediate");
         if (status.Member("Issuer") is not { } issuer)
         {
-            return isIntermediate ? $"imported intermediate; import its successor before {rotatesAt}" : $"automatic rotation at {rotatesAt}";
+            return isIntermediate
+                ? $"imported intermediate; import its successor before {rotatesAt}"
+                : $"automatic rotation at {rotatesAt}";
         }
 
         var source = issuer.Text("Description");

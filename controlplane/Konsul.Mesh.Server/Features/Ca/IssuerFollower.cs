@@ -106,6 +106,7 @@ internal sealed class IssuerFollower(
             return;
         _hasWarnedOfSecondary = true;
         log.LogWarning(
-            "The CA issuer is not used unless this datacenter becomes the primary: {Primary} signs this datacenter's root", primary.Primary);
+            "The CA issuer is not used unless this datacenter becomes the primary: {Primary} signs this datacenter's root",
+            primary.Primary);
     }
 }

@@ -90,7 +90,10 @@ internal sealed class VaultProviderConfig
 
         // operator:write grants no access to the servers' files, which this would send to an address of the caller's choice.
         if (settings.ReadsCredentialFiles())
-            throw ApiException.BadRequest("Credentials in files, such as a service account's token, can only be set in the servers' options");
+        {
+            throw ApiException.BadRequest(
+                "Credentials in files, such as a service account's token, can only be set in the servers' options");
+        }
     }
 
     private static (string, string, string, bool) Connection(VaultSettings settings) =>

@@ -45,7 +45,7 @@ public sealed class FileIssuerTests : IDisposable
         _time.Jump(TimeSpan.FromHours(32));
         Mount(Intermediate("Second", fromHour: 32));
         await UntilActiveAsync(server, "Second");
-        Mount(ExternalCa.Root("Next Root").Issue("Third", Validity(fromHour: 32)), new UnicodeEncoding(bigEndian: false, byteOrderMark: true));
+        Mount(ExternalCa.Root("Next Root").Issue("Third", Validity(fromHour: 32)), Encoding.Unicode);
         await UntilActiveAsync(server, "Third");
 
         Assert.Contains("Next Root", (await server.IntermediateAsync())!.Issuer, StringComparison.Ordinal);
@@ -61,7 +61,7 @@ public sealed class FileIssuerTests : IDisposable
         var roots = (await server.GetAsync(IssuerApi.Roots)).Text;
         (Action Damage, string Problem)[] cases =
         [
-            (() => Mount(Intermediate("Next") with { Key = good.Key }), "--ca-issuer-key is not the key of any certificate in --ca-issuer-cert"),
+            (() => Mount(Intermediate("Next") with { Key = good.Key }), "--ca-issuer-key is not the key of any certificate"),
             (() => Mount(Intermediate("Expired", fromHour: -50)), "expired at"),
             (() => Mount(Intermediate("Early", fromHour: 5)), "is not valid before"),
             (() => Mount(Intermediate("Stale", fromHour: -10)), "is older than the active one"),

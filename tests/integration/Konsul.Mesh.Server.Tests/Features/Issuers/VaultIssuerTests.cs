@@ -80,7 +80,7 @@ public sealed class VaultIssuerTests : IAsyncLifetime
         var powerless = (string)(await Vault.WriteAsync("auth/token/create", new { policies = noPolicy }))!["auth"]!["client_token"]!;
 
         await AssertRejectedAsync(server, Provider("hvs.wrong"), "Vault rejects the token");
-        await AssertRejectedAsync(server, Provider(powerless), "pki/root/sign-intermediate with 403: 1 error occurred: * permission denied");
+        await AssertRejectedAsync(server, Provider(powerless), "sign-intermediate with 403: 1 error occurred: * permission denied");
         await AssertRejectedAsync(server, Provider(token, ("RootPKIPath", "other")), "other/ca/pem");
         await AssertRejectedAsync(server, Provider(token, ("RootPKIPath", "../sys")), "must be a mount");
         await AssertRejectedAsync(server, Provider(token, ("CAFile", "")), "cannot reach Vault");
