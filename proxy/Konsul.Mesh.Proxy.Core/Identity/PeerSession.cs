@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.Identity;
 
@@ -9,7 +8,9 @@ internal sealed class PeerSession(PeerCertificateValidator handshake, UInt128? c
 {
     private readonly Lock _lock = new();
     private readonly (string Name, string Sni) _peering = (handshake.Bundle.Peer, handshake.Sni);
-    private X509Certificate2 _leaf = handshake.Leaf!;
+
+    /// <summary>DER, because the TLS stream disposes its certificate when it closes, which can be in the middle of a sweep.</summary>
+    private ReadOnlyMemory<byte> _leaf = handshake.Leaf!.RawDataMemory;
     private X509Certificate2Collection? _intermediates = handshake.Intermediates;
     private DateTimeOffset _expiry = handshake.Leaf!.NotAfter.ToUniversalTime();
     private DateTimeOffset _start = handshake.Leaf!.NotBefore.ToUniversalTime();
@@ -45,7 +46,7 @@ internal sealed class PeerSession(PeerCertificateValidator handshake, UInt128? c
     {
         lock (_lock)
         {
-            (_leaf, _intermediates, _expiry) = (renewal.Leaf, renewal.Intermediates, renewal.Leaf.NotAfter.ToUniversalTime());
+            (_leaf, _intermediates, _expiry) = (renewal.Leaf.RawDataMemory, renewal.Intermediates, renewal.Leaf.NotAfter.ToUniversalTime());
             (_start, _verifiedAgainst, _isTrusted) = (renewal.Leaf.NotBefore.ToUniversalTime(), bundle, true);
         }
     }
@@ -61,14 +62,7 @@ internal sealed class PeerSession(PeerCertificateValidator handshake, UInt128? c
 
     private bool Verify(TrustBundle bundle, DateTimeOffset now)
     {
-        try
-        {
-            return SvidVerifier.For(bundle).Verify(_leaf, _intermediates, now, SvidUsage.Client, Peer).Accepted;
-        }
-        catch (CryptographicException)
-        {
-            // The connection is being closed, and its certificate disposed.
-            return false;
-        }
+        using var leaf = X509CertificateLoader.LoadCertificate(_leaf.Span);
+        return SvidVerifier.For(bundle).Verify(leaf, _intermediates, now, SvidUsage.Client, Peer).Accepted;
     }
 }

@@ -21,7 +21,9 @@ public sealed class PeerSessionChainTests
         Assert.True(validator.Validate(this, leaf, chain, SslPolicyErrors.None), validator.FailureReason);
         var (session, now) = (new PeerSession(validator, null), TimeProvider.System.GetUtcNow());
 
+        // SslStream disposes both, the leaf possibly while a sweep is verifying it.
         intermediate.Dispose();
+        leaf.Dispose();
 
         Assert.True(session.IsValid(ca.Bundle with { Roots = [.. other.Bundle.Roots, .. ca.Bundle.Roots] }, now));
         Assert.False(session.IsValid(other.Bundle, now));
