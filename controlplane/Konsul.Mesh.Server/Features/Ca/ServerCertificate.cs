@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Ca;
@@ -18,6 +19,9 @@ internal sealed class ServerCertificate : IDisposable
     private readonly LeafIssuer _issuer;
     private readonly TimeProvider _time;
     private readonly ServerLeaf _leaf;
+
+    /// <summary>The intermediates that came with each open connection's certificate, to verify it again under a new bundle.</summary>
+    private readonly ConditionalWeakTable<X509Certificate2, X509Certificate2Collection> _presented = [];
 
     public ServerCertificate(
         LeafIssuer issuer, IEnumerable<string> subjectNames, IRandom random, TimeProvider time, ILogger<ServerCertificate> log)
@@ -65,13 +69,25 @@ internal sealed class ServerCertificate : IDisposable
     /// An expired or future-dated leaf passes the handshake, or its holder could never renew it. It proves nothing: authorization calls
     /// <see cref="Verify"/> again for every request.
     /// </summary>
-    private bool MayConnect(X509Certificate2? certificate, X509Chain? chain) =>
-        Verify(certificate, chain) is { Accepted: true } or { Error: SvidError.NotYetValid }
-        || certificate?.NotAfter.ToUniversalTime() <= _time.GetUtcNow().UtcDateTime;
+    private bool MayConnect(X509Certificate2? certificate, X509Chain? chain)
+    {
+        var result = Verify(certificate, chain);
+
+        // Only another datacenter's CA is missing from the bundle. SslStream disposes its chain after this call, hence the copies.
+        if (result is { Accepted: true, BoundTo: { } datacenter } && datacenter != _issuer.Datacenter && chain is not null)
+            _presented.AddOrUpdate(certificate!, [.. chain.ChainPolicy.ExtraStore.Select(other => new X509Certificate2(other))]);
+        return result is { Accepted: true } or { Error: SvidError.NotYetValid }
+            || certificate?.NotAfter.ToUniversalTime() <= _time.GetUtcNow().UtcDateTime;
+    }
 
     /// <summary>Verifies a client certificate at the current time, because a connection may outlive its certificate.</summary>
-    public SvidResult Verify(X509Certificate2? certificate, X509Chain? chain = null) => SvidVerifier.For(_issuer.Bundle)
-        .Verify(certificate, chain?.ChainPolicy.ExtraStore, _time.GetUtcNow(), SvidUsage.Client);
+    public SvidResult Verify(X509Certificate2? certificate, X509Chain? chain = null)
+    {
+        var intermediates = chain?.ChainPolicy.ExtraStore;
+        if (intermediates is null && certificate is not null)
+            _presented.TryGetValue(certificate, out intermediates);
+        return SvidVerifier.For(_issuer.Bundle).Verify(certificate, intermediates, _time.GetUtcNow(), SvidUsage.Client);
+    }
 
     /// <summary>TLS options for connecting to a server in another datacenter.</summary>
     /// <param name="shown">See <see cref="Current"/>.</param>

@@ -1,0 +1,25 @@
+using System.Net;
+using Konsul.Mesh.Server.Tests.Functional;
+
+namespace Konsul.Mesh.Server.Tests.Features.Ca;
+
+public sealed class SecondaryDuringRotationTests
+{
+    private const string Forwarded = "/v1/catalog/services?dc=dc1";
+
+    [Fact]
+    public async Task OpenConnection_AfterThePrimaryPublishesARoot_IsStillAServers()
+    {
+        await using var primary = await TestServer.StartAsync();
+        await using var secondary = await TestServer.StartAsync(change: s => TwoDatacenters.SecondaryOf(primary, s));
+        await secondary.UntilAsync(Forwarded, reply => reply.Status == HttpStatusCode.OK);
+
+        await primary.MustPutAsync("/v1/connect/ca/rotation");
+
+        await secondary.UntilAsync("/v1/connect/ca/roots", reply => reply.Json.GetProperty("Roots").GetArrayLength() == 3);
+        var metrics = (await primary.GetAsync("/metrics")).Text.Split('\n');
+        var requests = metrics.Where(line => line.StartsWith("konsul_http_requests_total", StringComparison.Ordinal)).ToList();
+        Assert.Contains(requests, line => line.Contains("/v1/internal/", StringComparison.Ordinal));
+        Assert.DoesNotContain(requests, line => line.Contains("status=\"403\"", StringComparison.Ordinal));
+    }
+}
