@@ -2,6 +2,7 @@ using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Ca;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Diagnosis;
 using Konsul.Mesh.Contracts.Routes;
@@ -17,6 +18,7 @@ using Konsul.Mesh.Server.Features.Diagnostics.Explain;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Traffic;
+using Konsul.Mesh.State.Authority;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
 
@@ -47,7 +49,7 @@ internal sealed class DiagnosticsEndpoints(
         var isOperator = context.Access.Allows(AclResource.Operator, AclAccess.Read, "");
         var servers = isOperator && hasLeader ? await health(context.Aborted) : null;
         var readsAny = context.Sees.WholeCatalog || facts.View.Catalog.ServiceNames.Any(s => s != Names.ServerService && Includes(s));
-        var leafTtl = ca.With(facts.View.Ca?.Config).LeafTtl;
+        var leafTtl = LeafLifetime(facts.View.Ca);
         var platforms = new PlatformChecks(StoredPlatformReport.All(facts.View), facts.Now, IncludesNamespace);
         CheckResult[] results =
         [
@@ -89,6 +91,17 @@ internal sealed class DiagnosticsEndpoints(
         List<Finding> Operator(Func<IEnumerable<Finding>> check) => Run(isOperator, "This token lacks operator:read.", check);
 
         List<Finding> Catalog(Func<IEnumerable<Finding>> check) => Run(readsAny, "This token may read no service.", check);
+    }
+
+    /// <summary>No leaf outlasts the active root.</summary>
+    private TimeSpan LeafLifetime(CaTable? authority)
+    {
+        var configured = ca.With(authority?.Config).LeafTtl;
+        if (authority is null)
+            return configured;
+        var root = RootDescription.FromDer(authority.Active.Certificate.Span);
+        var rootLifetime = root.NotAfter - root.NotBefore;
+        return rootLifetime < configured ? rootLifetime : configured;
     }
 
     /// <summary>A check that no controller has run is left out: as a skipped one it would fail --strict on every mesh of VMs.</summary>
