@@ -22,7 +22,11 @@ public sealed record RotationPolicy
     public DateTimeOffset TrustUntil(RotationRoot old, DateTimeOffset now)
     {
         var lapsed = now + LeafLifetime + Skew;
-        return lapsed < old.NotAfter + Skew ? lapsed : old.NotAfter + Skew;
+
+        // With the full skew, intermediates that last only minutes would fill the trust bundle after they have expired.
+        var tenth = (old.NotAfter - old.NotBefore) / 10;
+        var expired = old.NotAfter + (old.IsIntermediate && tenth < Skew ? tenth : Skew);
+        return lapsed < expired ? lapsed : expired;
     }
 
     /// <summary>

@@ -154,8 +154,9 @@ internal sealed class CaEndpoints(
             ? RotationRequest.Shape.Decode(given.Span)
             : new RotationRequest();
         await state.BarrierAsync(context.Aborted);
+        var hasExpired = time.GetUtcNow() >= RootDescription.FromDer(Ca.Active.Certificate.Span).NotAfter;
         var id = body.Generate
-            ? await changes.GenerateAsync(Settings, body.ForceWithoutCrossSigning, context.Aborted)
+            ? await changes.GenerateAsync(Settings, body.ForceWithoutCrossSigning || hasExpired, context.Aborted)
             : await changes.RotateAsync(Settings, "an operator asked for it", body.ForceWithoutCrossSigning, context.Aborted);
         await RespondAsync(context, id);
     }

@@ -74,6 +74,11 @@ internal sealed class IssuerFollower(
 
             return healthy;
         }
+        catch (ApiException) when (state.View.Ca?.Rotation is not null)
+        {
+            // An operator has started a rotation meanwhile.
+            return recorded ?? healthy;
+        }
         catch (Exception e) when (e is IssuerException or ApiException { Status: 409 })
         {
             return healthy with { Problem = e.Message.TrimEnd('.') };

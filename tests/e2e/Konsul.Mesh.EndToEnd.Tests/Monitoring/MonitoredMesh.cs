@@ -20,6 +20,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
     private readonly (int Ingress, int Api, int Db, int Agent) _ports =
         (FreePorts.Next(), FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
     private readonly HttpClient _client = new();
+    private readonly TemporaryFolder _issuer = new();
     private MeshHarness? _mesh;
     private int _round;
 
@@ -33,7 +34,10 @@ public sealed class MonitoredMesh : IAsyncLifetime
     {
         if (!CanRun)
             return;
-        var one = _mesh = await MeshHarness.StartAsync();
+        var intermediate = ExternalCa.Root().Issue("Mesh");
+        var issuerFile = _issuer.File("issuer.pem");
+        await File.WriteAllTextAsync(issuerFile, intermediate.ChainPem + intermediate.KeyPem);
+        var one = _mesh = await MeshHarness.StartAsync("--ca-issuer-cert", issuerFile, "--ca-issuer-key", issuerFile);
         await PeerAsync(one, one.Keep(await MeshHarness.StartAsync()));
         var two = one.Keep(await MeshHarness.StartAsync(
             "--datacenter", "dc2", "--primary-datacenter", "dc1", "--retry-join-wan", one.Server.GrpcAddress));
@@ -77,6 +81,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
 
     public ValueTask DisposeAsync()
     {
+        _issuer.Dispose();
         _client.Dispose();
         return _mesh?.DisposeAsync() ?? default;
     }

@@ -54,6 +54,14 @@ public sealed class IssuerTests : CaFixture
         Assert.Equal(RotationAction.Wait, RotationPlanner.Next(status with { HasIssuer = true }, new RotationPolicy()).Action);
     }
 
+    [Fact]
+    public void TrustUntil_IntermediateOfSeconds_IsNotKeptForMinutes()
+    {
+        var old = new RotationRoot("a", _now.AddSeconds(-50), _now.AddSeconds(50)) { IsIntermediate = true };
+
+        Assert.Equal(_now.AddSeconds(60), new RotationPolicy().TrustUntil(old, _now));
+    }
+
     [Theory]
     [InlineData(0, 48)]
     [InlineData(40, 48)]

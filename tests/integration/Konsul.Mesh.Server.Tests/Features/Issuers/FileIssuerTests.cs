@@ -121,6 +121,8 @@ public sealed class FileIssuerTests : IDisposable
         Assert.Equal("idle", (await server.GetAsync(IssuerApi.Rotation)).Json.GetProperty("Stage").GetString());
         Assert.Equal(HttpStatusCode.Conflict, (await server.PutAsync(IssuerApi.Rotation)).Status);
 
+        // By now the intermediate has expired, and cannot cross-sign.
+        _time.Jump(TimeSpan.FromHours(20));
         await server.MustPutAsync(IssuerApi.Rotation, """{"Generate": true}""");
         await UntilActiveAsync(server, AuthorityName.Root);
         Assert.Null(await server.ProblemAsync());
