@@ -134,7 +134,8 @@ public sealed class RotationTests
     }
 
     [Theory]
-    [InlineData("""{"Provider":"vault"}""", "Provider must be")]
+    [InlineData("""{"Provider":"aws-pca"}""", "Provider must be")]
+    [InlineData("""{"Provider":"vault"}""", "the address must be a URL")]
     [InlineData("""{"Config":{"LeafCertTTL":"1m"}}""", "LeafCertTTL must be at least")]
     [InlineData("""{"Config":{"RootCertTTL":"100h"}}""", "RootCertTTL must be at least")]
     [InlineData("""{"Config":{"PrivateKeyType":"rsa","PrivateKeyBits":1024}}""", "PrivateKeyType")]
