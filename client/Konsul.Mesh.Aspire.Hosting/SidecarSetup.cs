@@ -25,7 +25,7 @@ internal static class SidecarSetup
         var probes = LocalPorts.Add(sidecar.Resource, "probes");
         var appEndpoint = member.MeshEndpoints.SingleOrDefault();
 
-        // A sidecar needs a port to watch. For an app that only calls others, its own will do: nobody is allowed to call it.
+        // The sidecar requires an app port to check. An app without an endpoint has no callers, so the sidecar's probe port stands in.
         var appPort = appEndpoint is null ? probes.Property(EndpointProperty.Port) : AppPort(member.Resource, appEndpoint);
         sidecar.WithArgs(
             "sidecar",
