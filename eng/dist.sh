@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make dist: publishes konsul-server, konsul-proxy, konsul-controller and konsulctl to dist/bin, each as one self-contained file.
+# make dist: publishes konsul-server, konsul-proxy, konsul-controller, konsul-cni and konsulctl to dist/bin, each as one file.
 # Their libraries' licenses go to dist/notices. Does nothing if the sources, the commit and the SDK are unchanged.
 #   ARCH=amd64|arm64   the target (default: this machine's). For the other one, Native AOT needs clang and Debian's cross compiler
 #   AOT                see eng/restore.sh
@@ -36,7 +36,7 @@ fingerprint() {
     echo "$rid $linker ${AOT:-} $(dotnet --version) $(command -v npm || true) ${SourceRevisionId:-}"
     [ ! -e .git ] || git rev-parse HEAD 2>/dev/null || true
     sources ! -name '*.md' -exec cksum {} + | sort
-    cksum dist/bin/{konsul-server,konsul-proxy,konsul-controller,konsulctl} 2>/dev/null || true
+    cksum dist/bin/{konsul-server,konsul-proxy,konsul-controller,konsul-cni,konsulctl} 2>/dev/null || true
   } | cksum
 }
 
@@ -62,7 +62,7 @@ eng/dotnet.sh publish eng/programs.slnf -c Release --no-restore "${properties[@]
 # Renamed into place, so that running programs are not disturbed.
 mkdir -p $work/bin dist
 builds=()
-for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl Kubernetes=konsul-controller; do
+for pair in Server=konsul-server Proxy=konsul-proxy Cli=konsulctl Kubernetes=konsul-controller Cni=konsul-cni; do
   mv "artifacts/publish/Konsul.Mesh.${pair%=*}/release_$rid/${pair#*=}" $work/bin/
   builds+=("artifacts/bin/Konsul.Mesh.${pair%=*}/release_$rid/${pair#*=}.deps.json")
 done

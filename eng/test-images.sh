@@ -56,6 +56,7 @@ $arch 1654:1654 /opt/konsul/konsul-server 7000/tcp 8500/tcp 8501/tcp 8503/tcp 86
 $arch 1654:1654 /opt/konsul/konsul-proxy 15001/tcp 21000/tcp 8443/tcp 9090/tcp
 $arch 1654:1654 /opt/konsul/konsulctl
 $arch  /usr/sbin/nft
+$arch  /opt/konsul/konsul-controller cni
 END
 }
 
@@ -85,6 +86,8 @@ contents() {
   test -x "$work/konsul-server/opt/konsul/konsul-controller" -a -x "$work/konsul-server/opt/konsul/konsulctl"
   # Only Native AOT writes this section.
   contains __managedcode "$(readelf -SW "$work/konsul-proxy/opt/konsul/konsul-proxy")"
+  # The plugin runs on the node itself, so it may need no library.
+  diff /dev/null <(readelf -dl "$work/konsul-cni/opt/konsul/konsul-cni" | grep -E 'NEEDED|INTERP')
   grep -q '^Yarp.ReverseProxy ' "$work/konsul-proxy/usr/share/doc/konsul-proxy/THIRD-PARTY-NOTICES.txt"
 }
 

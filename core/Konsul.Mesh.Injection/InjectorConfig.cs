@@ -51,6 +51,9 @@ public sealed record InjectorConfig
     /// <summary>The default of <see cref="Annotations.TransparentProxy"/>.</summary>
     public bool TransparentProxy { get; init; } = true;
 
+    /// <summary>Whether the nodes' CNI plugin captures traffic, in place of an init container.</summary>
+    public bool Cni { get; init; }
+
     /// <summary>The default of <see cref="Annotations.PreStopSeconds"/>.</summary>
     public int PreStopSeconds { get; init; } = 5;
 
@@ -103,6 +106,8 @@ public sealed record InjectorConfig
             throw new InjectionException($"preStopSeconds must be between 0 and {MaxPreStopSeconds}");
         if (Redis.Address.Contains('@') || Env.Keys.Any(name => name.EndsWith("_PASSWORD", StringComparison.Ordinal)))
             throw new InjectionException("a password in redis.address or env would be in every pod spec; use redis.passwordSecret");
+        if (Env.ContainsKey(CniRequest.Variable))
+            throw new InjectionException($"env: {CniRequest.Variable} is reserved for the injector");
         if (Redis.UserSecret.Length > 0 && (Redis.PasswordSecret.Length == 0 || Redis.PasswordSecret == Redis.UserSecret))
             throw new InjectionException("redis.userSecret requires redis.passwordSecret, and must differ from it");
         if (Tracing.Endpoint.Length > 0 && !(Uri.TryCreate(Tracing.Endpoint, UriKind.Absolute, out var collector)

@@ -30,7 +30,7 @@ internal static class PodCopy
         if (workload.HasXds)
             annotations[Annotations.Proxyless] ??= "true";
         else
-            annotations[Annotations.TransparentProxy] ??= PodSpec.HasContainer(pod, SidecarDefaults.InitContainerName) ? "true" : "false";
+            annotations[Annotations.TransparentProxy] ??= PodSpec.HasCapture(pod) ? "true" : "false";
     }
 
     private static bool HadSidecar(JsonObject pod) =>

@@ -48,6 +48,13 @@ public static class PodInjector
             AddMetadata(pod, settings, config);
         }
 
+        if (CniSidecar.IsIn(pod))
+        {
+            CniSidecar.MoveToFront(pod);
+            if (!config.Cni)
+                warnings.Add("the pod was injected for the CNI plugin, which is off, so it will not start; run konsulctl inject again");
+        }
+
         settings.Workload.Mount(pod, warnings);
         if (settings.Redirect is { } rules)
             ProbeRewriter.Apply(pod, PodSpec.Sidecar(pod)!, rules.OpenInboundPorts);
@@ -87,7 +94,7 @@ public static class PodInjector
         Check(Annotations.ServiceName, arguments.Contains(SidecarContainers.ServiceArgument(settings)));
         Check(Annotations.Proxyless, workload.HasXds == settings.IsProxyless);
         Check(Annotations.SpiffeSocket, workload.HasSpiffeSocket == settings.Workload.HasSpiffeSocket);
-        Check(Annotations.TransparentProxy, PodSpec.HasContainer(pod, SidecarDefaults.InitContainerName) == settings.Redirect is not null);
+        Check(Annotations.TransparentProxy, PodSpec.HasCapture(pod) == settings.Redirect is not null);
         Check(
             $"{Annotations.Secrets} or one of its settings",
             secrets.SequenceEqual(settings.Secrets?.Arguments ?? []) && settings.Secrets?.IsMountedIn(pod) != false);
@@ -118,9 +125,16 @@ public static class PodInjector
 
         // First, so that the app's own init containers can use the network.
         var initContainers = spec.EnsureArray("initContainers");
-        initContainers.Insert(0, SidecarContainers.Proxy(settings, resources, config));
+        var sidecar = SidecarContainers.Proxy(settings, resources, config);
+        initContainers.Insert(0, sidecar);
         if (settings.Redirect is { } rules)
-            initContainers.Insert(0, SidecarContainers.Init(rules, resources, config));
+        {
+            if (config.Cni)
+                CniSidecar.Configure(pod, sidecar, rules);
+            else
+                initContainers.Insert(0, SidecarContainers.Init(rules, resources, config));
+        }
+
         foreach (JsonNode volume in SidecarContainers.Volumes(config))
             spec.EnsureArray("volumes").Add(volume);
         settings.Secrets?.Mount(pod);

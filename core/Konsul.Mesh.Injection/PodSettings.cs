@@ -111,11 +111,12 @@ internal sealed record PodSettings(
         const string Key = Annotations.TransparentProxy;
         if ((pod.Annotation(Key) ?? context.Namespace.Annotation(Key) ?? context.Namespace.Label(Key)) is { } text)
             return AnnotationValues.Switch(text) ?? throw AnnotationValues.Invalid(Key, text, "must be true or false");
-        if (!config.TransparentProxy
+        if (!config.TransparentProxy || config.Cni
             || context.Namespace.Label("pod-security.kubernetes.io/enforce") is not (var level and ("baseline" or "restricted")))
             return config.TransparentProxy;
         warnings.Add(
-            $"Pod Security \"{level}\" forbids NET_ADMIN, so traffic is not captured; declare upstreams in {Annotations.Upstreams}");
+            $"Pod Security \"{level}\" forbids NET_ADMIN, so traffic is not captured; declare upstreams in {Annotations.Upstreams}, "
+            + "or install the CNI plugin");
         return false;
     }
 

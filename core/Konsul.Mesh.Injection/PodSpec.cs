@@ -19,6 +19,9 @@ internal static class PodSpec
     public static JsonObject? Sidecar(JsonObject pod) =>
         pod.ObjectsAt("spec", "initContainers").FirstOrDefault(c => c.TextAt("name") == SidecarDefaults.ContainerName);
 
+    /// <summary>Whether the containers of an injected pod provide for capture, in either way.</summary>
+    public static bool HasCapture(JsonObject pod) => HasContainer(pod, SidecarDefaults.InitContainerName) || CniSidecar.IsIn(pod);
+
     public static IEnumerable<string> SidecarArguments(JsonObject pod) =>
         (Sidecar(pod).At("args") as JsonArray ?? []).Select(argument => argument.TextAt()).OfType<string>();
 

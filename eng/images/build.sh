@@ -70,7 +70,7 @@ write_archive() {
 pull=--pull
 [ "$bases" = registry ] || { make_bases; pull=--pull-never; }
 commit=${SourceRevisionId:-$([ ! -e .git ] || git rev-parse HEAD)}
-declare -A dockerfiles=([konsul-server]=controlplane [konsul-proxy]=proxy [konsulctl]=ctl [konsul-init]=init)
+declare -A dockerfiles=([konsul-server]=controlplane [konsul-proxy]=proxy [konsulctl]=ctl [konsul-init]=init [konsul-cni]=cni)
 mkdir -p "$images_folder" artifacts/images
 for arch in "${architectures[@]}"; do
   for name in "${image_names[@]}"; do

@@ -7,7 +7,7 @@
 version=$(sed -nE 's|.*<Version>(.*)</Version>.*|\1|p' Directory.Build.props)
 oci_arch() { sed 's/x86_64/amd64/; s/aarch64/arm64/' <<<"$1"; }
 host_arch=$(oci_arch "$(uname -m)")
-image_names=(konsul-server konsul-proxy konsulctl konsul-init)
+image_names=(konsul-server konsul-proxy konsulctl konsul-init konsul-cni)
 images_folder=${KONSUL_IMAGES:-$PWD/dist/images}
 
 # NAME ARCH

@@ -13,7 +13,7 @@ cluster() { eng/k8s/cluster.sh "$1" "$dir" "${@:2}"; }
 image_of() { grep -rhoE "image: \S*$1\S*" deploy/k8s/base deploy/k8s/samples | sort -u | cut -d ' ' -f 2; }
 chart_image() { helm template deploy/k8s/chart --set redis.enabled=true | grep -oE "[a-z/-]*$1:[0-9]+\.[-.0-9a-z]+" | sort -u; }
 
-for name in konsul-server konsul-proxy konsul-init; do
+for name in konsul-server konsul-proxy konsul-init konsul-cni; do
   archive=$(image_archive $name "$host_arch")
   [ -e "$archive" ] || { echo "$archive is missing; run make images" >&2; exit 66; }
   cluster load "$archive"

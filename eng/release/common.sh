@@ -23,6 +23,7 @@ write_tarball() {
   mkdir -p "$stage"/{bench,samples}
   cp -R "$1"/{bin,notices} deploy/{systemd,load-balancers} docs ./*.md NOTICE "$stage/"
   rm -r "$stage"/{bin,notices}/konsul-controller # ships in the server's image
+  rm -rf "$stage"/{bin,notices}/konsul-cni # ships in an image of its own
   cp -RL deploy/{grafana,prometheus} "$stage/"
   cp deploy/README.md "$stage/DEPLOYING.md"
   cp bench/README.md "$stage/bench/"

@@ -1,11 +1,13 @@
 using System.Runtime.Versioning;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Sidecar.Admin;
+using Konsul.Mesh.Proxy.Sidecar.Capture;
 using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Restart;
@@ -58,6 +60,7 @@ internal sealed class SidecarHost : IAsyncDisposable
         using var file = _context.WatchFile(_reload.Apply);
         using var token = ReloadOnChange(_options.TokenFile);
         using var roots = ReloadOnChange(_options.ServerRootsFile);
+        await VerifyCaptureAsync();
         await _hotRestart.StartAsync(_member.Stopping);
         using var secrets = CreateSecretDelivery();
 
@@ -88,6 +91,16 @@ internal sealed class SidecarHost : IAsyncDisposable
         await (_workloadApi?.DisposeAsync() ?? default);
         _hotRestart.Dispose();
         _member.Dispose();
+    }
+
+    private Task VerifyCaptureAsync()
+    {
+        if (_options.CaptureHolder is not { } holder)
+            return Task.CompletedTask;
+
+        Func<bool>? isHookRunning = holder == CaptureCheck.PostStart ? PostStartHook.IsRunning : null;
+        var gate = new CaptureGate(() => CaptureProbe.IsCapturedAsync(_context.Time), isHookRunning, _context.Time, _log);
+        return gate.WaitAsync(_context.Drain.Draining);
     }
 
     private async Task RunProxyAsync()

@@ -19,6 +19,8 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
 
     public required CiliumChecker Cilium { get; init; }
 
+    public required CniChecker Cni { get; init; }
+
     public required UserIdChecker UserIds { get; init; }
 
     public required RefusedPodChecker RefusedPods { get; init; }
@@ -54,7 +56,8 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
             // One failure is normal while the replicas start, so the report waits for the next probe.
             if (probeFailures != 1)
             {
-                PlatformFinding?[] findings = [webhooks, .. await Cilium.RunAsync(cancellationToken), UserIds.Run(), .. refusedPods()];
+                PlatformFinding?[] findings =
+                    [webhooks, .. await Cilium.RunAsync(cancellationToken), .. Cni.Run(), UserIds.Run(), .. refusedPods()];
                 await publisher.PublishAsync(findings.OfType<PlatformFinding>(), cancellationToken);
             }
 

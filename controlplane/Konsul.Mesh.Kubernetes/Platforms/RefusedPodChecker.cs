@@ -54,7 +54,7 @@ internal sealed class RefusedPodChecker(ResourceCache<V1Pod> pods, string releas
         {
             var allow = Says("Autopilot") ? "Run `gcloud container clusters update CLUSTER --workload-policies=allow-net-admin`"
                 : isByOpenShift ? "Let the pods' service account use a security context constraint that allows root and NET_ADMIN"
-                : "Exempt the namespace from the policy";
+                : "Install the CNI plugin with `cni.enabled=true`, exempt the namespace from the policy";
             yield return ("Its pods are refused, because konsul-init needs NET_ADMIN to capture traffic.", $"{allow}, or {WithoutCapture}");
         }
 

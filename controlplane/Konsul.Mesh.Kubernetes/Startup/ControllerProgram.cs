@@ -1,6 +1,4 @@
 using System.Net;
-using k8s;
-using k8s.Exceptions;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
@@ -21,14 +19,15 @@ internal static class ControllerProgram
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
-    public static Task<int> RunAsync(ProcessEnvironment environment) =>
-        ProgramRunner.RunAsync(ControllerOptions.Schema, environment, ControllerSettings.From, RunAsync);
+    public static Task<int> RunAsync(ProcessEnvironment environment) => environment.Arguments is [CniOptions.Verb, ..]
+        ? CniProgram.RunAsync(environment with { Arguments = [.. environment.Arguments.Skip(1)] })
+        : ProgramRunner.RunAsync(ControllerOptions.Schema, environment, ControllerSettings.From, RunAsync);
 
     private static async Task<int> RunAsync(ProgramContext context, ControllerSettings settings)
     {
         var (time, loggers, stopping) = (context.Time, context.Logging.Factory, context.Drain.Draining);
         using var signals = context.WatchSignals(DrainTimeout);
-        using var kubernetes = ClientFactory.Create(KubernetesConfig(settings), time, loggers.CreateLogger(typeof(ClientFactory)));
+        using var kubernetes = KubernetesConnection.Open(context, settings.Kubeconfig);
         using var server = ServerClient.Create(settings, time);
         using var injectorConfig = new InjectorConfigSource(
             settings.InjectorConfigFile, settings.Namespace, time, loggers.CreateLogger<InjectorConfigSource>());
@@ -79,23 +78,5 @@ internal static class ControllerProgram
                 .RunAsync(leadership.RunAsync, stopping));
         await informers;
         return ExitCode.Ok;
-    }
-
-    private static KubernetesClientConfiguration KubernetesConfig(ControllerSettings settings)
-    {
-        try
-        {
-            var config = settings.Kubeconfig is { } file
-                ? KubernetesClientConfiguration.BuildConfigFromConfigFile(file)
-                : KubernetesClientConfiguration.InClusterConfig();
-            config.UserAgent = $"konsul-controller/{ControllerOptions.Schema.Version}";
-            return config;
-        }
-        catch (KubeConfigException e)
-        {
-            throw settings.Kubeconfig is null
-                ? new StartupException(ExitCode.Usage, "--kubeconfig is required outside a pod with a service account token", e)
-                : new StartupException(ExitCode.BadFile, $"--kubeconfig: {e.Message}", e);
-        }
     }
 }

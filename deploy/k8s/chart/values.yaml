@@ -25,7 +25,7 @@ logFormat: json
 platformUserIDs: false
 
 image:
-  # The images are REGISTRY/konsul-server, REGISTRY/konsul-proxy and REGISTRY/konsul-init.
+  # The images are REGISTRY/konsul-server, REGISTRY/konsul-proxy, REGISTRY/konsul-init and REGISTRY/konsul-cni.
   registry: konsul-mesh
   # Default: the chart's appVersion.
   tag: ""
@@ -170,7 +170,7 @@ injector:
   enabled: true
   # While no controller responds, Fail refuses pods that ask for a sidecar; Ignore starts them without one.
   failurePolicy: Fail
-  # Capture traffic with nftables. Pod Security "restricted" namespaces need false, or the pod annotation.
+  # Capture traffic with nftables. Under Pod Security "baseline" and "restricted" that takes cni.enabled.
   transparentProxy: true
   # Further variables for konsul-proxy, such as `KONSUL_MAX_CONNECTIONS: "1000"`.
   env: {}
@@ -178,6 +178,23 @@ injector:
   resources:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 64Mi}
+
+# A CNI plugin on every node captures the traffic of meshed pods, which then need no privileges; see docs/guides/kubernetes-cni.md.
+cni:
+  enabled: false
+  # An existing namespace for the DaemonSet, which needs Pod Security "privileged". Default: the release's.
+  namespace: ""
+  # Where the nodes keep their CNI plugins and their network configuration.
+  binDir: /opt/cni/bin
+  confDir: /etc/cni/net.d
+  resources:
+    requests: {cpu: 20m, memory: 96Mi}
+    limits: {memory: 192Mi}
+  # Meshed pods do not start on a node that these leave out.
+  nodeSelector: {kubernetes.io/os: linux}
+  tolerations: [{operator: Exists}]
+  affinity: {}
+  priorityClassName: system-node-critical
 
 gatewayAPI:
   # Install a GatewayClass, and let the controller read Secrets and create Deployments in every namespace.

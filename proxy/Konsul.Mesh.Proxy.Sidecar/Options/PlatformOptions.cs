@@ -1,4 +1,5 @@
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Options;
@@ -13,6 +14,14 @@ internal static class PlatformOptions
             throw SidecarOptions.Usage($"option --{name} is not supported on {Platform.Name}");
         }
     }
+
+    /// <summary>Reads --verify-capture, which only the sidecar command has; null if it is off.</summary>
+    public static string? CaptureHolder(OptionValues values) => values.Text(CaptureCheck.Option) switch
+    {
+        "off" => null,
+        _ when !Platform.IsLinux => throw SidecarOptions.Usage($"option --{CaptureCheck.Option} is not supported on {Platform.Name}"),
+        var holder => holder,
+    };
 
     private static string? FindLinuxOption(OptionValues values)
     {

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 
@@ -111,6 +112,10 @@ internal static class ProxySchema
                     ? $"must be a host name or an IP address, not \"{text}\""
                     : null,
             },
+            OptionSpec.Choice(
+                CaptureCheck.Option,
+                "Start only once the CNI plugin captures the pod's traffic; names what holds back the app until then",
+                "off", "off", CaptureCheck.PostStart, CaptureCheck.StartupProbe),
             TrustedHops("Number of trailing X-Forwarded-For entries to trust in the app's requests"),
             ForwardClientCertificate,
             .. SecretOptions.Options,

@@ -5,6 +5,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core.Configuration;
 
@@ -70,6 +71,9 @@ internal sealed record SidecarOptions
     public HostPort? HealthAddress { get; private init; }
 
     public ImmutableDictionary<string, ProbeOptions> AppProbes { get; private init; } = [];
+
+    /// <summary>What holds back the app until the capture is verified, as in <see cref="CaptureCheck"/>; null to verify nothing.</summary>
+    public string? CaptureHolder { get; private init; }
 
     /// <summary>From --ca-cert; null: trust on first use.</summary>
     public TrustBundle? ServerRoots { get; private init; }
@@ -194,6 +198,7 @@ internal sealed record SidecarOptions
         {
             ServerSocket = ReadServerSocket(values),
             AppProbes = ProbeOptions.Read(values),
+            CaptureHolder = PlatformOptions.CaptureHolder(values),
             InboundAddress = values.HostPortOrNull("inbound-addr"),
             OutboundAddress = values.HostPort("outbound-addr"),
             OutboundRequired = values.IsSet("outbound-addr"),

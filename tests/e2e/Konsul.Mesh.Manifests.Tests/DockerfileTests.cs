@@ -31,6 +31,7 @@ public sealed partial class DockerfileTests
     [Theory]
     [MemberData(nameof(Files))]
     [InlineData("Dockerfile.init")]
+    [InlineData("Dockerfile.cni")]
     public void Image_StartsEmpty_AndTakesItsLibrariesFromTheRootStageAlone(string file)
     {
         var final = Read(file).Final;
@@ -45,6 +46,7 @@ public sealed partial class DockerfileTests
     /// <summary>Otherwise each image would compile the programs again, and two images could ship different builds of one.</summary>
     [Theory]
     [MemberData(nameof(Files))]
+    [InlineData("Dockerfile.cni")]
     public void BuildStages_AreTheSameInEveryDockerfile(string file) =>
         Assert.Equal(Read("Dockerfile.proxy").Stages.Take(2).SelectMany(s => s), Read(file).Stages.Take(2).SelectMany(s => s));
 
@@ -52,6 +54,7 @@ public sealed partial class DockerfileTests
     [InlineData("controlplane/Konsul.Mesh.Server")]
     [InlineData("controlplane/Konsul.Mesh.Kubernetes")]
     [InlineData("proxy/Konsul.Mesh.Proxy")]
+    [InlineData("agent/Konsul.Mesh.Cni")]
     [InlineData("cli/Konsul.Mesh.Cli")]
     public void BuildContext_LetsInWhatTheProjectNeeds_AndNoKeys(string project)
     {

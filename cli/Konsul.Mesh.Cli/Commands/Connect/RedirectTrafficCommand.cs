@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
+using System.Net;
 using System.Text;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
@@ -138,7 +139,7 @@ internal static class RedirectTrafficCommand
             ? port
             : throw new CliException(CliExit.Usage, $"{option.Name} must be between 1 and {ushort.MaxValue}, got {port}");
 
-    private static string Network(string text) =>
+    private static IPNetwork Network(string text) =>
         RedirectRules.ParseNetwork(text) ?? throw new CliException(
             CliExit.Usage, $"{OpenNetworks.Name} must be an IP address or a CIDR block such as 10.0.0.0/8, got \"{text}\"");
 

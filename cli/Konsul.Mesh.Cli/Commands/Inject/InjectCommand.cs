@@ -37,13 +37,18 @@ internal static class InjectCommand
 
     private static readonly Option<bool> ExplicitUpstreams = new("--explicit-upstreams")
     {
-        Description = "Do not capture traffic by default; needed under Pod Security baseline and restricted",
+        Description = "Do not capture traffic by default; for Pod Security baseline and restricted without the CNI plugin",
+    };
+
+    private static readonly Option<bool> Cni = new("--cni")
+    {
+        Description = "Leave the capture to the CNI plugin, and add no init container",
     };
 
     public static Command Create(CliEnvironment environment) =>
         new Command("inject", "Add the sidecar to the workloads in Kubernetes manifests and print the result")
         {
-            Paths, ConfigFile, ProxyImage, InitImage, PullPolicy, PullSecrets, Server, AuthMethod, LogLevel, ExplicitUpstreams,
+            Paths, ConfigFile, ProxyImage, InitImage, PullPolicy, PullSecrets, Server, AuthMethod, LogLevel, ExplicitUpstreams, Cni,
         }.Runs(environment, RunAsync);
 
     private static Task<CommandResult> RunAsync(Invocation run)
@@ -86,6 +91,7 @@ internal static class InjectCommand
                 AuthMethod = run.Value(AuthMethod) ?? config.AuthMethod,
                 LogLevel = run.Value(LogLevel) ?? config.LogLevel,
                 TransparentProxy = config.TransparentProxy && !run.Value(ExplicitUpstreams),
+                Cni = config.Cni || run.Value(Cni),
             }).Validate();
         }
         catch (InjectionException e)

@@ -39,6 +39,10 @@
   {{- fail "gateways and Redis require controller.enabled: the controller hands the CA roots and credentials to the proxies" }}
 {{- else if and $v.agent.enabled (not (and $v.acl.enabled $v.controller.enabled)) }}
   {{- fail "agent.enabled requires acl.enabled and controller.enabled: agents serve the HTTP API on every node's address" }}
+{{- else if and ($v.cni).enabled (not $v.controller.enabled) }}
+  {{- fail "cni.enabled requires controller.enabled: without it, no pod is meshed" }}
+{{- else if and ($v.cni).enabled (not (and $v.cni.binDir $v.cni.confDir)) }}
+  {{- fail "cni.enabled requires cni.binDir and cni.confDir; to get their defaults, use --reset-then-reuse-values instead of --reuse-values" }}
 {{- else if and $v.metrics.serviceMonitor.enabled (not $v.metrics.enabled) }}
   {{- fail "metrics.serviceMonitor.enabled requires metrics.enabled" }}
 {{- else if and $v.tracing.endpoint (not $v.controller.enabled) }}

@@ -9,6 +9,7 @@
   "resources" $v.injector.resources "logLevel" $v.logLevel "logFormat" $v.logFormat "transparentProxy" $v.injector.transparentProxy
   "prometheusAnnotations" $v.metrics.enabled "enabled" $v.injector.enabled "redis" $redis "env" $v.injector.env }}
 {{- with $v.clusterName }}{{ $_ := set $config "clusterName" . }}{{ end }}
+{{- if ($v.cni).enabled }}{{ $_ := set $config "cni" true }}{{ end }}
 {{- if $v.tracing.endpoint }}
 {{- /* --set makes a fraction a string. */}}
 {{- $_ := set $config "tracing" (set (deepCopy $v.tracing) "sampleRatio" (float64 $v.tracing.sampleRatio)) }}
