@@ -10,7 +10,7 @@ if (args is [DaemonClient.Ready or DaemonClient.Live, var socket])
 
 if (args.Length > 0 || Environment.GetEnvironmentVariable("CNI_COMMAND") is null)
 {
-    Console.Error.WriteLine("konsul-cni is a CNI plugin, which the container runtime runs. To probe its daemon: konsul-cni ready|live SOCKET");
+    Console.Error.WriteLine("konsul-cni is a CNI plugin, run by the container runtime. To probe its daemon: konsul-cni ready|live SOCKET");
     return 64;
 }
 

@@ -14,6 +14,7 @@ from measure import cpu_seconds, memory_mib, run, spread, wait_for
 WEB = ("kubectl", "-n", "shop", "exec", "web", "-c", "web", "--")
 HELM = ("konsul", "deploy/k8s/chart", "-n", "konsul-system", "--wait", "--timeout", "5m")
 APPS = ("kubectl", "-n", "shop", "apply", "-f", "eng/k8s/apps/shop.yaml")
+POD_KINDS = {"plain": "konsul.io/inject=false", "transparent": "konsul.io/inject=true", "explicit": "konsul.io/transparent-proxy=false"}
 STATUS = ("curl", "-s", "-m", "5", "-o", "/dev/null", "-w", "%{stderr}%{http_code}\n")
 
 
@@ -49,14 +50,25 @@ def start_pod(name: str, annotation: str) -> float:
     return datetime.fromisoformat(stamp).timestamp() - began
 
 
-def pod_start(rounds: int) -> None:
-    kinds = {"plain": "konsul.io/inject=false", "transparent": "konsul.io/inject=true", "explicit": "konsul.io/transparent-proxy=false"}
+def pod_start(rounds: int, kinds: dict[str, str]) -> None:
+    """kinds maps a name to an annotation. The first is the baseline."""
     times: dict[str, list[float]] = {kind: [] for kind in kinds}
     for number in range(rounds):
         for kind, annotation in kinds.items():
             times[kind].append(start_pod(f"{kind}-{number}", annotation))
+    baseline = statistics.median(next(iter(times.values())))
     for kind, seconds in times.items():
-        print(f"pod start, {kind}: {spread(seconds)}; added {statistics.median(seconds) - statistics.median(times['plain']):.2f} s")
+        print(f"pod start, {kind}: {spread(seconds)}; added {statistics.median(seconds) - baseline:.2f} s")
+
+
+def pod_start_with_cni(rounds: int) -> None:
+    """The daemon is installed with the plugin, so plain pods are measured again: they pass through it too."""
+    run("helm", "upgrade", *HELM, "--set", "cni.enabled=true,cni.binDir=/var/lib/cni/bin,cni.confDir=/var/lib/cni/net.d")
+    dry_run = ("kubectl", "-n", "shop", "run", "probe", "--image=none", "--dry-run=server", "-o", "json")
+    wait_for("injection for the plugin", lambda: "CNI_CAPTURE" in run(*dry_run))
+    pod_start(rounds, {"plain-cni": "konsul.io/inject=false", "transparent-cni": "konsul.io/inject=true"})
+    daemon = next(int(path.parent.name) for path in Path("/proc").glob("[0-9]*/cmdline") if "controller\0cni\0" in path.read_text())
+    print(f"CNI daemon: {memory_mib(daemon, 'RssAnon'):.0f} MiB private, {memory_mib(daemon, 'VmHWM'):.0f} MiB peak")
 
 
 def enforcement(rounds: int) -> None:
@@ -100,5 +112,6 @@ def resources() -> None:
 
 install()
 enforcement(int(sys.argv[1]))
-pod_start(int(sys.argv[1]))
+pod_start(int(sys.argv[1]), POD_KINDS)
 resources()
+pod_start_with_cni(int(sys.argv[1]))

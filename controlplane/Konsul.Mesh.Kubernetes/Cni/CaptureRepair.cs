@@ -12,7 +12,8 @@ namespace Konsul.Mesh.Kubernetes.Cni;
 /// rules were seen.
 /// </summary>
 /// <param name="pods">Those of this node.</param>
-internal sealed class CaptureRepair(ResourceCache<V1Pod> pods, NodeProcesses processes, IPodFirewall firewall, TimeProvider time, ILogger log)
+internal sealed class CaptureRepair(
+    ResourceCache<V1Pod> pods, NodeProcesses processes, IPodFirewall firewall, TimeProvider time, ILogger log)
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -66,7 +67,8 @@ internal sealed class CaptureRepair(ResourceCache<V1Pod> pods, NodeProcesses pro
             if (!await firewall.HasRulesAsync(network, CancellationToken.None))
             {
                 await firewall.ApplyAsync(network, rules, CancellationToken.None);
-                log.LogInformation("Captured pod {Namespace}/{Pod}, whose network was set up without the plugin.", pod.Namespace(), pod.Name());
+                log.LogInformation(
+                    "Captured pod {Namespace}/{Pod}, whose network was set up without the plugin.", pod.Namespace(), pod.Name());
             }
 
             state.Witness = sandbox;

@@ -80,7 +80,7 @@ internal sealed class ConfigDirectory(string directory, string socket)
         }
     }
 
-    /// <summary>Gives way if the primary plugin has rewritten its file meanwhile. The file may hold a credential, so its mode is kept.</summary>
+    /// <summary>Gives way if the primary plugin has rewritten its file meanwhile. The mode may guard a credential, so it stays.</summary>
     private static void Write(string target, byte[] content, string source, byte[] sourceContent) =>
         NodeFiles.Replace(Resolve(target), content, File.GetUnixFileMode(source), () => HasContent(source, sourceContent));
 

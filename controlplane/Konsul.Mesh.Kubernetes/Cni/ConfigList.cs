@@ -6,8 +6,8 @@ using System.Text.Unicode;
 namespace Konsul.Mesh.Kubernetes.Cni;
 
 /// <summary>
-/// The text of a CNI network configuration list. The file belongs to the primary plugin, so an edit changes only the bytes of our own entry,
-/// and removing the entry restores the original exactly.
+/// The text of a CNI network configuration list. The file belongs to the primary plugin, so an edit changes only the bytes of our own
+/// entry, and removing the entry restores the original exactly.
 /// </summary>
 internal sealed class ConfigList
 {
@@ -57,7 +57,7 @@ internal sealed class ConfigList
         }
     }
 
-    /// <summary>The text with our entry. One that is already right stays where it is, because other chained plugins also want to be last.</summary>
+    /// <summary>The text with our entry. One that is right stays in its place, because other plugins also want to be last.</summary>
     public byte[] WithPlugin(string socket)
     {
         var own = _plugins.FindAll(plugin => plugin.Type == PluginType);

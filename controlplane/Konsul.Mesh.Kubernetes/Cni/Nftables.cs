@@ -6,8 +6,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Konsul.Mesh.Kubernetes.Cni;
 
 /// <summary>
-/// Runs this image's nft in a pod's network namespace. It goes through nsenter: a .NET thread that changed its own namespace would pass that
-/// on to any pool thread that it happened to start.
+/// Runs this image's nft in a pod's network namespace. It goes through nsenter: a .NET thread that changed its own namespace would pass
+/// that on to any pool thread that it happened to start.
 /// </summary>
 internal sealed class Nftables(TimeProvider time) : IPodFirewall, IDisposable
 {

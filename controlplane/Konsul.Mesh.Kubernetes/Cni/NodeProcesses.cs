@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Konsul.Mesh.Kubernetes.Cni;
 
 /// <summary>
-/// Finds pods' network namespaces through the node's /proc. A process belongs to the pod whose UID is in its cgroup's path. A pod's IP address
-/// would not do: the kubelet reports it late, and after a reboot the reported one may belong to another pod.
+/// Finds pods' network namespaces through the node's /proc. A process belongs to the pod whose UID is in its cgroup's path. A pod's IP
+/// address would not do: the kubelet reports it late, and after a reboot the reported one may belong to another pod.
 /// </summary>
 internal sealed partial class NodeProcesses(string proc)
 {

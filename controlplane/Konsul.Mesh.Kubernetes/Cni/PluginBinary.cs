@@ -23,7 +23,7 @@ internal sealed class PluginBinary(string source, string directory)
         var present = Directory.EnumerateFileSystemEntries(directory).Select(Path.GetFileName);
         var expected = otherPlugins.Distinct().ToList();
         if (!present.Intersect(expected).Any())
-            throw new CniException($"cni.binDir has none of the node's plugins ({string.Join(", ", expected)}), so it is the wrong directory");
+            throw new CniException($"cni.binDir has none of the node's plugins ({string.Join(", ", expected)}), so it must be wrong");
 
         if (_installed is not null && _installed == Describe())
             return;

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Kubernetes.Cni;
 
 /// <summary>
-/// Keeps the plugin installed on the node, and removes it at the end. It polls: watches are a resource that nodes run out of, and a pod that
-/// starts in between is captured by <see cref="CaptureRepair"/>.
+/// Keeps the plugin installed on the node, and removes it at the end. It polls: watches are a resource that nodes run out of, and a pod
+/// that starts in between is captured by <see cref="CaptureRepair"/>.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class PluginInstaller(ConfigDirectory config, PluginBinary binary, TimeProvider time, ILogger log)
@@ -46,7 +46,7 @@ internal sealed class PluginInstaller(ConfigDirectory config, PluginBinary binar
     }
 
     /// <summary>The program goes last, and only if nothing names it any more. On its own it lets every pod pass.</summary>
-    /// <param name="keepsBinary">Whether the runtime will run the plugin again when it deletes a pod, whatever the files say by then.</param>
+    /// <param name="keepsBinary">Whether the runtime will run the plugin again to delete a pod, whatever the files say by then.</param>
     public async Task UninstallAsync(bool keepsBinary)
     {
         try

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Cni;
 
-/// <summary>The Unix socket at which the plugin reaches the daemon. Only root may connect, and a connection carries one line each way.</summary>
+/// <summary>The Unix socket at which the plugin reaches the daemon. Only root may connect. One line goes each way.</summary>
 [SupportedOSPlatform("linux")]
 internal sealed class PluginListener : IDisposable
 {

@@ -190,8 +190,8 @@ cni:
   resources:
     requests: {cpu: 20m, memory: 96Mi}
     limits: {memory: 192Mi}
-  # Meshed pods do not start on a node that these leave out.
-  nodeSelector: {kubernetes.io/os: linux}
+  # It runs on Linux nodes. Meshed pods do not start on a node that these leave out.
+  nodeSelector: {}
   tolerations: [{operator: Exists}]
   affinity: {}
   priorityClassName: system-node-critical

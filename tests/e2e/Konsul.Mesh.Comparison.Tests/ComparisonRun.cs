@@ -17,6 +17,9 @@ public sealed class ComparisonRun : IAsyncLifetime
     /// <summary>Never the user's current context, which a plain <c>dotnet test</c> would otherwise change.</summary>
     internal static string Kubeconfig => Setting("KUBECONFIG");
 
+    /// <summary>Whether the namespaces enforce Pod Security "restricted", under which only the CNI plugin can capture traffic.</summary>
+    internal static bool IsRestricted => Setting("RESTRICTED") != "";
+
     public async ValueTask InitializeAsync()
     {
         if (Kubeconfig == "")

@@ -27,8 +27,9 @@ internal static class PodSteps
     public static async Task DebugCopyAsync(Side s, string expected)
     {
         await SelectBlueAsync(s);
+        var profile = ComparisonRun.IsRestricted ? "restricted" : "general";
         await using var debug = s.Namespace.Kubectl(
-            "debug", "web", "--copy-to", "web-debug", "--profile", "general", "--image", Image, "--", "sleep", "86400");
+            "debug", "web", "--copy-to", "web-debug", "--profile", profile, "--image", Image, "--", "sleep", "86400");
         Assert.True(await debug.WaitForExitAsync() == 0, debug.Output);
         await s.Namespace.AwaitPodAsync("web-debug", "Ready");
         await s.ExpectNowAsync(expected, from: "web-debug");

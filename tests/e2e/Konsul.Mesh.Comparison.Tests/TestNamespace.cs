@@ -16,6 +16,11 @@ internal sealed class TestNamespace(Kubernetes client, string name, bool meshed)
     public Task CreateAsync()
     {
         var labels = new Dictionary<string, string> { ["e2e"] = "comparison" };
+        if (ComparisonRun.IsRestricted)
+        {
+            labels["pod-security.kubernetes.io/enforce"] = "restricted";
+        }
+
         if (meshed)
         {
             labels["konsul.io/inject"] = "enabled";

@@ -13,6 +13,10 @@ internal static class Workloads
 
     public const int LoopbackPort = 8085;
 
+    /// <summary>What Pod Security "restricted" asks of a container.</summary>
+    private const string Unprivileged = "securityContext: {runAsNonRoot: true, allowPrivilegeEscalation: false, "
+        + "capabilities: {drop: [ALL]}, seccompProfile: {type: RuntimeDefault} }";
+
     private static readonly string[] Servers = ["store", "canary", "lone", "manual", "exporter", "leaving", "unready", "db", "peers"];
     private static readonly string[] Callers = ["web", "report", "migrate", "orders-test"];
 
@@ -49,7 +53,8 @@ internal static class Workloads
         await ns.AwaitPodAsync(pod, state, "Failed");
     }
 
-    public static string Container(string name, string command) => $"{{name: {name}, image: '{Image}', command: [{command}]}}";
+    public static string Container(string name, string command) =>
+        $"{{name: {name}, image: '{Image}', command: [{command}], {Unprivileged} }}";
 
     /// <summary>A container that logs the response to one request, with no retry.</summary>
     public static string Curl(string name, string service) => Container(name, $"curl, -sSf, -m, '20', 'http://{service}'");
@@ -65,6 +70,7 @@ internal static class Workloads
           command: [sh, -c, 'socat UDP4-RECVFROM:8080,fork PIPE & exec nginx -e stderr'],
           ports: [{name: named, containerPort: {{namedPort}} }, {containerPort: {{UnlistedPort}} }],
           volumeMounts: [{name: config, mountPath: /etc/nginx/conf.d}],
+          {{Unprivileged}},
           {{container}}
         }]
         """;

@@ -11,6 +11,7 @@ internal static class ChartValues
     private const string Injector = "ConfigMap/konsul-injector";
     private const string Controller = "Deployment/konsul-controller";
     private const string Agent = "DaemonSet/konsul-agent";
+    private const string Cni = "DaemonSet/konsul-cni";
     private const string Mesh = "Deployment/konsul-mesh-gateway";
     private const string Ingress = "Deployment/konsul-ingress-gateway";
     private const string Terminating = "Deployment/konsul-terminating-gateway";
@@ -132,6 +133,14 @@ internal static class ChartValues
             ("agent.hostPath=/var/lib/konsul", Agent, "hostPath:{path:/var/lib/konsul"),
             .. Pod("agent", Agent),
         ],
+        ["cni"] =
+        [
+            ("cni.enabled=true", Injector, "cni: true"),
+            ("cni.namespace=kube-system", "ClusterRoleBinding/konsul-cni", "name:konsul-cni,namespace:kube-system"),
+            ("cni.binDir=/home/kubernetes/bin", Cni, "name:bin,hostPath:{path:/home/kubernetes/bin"),
+            ("cni.confDir=/etc/kubernetes/cni/net.d", Cni, "name:conf,hostPath:{path:/etc/kubernetes/cni/net.d"),
+            .. Pod("cni", Cni),
+        ],
         ["platform"] =
         [
             ("controller.webhookPort=9444", Controller, "--webhook-addr=[::]:9444"),
@@ -167,7 +176,7 @@ internal static class ChartValues
     private static (string, string, string)[] Pod(string values, string workload) =>
     [
         ($"{values}.resources.requests.cpu=123m", workload, "cpu:123m"),
-        ($"{values}.nodeSelector.pool={values}", workload, $"nodeSelector:{{pool:{values}}}"),
+        ($"{values}.nodeSelector.pool={values}", workload, $"pool:{values}}}"),
         ($"{values}.tolerations[0].key={values}", workload, $"tolerations:[{{key:{values}}}]"),
         ($"{values}.affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution[0].weight=9", workload, "weight:9"),
         ($"{values}.priorityClassName=high", workload, "priorityClassName:high"),

@@ -30,6 +30,7 @@ public sealed class OptionsReferenceTests
         var proxy = SchemaOf("Konsul.Mesh.Proxy.Sidecar", "ProxySchema");
         var agent = SchemaOf("Konsul.Mesh.Proxy.NodeAgent", "AgentSchema");
         var controller = SchemaOf("konsul-controller", "ControllerOptions");
+        var cni = SchemaOf("konsul-controller", "CniOptions");
 
         AssertCurrent("options.md",
         [
@@ -40,6 +41,7 @@ public sealed class OptionsReferenceTests
                 .SelectMany(verb => Section($"{proxy.Program} {verb.Name}", verb.Help, verb.Options)),
             .. Section(agent.Program, agent.Summary, agent.Common),
             .. Section(controller.Program, controller.Summary, controller.Common),
+            .. Section(cni.Program, cni.Summary, cni.Common),
         ]);
     }
 

@@ -42,7 +42,7 @@
 {{- else if and ($v.cni).enabled (not $v.controller.enabled) }}
   {{- fail "cni.enabled requires controller.enabled: without it, no pod is meshed" }}
 {{- else if and ($v.cni).enabled (not (and $v.cni.binDir $v.cni.confDir)) }}
-  {{- fail "cni.enabled requires cni.binDir and cni.confDir; to get their defaults, use --reset-then-reuse-values instead of --reuse-values" }}
+  {{- fail "cni.enabled requires cni.binDir and cni.confDir; --reset-then-reuse-values supplies their defaults" }}
 {{- else if and $v.metrics.serviceMonitor.enabled (not $v.metrics.enabled) }}
   {{- fail "metrics.serviceMonitor.enabled requires metrics.enabled" }}
 {{- else if and $v.tracing.endpoint (not $v.controller.enabled) }}

@@ -3,7 +3,8 @@
 {{- $self := list . "cni" }}
 {{- $namespace := $v.cni.namespace | default .Release.Namespace }}
 {{- $socket := "/run/konsul-cni/daemon.sock" }}
-{{- $pod := omit (include "konsul.pod" (list . "cni" $v.cni 0) | fromYaml) "topologySpreadConstraints" "securityContext" -}}
+{{- $pod := omit (include "konsul.pod" (list . "cni" $v.cni 0) | fromYaml) "topologySpreadConstraints" "securityContext" }}
+{{- $_ := set $pod "nodeSelector" (merge (dict "kubernetes.io/os" "linux") ($pod.nodeSelector | default dict)) -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -175,6 +175,7 @@ public sealed class PlatformInspectorTests : IDisposable
         {
             Webhooks = new WebhookProbe(_kubernetes, Release, 9443),
             Cilium = Cilium(),
+            Cni = new CniChecker(_cache.Pods),
             UserIds = new UserIdChecker(_cache, Release),
             RefusedPods = new RefusedPodChecker(_cache.Pods, Release, _ => true),
         };

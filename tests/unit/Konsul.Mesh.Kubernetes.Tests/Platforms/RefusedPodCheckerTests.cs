@@ -21,7 +21,7 @@ public sealed class RefusedPodCheckerTests
 
     [Theory]
     [InlineData("prod", Autopilot, "--workload-policies=allow-net-admin")]
-    [InlineData("unlabeled", PodSecurity, "Exempt the namespace")]
+    [InlineData("unlabeled", PodSecurity, "`cni.enabled=true`, exempt the namespace")]
     [InlineData("prod", NetAdmin, "a security context constraint that allows root and NET_ADMIN")]
     [InlineData("prod", Constraint + ".initContainers[0].runAsUser: Invalid value: 5995" + OutOfRange, "konsulctl inject")]
     [InlineData(Release, Constraint + ".containers[0].runAsUser: Invalid value: 1654" + OutOfRange, "platformUserIDs=true")]
