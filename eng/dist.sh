@@ -57,7 +57,9 @@ read -rd '' -a properties <$work/properties || true
 echo "Publishing; the native compilers take a few minutes"
 eng/dotnet.sh publish eng/programs.slnf -c Release --no-restore "${properties[@]}" ${toolchain[@]+"${toolchain[@]}"} \
   -nologo -v m -tl:off -clp:NoSummary -p:RunAnalyzers=false |
-  sed -uE 's|^ *([^ ]+) -> .*/artifacts/publish/.*|  published \1|; / -> /d'
+  sed -uE 's|^ *([^ ]+) -> .*/artifacts/publish/.*|  published \1|; / -> /d' |
+  # The linker warns of name lookups in every static program. konsul-cni makes none.
+  sed -uE '/: in function .*:$/d; /in statically linked applications/d'
 
 # Renamed into place, so that running programs are not disturbed.
 mkdir -p $work/bin dist

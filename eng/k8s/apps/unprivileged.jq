@@ -22,7 +22,9 @@ def api: pod("api"; "exec nginx -e stderr")
   | .spec.restartPolicy = "Always"
   | .spec.volumes = [{name: "config", configMap: {name: "api"}}]
   | .spec.containers[0] += {
-      volumeMounts: [{name: "config", mountPath: "/etc/nginx/conf.d"}], readinessProbe: {httpGet: {port: 8080}, periodSeconds: 2}};
+      volumeMounts: [{name: "config", mountPath: "/etc/nginx/conf.d"}],
+      # It must stay ready while many pods start beside it.
+      readinessProbe: {httpGet: {port: 8080}, periodSeconds: 2, timeoutSeconds: 10, failureThreshold: 100}};
 
 def job($name): {
   apiVersion: "batch/v1", kind: "Job", metadata: {name: $name},

@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Proxy.Sidecar.Capture;
 /// <param name="isHookRunning">Null if a startup probe holds back the app.</param>
 internal sealed class CaptureGate(Func<Task<bool>> isCaptured, Func<bool>? isHookRunning, TimeProvider time, ILogger log)
 {
-    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+    /// <summary>Well below the time that a kubelet takes to start.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The kubelet runs the hook just after it has started the container.</summary>
     public static readonly TimeSpan HookStartTimeout = TimeSpan.FromSeconds(3);

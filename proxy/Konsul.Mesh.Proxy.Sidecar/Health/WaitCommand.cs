@@ -8,6 +8,10 @@ internal static class WaitCommand
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(25);
 
+    /// <summary>After a reboot, all pods of a node may wait for long. They must leave the CPU to what they are waiting for.</summary>
+    private static readonly TimeSpan SlowRetryInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(3);
+
     /// <exception cref="StartupException">The proxy was not ready in time (69).</exception>
     public static async Task<int> RunAsync(WaitOptions options, TimeProvider time)
     {
@@ -20,6 +24,7 @@ internal static class WaitCommand
         };
         using var deadline = new CancellationTokenSource(options.Timeout, time);
         var reason = "no response";
+        var began = time.GetTimestamp();
         while (!deadline.IsCancellationRequested)
         {
             try
@@ -34,7 +39,8 @@ internal static class WaitCommand
                 reason = e is HttpRequestException ? e.Message : reason;
             }
 
-            await Task.Delay(RetryInterval, time, deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var interval = time.GetElapsedTime(began) < SlowAfter ? RetryInterval : SlowRetryInterval;
+            await Task.Delay(interval, time, deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         throw new StartupException(ExitCode.Unavailable, $"timed out waiting for the proxy at {address}: {reason}");

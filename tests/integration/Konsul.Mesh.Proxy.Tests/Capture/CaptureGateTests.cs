@@ -82,7 +82,7 @@ public sealed class CaptureGateTests
         for (var passed = TimeSpan.Zero; passed < span; passed += CaptureGate.Interval)
         {
             _time.Advance(CaptureGate.Interval);
-            await Eventually.HoldsAsync("the gate waits again", () => _time.ArmedTimers == 1);
+            await Eventually.HoldsAsync("the gate waits again", () => Task.FromResult(_time.ArmedTimers == 1));
         }
     }
 }
