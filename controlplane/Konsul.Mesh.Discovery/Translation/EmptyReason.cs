@@ -13,6 +13,7 @@ public static class EmptyReason
     public const string NoSidecar = "its instances have no sidecar";
     public const string SidecarsDown = "its sidecars are down or cannot reach the servers";
     public const string Unhealthy = "every instance fails a health check";
+    public const string NotSelected = "its Kubernetes Service selects no pod";
     public const string EmptySubset = "no healthy instance is in this subset";
     public const string NoGateway = "no healthy terminating gateway links this Destination";
     public const string NoPeering = "the peering is not established";
@@ -30,8 +31,14 @@ public static class EmptyReason
         var (catalog, isVisible) = (view.Catalog, sees ?? (static _ => true));
         var proxies = EndpointsTranslator.Instances(view, target.Service).Where(isVisible).ToList();
         if ((sees is null || proxies.Count > 0) && Destinations.Contains(view, target.Service)) return NoGateway;
+        var hasUnselected = proxies.RemoveAll(catalog.IsUnselected) > 0;
         if (proxies.Count == 0)
-            return catalog.Instances(target.Service).Any(isVisible) ? NoSidecar : sees is null ? NotRegistered : Unreadable;
+        {
+            return catalog.Instances(target.Service).Any(i => isVisible(i) && !catalog.IsUnselected(i)) ? NoSidecar
+                : hasUnselected ? NotSelected
+                : sees is null ? NotRegistered : Unreadable;
+        }
+
         if (proxies.TrueForAll(p => p.Kind == ServiceKind.TerminatingGateway)
             && EndpointsTranslator.IsExternalServiceDown(view, target.Service))
         {

@@ -51,6 +51,9 @@ public static class KubernetesCatalog
     /// <summary>The Meta key by which a controller claims a config entry.</summary>
     public const string EntryOwnerKey = "konsul.io/datacenter";
 
+    /// <summary>Followed by a name, the output of a check that is critical only to keep a Service's calls away from the pod.</summary>
+    public const string NotAnEndpoint = "The pod is not an endpoint of Service ";
+
     /// <summary>Follows the name of a Gateway in that of its service.</summary>
     public const string GatewaySuffix = "-konsul";
 

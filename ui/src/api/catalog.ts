@@ -13,6 +13,12 @@ export interface Check {
   ServiceID: string;
 }
 
+/** Such a check is critical only to keep a Service's calls away from a pod that shares its name. Nothing is wrong with the pod. */
+export const isUnselected = ({ Status, Output }: Check) =>
+  Status === 'critical' && Output.startsWith('The pod is not an endpoint of Service ');
+
+export const isFailingCheck = (check: Check) => check.Status !== 'passing' && !isUnselected(check);
+
 export interface CatalogNode {
   Node: string;
   Address: string;

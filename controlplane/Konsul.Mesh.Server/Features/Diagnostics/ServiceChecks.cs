@@ -65,7 +65,7 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
 
     public IEnumerable<Finding> Health() => Each(_proxies.UnreachableApp).Concat(
         from instance in facts.View.Catalog.AllInstances
-        where instance.Kind != ServiceKind.ConnectProxy
+        where instance.Kind != ServiceKind.ConnectProxy && !facts.View.Catalog.IsUnselected(instance)
         group instance by instance.QualifiedName into service
         where service.Key != Model.Names.ServerService && includes(service.Key)
         let failing = service.Where(i => facts.View.Catalog.StatusOf(i.Node, i.Id) == CheckStatus.Critical).ToList()

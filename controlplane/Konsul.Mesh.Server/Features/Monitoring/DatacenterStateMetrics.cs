@@ -86,13 +86,15 @@ internal sealed class DatacenterStateMetrics : IDisposable
         {
             var isNamed = series <= MaxNamedSeries && visible?.Service(service) == true;
             var counts = isNamed ? new int[Statuses.Length] : unnamed;
-            foreach (var instance in catalog.Instances(service).Where(IsInstance))
+            var instances = catalog.Instances(service).Where(IsInstance).ToList();
+            foreach (var instance in instances.Where(i => !catalog.IsUnselected(i)))
                 counts[(int)catalog.StatusOf(instance.Node, instance.Id)]++;
-            if (isNamed)
+            if (isNamed && instances.Count > 0)
                 series += Observe(sink, counts, QualifiedName.NameOf(service), QualifiedName.NamespaceOf(service));
         }
 
-        Observe(sink, unnamed, "", "");
+        if (unnamed.Sum() > 0)
+            Observe(sink, unnamed, "", "");
     }
 
     /// <summary>Omits zeros except for <c>passing</c>, on which alerts depend. Returns the number of series.</summary>
@@ -101,7 +103,7 @@ internal sealed class DatacenterStateMetrics : IDisposable
         var series = 0;
         for (var status = 0; status < counts.Length; status++)
         {
-            if (counts[status] > 0 || (status == (int)CheckStatus.Passing && counts.Sum() > 0))
+            if (counts[status] > 0 || status == (int)CheckStatus.Passing)
             {
                 sink.Observe(counts[status], name, ns, Statuses[status]);
                 series++;

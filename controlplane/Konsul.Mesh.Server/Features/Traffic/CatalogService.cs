@@ -27,10 +27,14 @@ internal sealed record CatalogService(int Instances, int Healthy, int Meshed, st
 
     private static CatalogService Of(CatalogView catalog, List<ServiceInstance> all)
     {
+        // Pods that their Service does not select count only if there is nothing else, and then as the healthy callers that they are.
+        var selected = all.FindAll(i => !catalog.IsUnselected(i));
+        all = selected.Count > 0 ? selected : all;
         var own = all.FindAll(i => i.Kind != ServiceKind.ConnectProxy) is { Count: > 0 } apps ? apps : all;
         var meshed = all.Count(i => i.Kind != ServiceKind.Typical || (i.ConnectNative && !i.IsProxyless()));
         var isGateway = all.Exists(i => i.Kind is not (ServiceKind.Typical or ServiceKind.ConnectProxy));
-        return Of(own.ConvertAll(i => catalog.StatusOf(i.Node, i.Id)), meshed, isGateway);
+        var statuses = own.ConvertAll(i => selected.Count > 0 ? catalog.StatusOf(i.Node, i.Id) : CheckStatus.Passing);
+        return Of(statuses, meshed, isGateway);
     }
 
     private static CatalogService Of(List<CheckStatus> statuses, int meshed, bool isGateway)

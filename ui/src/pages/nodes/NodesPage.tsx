@@ -1,4 +1,4 @@
-import type { CatalogNode, Check } from '../../api/catalog';
+import { isFailingCheck, type CatalogNode, type Check } from '../../api/catalog';
 import { get, list } from '../../api/client';
 import { useQuery } from '../../api/useQuery';
 import { nodeHref, useScope } from '../../lib/router';
@@ -33,7 +33,7 @@ async function load(ns: string, signal: AbortSignal) {
   const checks = (status: string) => get<Check[]>(withParams(`/v1/health/state/${status}`, { ns }), signal);
   const [nodes, ...failing] = await Promise.all([list<CatalogNode>('/v1/catalog/nodes', signal), checks('critical'), checks('warning')]);
   const rows = new Map<string, Row>(nodes.items.map((node) => [node.Node, { ...node, failing: [] }]));
-  for (const check of failing.flat()) rows.get(check.Node)?.failing.push(check);
+  for (const check of failing.flat().filter(isFailingCheck)) rows.get(check.Node)?.failing.push(check);
   return { ...nodes, items: [...rows.values()].sort((a, b) => severity(b.failing) - severity(a.failing)) };
 }
 

@@ -1,4 +1,4 @@
-import { address, healthUrl, type Instance } from '../../api/catalog';
+import { address, healthUrl, isFailingCheck, type Instance } from '../../api/catalog';
 import { get } from '../../api/client';
 import { useQuery } from '../../api/useQuery';
 import { nodeHref } from '../../lib/router';
@@ -31,7 +31,7 @@ const columns: Column<Row>[] = [
   { header: 'Sidecar', optional: true, cell: (row) => (row.sidecar ? <code>{address(row.sidecar)}</code> : 'None') },
   {
     header: 'Checks',
-    sort: (row) => -checksOf(row).filter((check) => check.Status !== 'passing').length,
+    sort: (row) => -checksOf(row).filter(isFailingCheck).length,
     cell: (row) => <Checks checks={checksOf(row)} />,
   },
 ];

@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Server.Features.Traffic;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
@@ -77,7 +78,7 @@ internal sealed class PathFindings(MeshFacts facts)
     /// <summary>The critical checks of some instances, with their output.</summary>
     public List<string> FailingChecks(IEnumerable<ServiceInstance> instances) =>
     [
-        .. (from instance in instances.Where(facts.Sees.Instance)
+        .. (from instance in instances.Where(i => facts.Sees.Instance(i) && !facts.View.Catalog.IsUnselected(i))
             from check in facts.View.Catalog.ChecksOf(instance.Node, instance.Id)
             where check.Status == CheckStatus.Critical
             let output = check.Output.Length > 0 ? $": {DisplayText.Of(check.Output.ReplaceLineEndings(" "), 200)}" : ""
@@ -125,6 +126,7 @@ internal sealed class PathFindings(MeshFacts facts)
             EmptyReason.SidecarsDown =>
                 "Start the sidecars, and check that their `--server` names the gRPC port (8503 by default) and that they can reach it.",
             EmptyReason.Unhealthy => $"Start or repair the app. `konsulctl service get {service} --all` lists its checks.",
+            EmptyReason.NotSelected => $"Correct the selector of the Service {service}, or start a pod that it selects.",
             EmptyReason.EmptySubset => $"Correct the subset's Filter ({target.Subset.Filter}), or start an instance that matches it.",
             EmptyReason.NoGateway => $"Link {service} in a terminating-gateway entry, and start that gateway.",
             EmptyReason.NoPort => $"Register {service} with a port and a weight above 0.",
