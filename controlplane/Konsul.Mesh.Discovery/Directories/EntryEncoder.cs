@@ -31,7 +31,8 @@ internal static class EntryEncoder
         var config = Hash(body.ToByteArray());
         body.Endpoints = endpoints[0].Wire.Body;
         var decoded = clusters.ConvertAll(c => Cluster.Parser.ParseFrom(c.Wire.Body));
-        var addresses = decoded.SelectMany(c => c.ManualAddresses.Concat(c.ManualPorts).Append(c.VirtualAddress));
+        var addresses = decoded.SelectMany(c => c.ManualAddresses.Concat(c.ManualPorts).Append(c.VirtualAddress))
+            .Concat(decoded.Select(c => c.UnmeshedPods).OfType<UnmeshedPods>().SelectMany(AddressesOf));
         var versions = endpoints.Select(e => $"{e.Name} {e.Version} {e.IsPlaceholder}");
         return new DirectoryEntry
         {
@@ -63,6 +64,9 @@ internal static class EntryEncoder
         return endpoints.Endpoints_.Concat(endpoints.DirectOnly).Where(e => e.DirectPort > 0 || e.Pod is not null)
             .SelectMany(e => (string[])[e.Address, e.SecondaryAddress, .. e.Pod?.ExternalAddresses.Split(',') ?? []]);
     }
+
+    private static IEnumerable<string> AddressesOf(UnmeshedPods pods) =>
+        pods.Addresses.Concat(pods.Endpoints.SelectMany(e => e.Pod?.ExternalAddresses.Split(',') ?? []));
 
     /// <param name="addresses">With or without a port.</param>
     private static IEnumerable<uint> KeysOf(IEnumerable<string> addresses) => addresses

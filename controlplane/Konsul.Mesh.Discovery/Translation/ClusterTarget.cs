@@ -5,6 +5,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.Mapping;
 
 namespace Konsul.Mesh.Discovery.Translation;
@@ -47,6 +48,9 @@ public sealed record ClusterTarget
     /// <summary>False lets connections to the manual addresses that have a port pass through.</summary>
     public bool CapturesPorts { get; init; }
 
+    /// <summary>Where those connections go instead of to kube-proxy; null for nowhere. See <see cref="UnmeshedPods"/>.</summary>
+    public IReadOnlyList<Endpoint>? PassthroughPods { get; init; }
+
     /// <summary>
     /// Set if a gateway's route leads here. The route then grants the gateway the endpoints, including those without a sidecar.
     /// </summary>
@@ -57,6 +61,9 @@ public sealed record ClusterTarget
 
     /// <inheritdoc cref="Model.Snapshots.Cluster.AllowsAllRequests"/>
     public bool AllowsAllRequests { get; init; }
+
+    /// <summary>The manual addresses that have a port.</summary>
+    public ImmutableArray<IPEndPoint> ManualPorts() => [.. ManualAddresses.Select(IPEndPoint.Parse).Where(address => address.Port > 0)];
 
     /// <summary>All instances of the service, not some of them.</summary>
     public bool IsWhole => SubsetName.Length == 0;

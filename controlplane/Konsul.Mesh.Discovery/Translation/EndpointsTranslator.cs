@@ -73,6 +73,21 @@ internal static class EndpointsTranslator
         return [.. meshed.Concat(plain.Select(e => e with { IsPlaintext = true })).OrderBy(e => e.Id, StringComparer.Ordinal)];
     }
 
+    /// <summary>The ready pods without a sidecar, with what kube-proxy's rules need to know of them.</summary>
+    public static IReadOnlyList<Endpoint> OfUnmeshedPods(StateView view, string service) =>
+    [
+        .. from instance in view.Catalog.Instances(service)
+           where instance.Address.Length == 0 && PodRecords.IsUnmeshed(view.Catalog, instance)
+           from endpoint in Of(view, [instance])
+           let node = view.Catalog.Node(instance.Node)!
+           select endpoint with
+           {
+               IsPlaintext = true,
+               SecondaryAddress = PodRecords.SecondaryAddress(node, endpoint.Address),
+               Pod = PodRecords.EndpointOf(node, instance),
+           },
+    ];
+
     public static bool IsHealthy(Endpoint endpoint) => endpoint is { IsDirectOnly: false, IsSilent: false };
 
     /// <param name="endpointCache">Only valid without a subset filter or direct dialing.</param>

@@ -96,6 +96,7 @@ internal sealed class ReachableServices(string caller, ServiceVisibility visibil
                 VirtualAddress = cache.Facts(view, cluster.Service).VirtualAddress,
                 ManualAddresses = view.Catalog.ManualAddresses(cluster.Service, options.Cluster),
                 CapturesPorts = captured.Contains(name) || cache.Facts(view, cluster.Service).IsMeshed,
+                PassthroughPods = PassthroughPods(cluster.Service, cache.Facts(view, cluster.Service)),
             };
             resources.Add(cache.Cluster(addressed, domain, rules));
             resources.AddRange(isLocal
@@ -132,6 +133,10 @@ internal sealed class ReachableServices(string caller, ServiceVisibility visibil
                 .Select(identity => QualifiedName.Of(ns, identity)),
         ];
     }
+
+    /// <summary>A caller that may see only some of the pods leaves the choice to kube-proxy.</summary>
+    private IReadOnlyList<Endpoint>? PassthroughPods(string service, ServiceFacts facts) =>
+        facts.PassthroughPods.Count > 0 && visibility.Instances(service) is null ? facts.PassthroughPods : null;
 
     /// <summary>The clusters whose routes or failover lead into the mesh, even if none of their own instances is in it.</summary>
     private HashSet<string> Captured(StateView view, DiscoveryOptions options, ResourceCache cache) =>

@@ -190,7 +190,8 @@ public sealed class ResourceCache
             AllowsAllRequests = target.AllowsAllRequests,
             VirtualAddress = target.VirtualAddress,
             ManualAddresses = [.. target.ManualAddresses.Select(IPEndPoint.Parse).Where(a => a.Port == 0).Select(a => a.Address)],
-            ManualPorts = target.CapturesPorts ? [.. target.ManualAddresses.Select(IPEndPoint.Parse).Where(a => a.Port > 0)] : [],
+            ManualPorts = target.CapturesPorts ? target.ManualPorts() : [],
+            UnmeshedPods = !target.CapturesPorts && target.PassthroughPods is { } pods ? new(target.ManualPorts(), [.. pods]) : null,
         })));
 
     internal EncodedResource Route(Route route) => Get(ResourceType.Route, route.Host, route.Cluster, () => RouteMapping.ToWire(route));

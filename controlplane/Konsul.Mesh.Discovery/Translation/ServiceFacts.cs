@@ -1,5 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Peerings;
 using Konsul.Mesh.State.Queries;
@@ -22,13 +23,22 @@ internal sealed record ServiceFacts
     /// <summary>Whether the mesh can serve it. While only pods without a sidecar are ready, kube-proxy must.</summary>
     public bool IsMeshed { get; private init; }
 
+    /// <summary>Its ready pods, if none has a sidecar but a meshed pod is starting, failing or leaving; otherwise empty.</summary>
+    public IReadOnlyList<Endpoint> PassthroughPods { get; private init; } = [];
+
     public static ServiceFacts Of(ImportedService? import) => new() { Protocol = import?.Protocol ?? default, IsMeshed = true };
 
     public static ServiceFacts Of(StateView view, string service, EndpointCache endpointCache)
     {
         var catalog = view.Catalog;
         var instances = catalog.ConnectInstances(service).Concat(GatewayLink.TerminatingInstances(view, service)).ToList();
-        var hasUnmeshed = catalog.Instances(service).Any(i => PodRecords.IsUnmeshed(catalog, i));
+        var unmeshedNodes = catalog.Instances(service).Where(i => PodRecords.IsUnmeshed(catalog, i)).Select(i => i.Node).ToHashSet();
+        var hasUnmeshed = unmeshedNodes.Count > 0;
+        var isMeshed = hasUnmeshed
+            ? EndpointsTranslator.Translate(view, service, endpointCache: endpointCache).Any(e => !e.IsDirectOnly)
+            : instances.Any(i => PodRecords.Serves(catalog, i));
+        var isInTransition = hasUnmeshed && !isMeshed
+            && instances.Exists(i => PodRecords.IsOnPod(catalog, i) && !unmeshedNodes.Contains(i.Node));
         return new ServiceFacts
         {
             Protocol = catalog.ConnectInstances(service).Select(i => i.Proxy?.Protocol ?? ServiceProtocol.Auto)
@@ -36,15 +46,15 @@ internal sealed record ServiceFacts
             VirtualAddress = catalog.MeshAddress(service),
             Identities = [.. instances.Select(i => PodRecords.IdentityOf(catalog, i, service)).Distinct().Order(StringComparer.Ordinal)],
             HasUnmeshedPods = hasUnmeshed,
-            IsMeshed = hasUnmeshed
-                ? EndpointsTranslator.Translate(view, service, endpointCache: endpointCache).Any(e => !e.IsDirectOnly)
-                : instances.Any(i => PodRecords.Serves(catalog, i)),
+            IsMeshed = isMeshed,
+            PassthroughPods = isInTransition ? EndpointsTranslator.OfUnmeshedPods(view, service) : [],
         };
     }
 
     public bool Equals(ServiceFacts? other) =>
         other is not null && (Protocol, HasUnmeshedPods, IsMeshed) == (other.Protocol, other.HasUnmeshedPods, other.IsMeshed)
-        && Equals(VirtualAddress, other.VirtualAddress) && Identities.SequenceEqual(other.Identities);
+        && Equals(VirtualAddress, other.VirtualAddress) && Identities.SequenceEqual(other.Identities)
+        && PassthroughPods.SequenceEqual(other.PassthroughPods);
 
     public override int GetHashCode() => HashCode.Combine(Protocol, VirtualAddress, HasUnmeshedPods, IsMeshed);
 }

@@ -63,6 +63,9 @@ public sealed record Cluster
     /// <summary>Addresses that name the service on one port only, such as the cluster IP of a Kubernetes Service.</summary>
     public ImmutableArray<IPEndPoint> ManualPorts { get; init; } = [];
 
+    /// <summary>Null unless its Service has meshed pods, and only pods without a sidecar are ready.</summary>
+    public UnmeshedPods? UnmeshedPods { get; init; }
+
     /// <summary>Empty for none. Names are <c>[instance@][subset.]service.namespace.datacenter</c>; '~' may stand for a dot.</summary>
     public string Subset()
     {

@@ -36,7 +36,7 @@ public sealed record Endpoint(string Id, string Address, int Port, int Weight)
     /// <summary>The mesh gateways to dial instead of its address, as HOST:PORT separated by spaces; empty to dial it directly.</summary>
     public string Gateways { get; init; } = "";
 
-    /// <summary>A gateway's backend without a sidecar: the address and port are the app's.</summary>
+    /// <summary>An instance without a sidecar: the address and port are the app's.</summary>
     public bool IsPlaintext { get; init; }
 
     /// <summary>The app accepts mTLS itself, so no proxy reports the calls that it receives.</summary>

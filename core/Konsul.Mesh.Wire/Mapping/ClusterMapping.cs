@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using Google.Protobuf;
 using Konsul.Mesh.Model;
@@ -5,6 +6,7 @@ using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Wire.V1;
 using Cluster = Konsul.Mesh.Model.Snapshots.Cluster;
 using OutsideRules = Konsul.Mesh.Model.Snapshots.OutsideRules;
+using UnmeshedPods = Konsul.Mesh.Model.Snapshots.UnmeshedPods;
 
 namespace Konsul.Mesh.Wire.Mapping;
 
@@ -32,6 +34,7 @@ public static class ClusterMapping
         VirtualAddress = cluster.VirtualAddress?.ToString() ?? "",
         ManualAddresses = { cluster.ManualAddresses.Select(a => a.ToString()) },
         ManualPorts = { cluster.ManualPorts.Select(p => p.ToString()) },
+        UnmeshedPods = cluster.UnmeshedPods is { } pods ? ToWire(pods) : null,
         Outside = cluster.Outside is { } outside
             ? new V1.OutsideRules { CaFile = outside.CaFile, CertFile = outside.CertFile, KeyFile = outside.KeyFile, Sni = outside.Sni, KeepHost = outside.KeepHost }
             : null,
@@ -68,12 +71,7 @@ public static class ClusterMapping
             fields.Fail("manual_addresses", "contains an invalid IP address");
         }
 
-        var ports = wire.ManualPorts.Select(p => IPEndPoint.TryParse(p, out var port) && port.Port > 0 ? port : null).ToList();
-        if (ports.Contains(null))
-        {
-            fields.Fail("manual_ports", "contains an invalid IP:PORT pair");
-        }
-
+        var ports = ReadPorts(fields, "manual_ports", wire.ManualPorts);
         var ns = wire.Namespace.Length == 0 ? "" : fields.Name("namespace", wire.Namespace);
         var read = new Cluster
         {
@@ -94,12 +92,34 @@ public static class ClusterMapping
             Destination = wire.Destination is { } destination ? CaptureMapping.Read(fields, destination) : null,
             VirtualAddress = address,
             ManualAddresses = wire.ManualAddresses.Count == 0 ? [] : [.. wire.ManualAddresses.Select(a => IPAddress.TryParse(a, out var manual) ? manual : IPAddress.None)],
-            ManualPorts = ports.Count == 0 ? [] : [.. ports.OfType<IPEndPoint>()],
+            ManualPorts = ports,
+            UnmeshedPods = wire.UnmeshedPods is { } pods ? Read(fields, name, pods) : null,
             Outside = wire.Outside is { } outside
                 ? new OutsideRules { CaFile = outside.CaFile, CertFile = outside.CertFile, KeyFile = outside.KeyFile, Sni = outside.Sni, KeepHost = outside.KeepHost }
                 : null,
         };
         cluster = fields.Good ? read : null;
         return fields.Error;
+    }
+
+    private static V1.UnmeshedPods ToWire(UnmeshedPods pods) => new()
+    {
+        Addresses = { pods.Addresses.Select(address => address.ToString()) },
+        Endpoints = { EndpointsMapping.ToWire(pods.Endpoints).Endpoints_ },
+    };
+
+    private static UnmeshedPods Read(ResourceFields fields, string name, V1.UnmeshedPods pods) => new(
+        ReadPorts(fields, "unmeshed_pods.addresses", pods.Addresses),
+        EndpointsMapping.Read(fields, name, [.. pods.Endpoints], ready: pods.Endpoints.Count));
+
+    private static ImmutableArray<IPEndPoint> ReadPorts(ResourceFields fields, string field, IEnumerable<string> texts)
+    {
+        var ports = texts.Select(text => IPEndPoint.TryParse(text, out var port) && port.Port > 0 ? port : null).ToList();
+        if (ports.Contains(null))
+        {
+            fields.Fail(field, "contains an invalid IP:PORT pair");
+        }
+
+        return ports.Count == 0 ? [] : [.. ports.OfType<IPEndPoint>()];
     }
 }

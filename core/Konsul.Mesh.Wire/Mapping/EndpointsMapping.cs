@@ -89,7 +89,7 @@ public static class EndpointsMapping
         };
     }
 
-    private static ImmutableArray<Endpoint> Read(ResourceFields fields, string name, V1.Endpoint[] wire, int ready)
+    internal static ImmutableArray<Endpoint> Read(ResourceFields fields, string name, V1.Endpoint[] wire, int ready)
     {
         var read = ImmutableArray.CreateBuilder<Endpoint>(wire.Length);
         var ids = new HashSet<string>(wire.Length, StringComparer.Ordinal);

@@ -128,6 +128,7 @@ internal sealed record ResourceStore
             {
                 Failover = one.Failover.IsEmpty ? two.Failover : one.Failover,
                 ManualPorts = one.ManualPorts.IsEmpty ? two.ManualPorts : one.ManualPorts,
+                UnmeshedPods = one.UnmeshedPods ?? two.UnmeshedPods,
             },
         };
 

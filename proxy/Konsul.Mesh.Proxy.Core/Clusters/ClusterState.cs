@@ -72,7 +72,7 @@ internal class ClusterState
 
     public PeerCredentials? Credentials => _identity.Current;
 
-    public TrafficRecorders Traffic { get; }
+    public TrafficRecorders Traffic { get; init; }
 
     public CircuitBreaker Circuit => _circuit ?? Parent?.Circuit ?? Activate();
 

@@ -38,7 +38,7 @@ internal sealed class TrafficRecorders(MeshMetrics metrics, TrafficLabels labels
 
     public EdgeState TcpEdge(EdgeCollector collector) => _tcpEdge ?? CreateEdge(ref _tcpEdge, collector, ServiceProtocol.Tcp);
 
-    public static TrafficRecorders ForCluster(MeshMetrics metrics, string source, Cluster cluster) => new(
+    public static TrafficRecorders ForCluster(MeshMetrics metrics, string source, Cluster cluster, bool mutualTls = true) => new(
         metrics,
         new TrafficLabels
         {
@@ -49,6 +49,7 @@ internal sealed class TrafficRecorders(MeshMetrics metrics, TrafficLabels labels
             DestinationSubset = cluster.Subset(),
             DestinationDatacenter = cluster.Datacenter,
             Protocol = "",
+            MutualTls = mutualTls,
         },
         cluster.Protocol);
 

@@ -5,6 +5,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Listeners.Capture;
 using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -13,7 +14,7 @@ namespace Konsul.Mesh.Proxy.Core.Management;
 
 /// <summary>
 /// Creates and maintains the upstream clusters and their connections. A cluster is either named by the snapshot, or created on first use
-/// for one instance that the app dials directly, or for one host of a Destination.
+/// for one instance that the app dials directly, for one host of a Destination, or for a Service that is outside the mesh.
 /// </summary>
 internal sealed class ClusterModule : IDisposable
 {
@@ -40,6 +41,7 @@ internal sealed class ClusterModule : IDisposable
         Compiler = new ClusterCompiler(CreateCluster);
         DirectInstances = new DirectInstances(CreateCluster);
         DestinationHosts = new DestinationHosts(name => model.Current.Clusters.GetValueOrDefault(name), CreateHostCluster);
+        Plaintext = new PlaintextClusters(CreatePlaintextCluster, context.Time);
         identity.Changed += RetireStaleLinks;
     }
 
@@ -51,15 +53,18 @@ internal sealed class ClusterModule : IDisposable
 
     public DestinationHosts DestinationHosts { get; }
 
+    public PlaintextClusters Plaintext { get; }
+
     /// <summary>Whether a peer still knows an open connection by an earlier certificate.</summary>
     public bool HasUnannouncedRenewals => _renewals.HasUnannounced(_identity.Current);
 
     private IEnumerable<ClusterState> All =>
-        _model.Current.Clusters.Values.Concat(DirectInstances.Clusters).Concat(DestinationHosts.Clusters);
+        _model.Current.Clusters.Values.Concat(DirectInstances.Clusters).Concat(DestinationHosts.Clusters).Concat(Plaintext.Clusters);
 
     public void Sweep()
     {
         RetireStaleLinks();
+        Plaintext.Sweep();
         foreach (var cluster in All)
         {
             cluster.Sweep();
@@ -92,6 +97,16 @@ internal sealed class ClusterModule : IDisposable
         return new ClusterState(config, _model.Snapshot.Service, Dialer, _identity, options, metrics, time, random, log, deferMetrics: true)
         {
             Parent = destination,
+        };
+    }
+
+    private ClusterState CreatePlaintextCluster(Cluster config)
+    {
+        var (options, metrics, time, random, log) = _context;
+        var source = _model.Snapshot.Service;
+        return new ClusterState(config, source, Dialer, _identity, options, metrics, time, random, log, deferMetrics: true)
+        {
+            Traffic = TrafficRecorders.ForCluster(metrics, source, config, mutualTls: false),
         };
     }
 

@@ -45,6 +45,7 @@ internal sealed class DataPaths : IDisposable
         var limiter = parts.RateLimits.Limiter;
         var external = parts.Authorization.External;
         var hosts = parts.Clusters.DestinationHosts;
+        var plaintext = parts.Clusters.Plaintext;
         var drain = new DrainState(options.Buffers);
         App = new AppPool(options, parts.Sockets, time) { IsForPeers = true };
         _exposedApps = new AppPool(options, parts.Sockets, time);
@@ -53,7 +54,7 @@ internal sealed class DataPaths : IDisposable
         var services = new ForwardingServices(options, parts.Tokens, parts.Tracer, reporter, metrics.Retries, drain, time, random);
         var mirrors = new RequestMirror(identity, metrics.Mirrors, time, log);
         var sender = new RetryingSender(identity, time);
-        var outbound = new OutboundPipeline(services, host => model.Current.Route(host), sender, mirrors, hosts);
+        var outbound = new OutboundPipeline(services, host => model.Current.Route(host), sender, mirrors, hosts, plaintext);
         var inbound = new InboundPipeline(services, limiter, App, outbound, metrics.Authorization, external);
         var ingress = new IngressPipeline(services, limiter, parts.Gateway.Sessions, parts.Gateway.Cache, outbound, external);
 

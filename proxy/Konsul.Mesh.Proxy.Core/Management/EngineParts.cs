@@ -36,7 +36,7 @@ internal sealed class EngineParts
         Sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, options.Buffers, log);
         Clusters = new ClusterModule(context, Model, Identity, Sockets, Gateway.Files);
         Peering = new PeeringGuard(Clusters.Dialer, Identity);
-        Egress = new EgressModule(context, Clusters.DestinationHosts, Reporting.Reporter);
+        Egress = new EgressModule(context, Clusters.DestinationHosts, Clusters.Plaintext, Reporting.Reporter);
         Authorization = new AuthorizationModule(context, Identity, Sockets, host => Model.Current.Route(host), Relays);
     }
 

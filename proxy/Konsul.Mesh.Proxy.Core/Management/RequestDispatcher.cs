@@ -88,9 +88,13 @@ internal sealed class RequestDispatcher(
 
     private async PooledTask<LocalReply?> LoadAndProcessAsync(RequestContext context)
     {
-        await OutboundPipeline.LoadAsync(context);
+        var isValid = await OutboundPipeline.LoadAsync(context);
         context.Destination = outbound.Resolve(context);
-        return await outbound.ProcessAsync(context);
+
+        // A service whose entry is invalid must not be taken for one that has left the mesh.
+        return isValid || context.Destination.Cluster is not null
+            ? await outbound.ProcessAsync(context)
+            : OutboundPipeline.Unroutable(context);
     }
 
     /// <summary>Exposed paths serve probes and scrapes, which are not traced.</summary>

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Egress;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
@@ -59,8 +60,9 @@ internal sealed class OutboundHandler(
         // The source address of a connection to a local address is that address. Traffic within a pod needs no intention.
         var isOwnPod = destination is not null && model.Capture!.IsPod
             && destination.Address.Equals((client.RemoteEndPoint as IPEndPoint)?.Address);
-        if (destination is not null && !isOwnPod && model.Capture!.Loader is { } loader)
+        while (destination is not null && !isOwnPod && model.Capture!.Loader is { } loader)
         {
+            var before = model;
             var isLoaded = await loader.LoadAsync(destination.Address);
             await LoopAffinity.Enter(client);
             model = listener.Model;
@@ -68,6 +70,12 @@ internal sealed class OutboundHandler(
             {
                 client.Reset();
                 return;
+            }
+
+            // A newer configuration may have moved the address to a service that is not loaded, as when a port is renamed.
+            if (ReferenceEquals(model, before) || model.Capture.Find(destination) is not null)
+            {
+                break;
             }
         }
 
@@ -104,6 +112,7 @@ internal sealed class OutboundHandler(
             declared = inProcess.IsHttp ? ServiceProtocol.Http : ServiceProtocol.Tcp;
         }
 
+        var service = destination is not null && model.Capture!.IsServicePort(destination) ? cluster?.Model.Config : null;
         var protocol = await ProtocolOfAsync(declared, LoopAffinity.Stay(client));
         if (protocol == DetectedProtocol.Unknown || (protocol == DetectedProtocol.Http2 && !BypassesKestrel(model)))
         {
@@ -112,7 +121,7 @@ internal sealed class OutboundHandler(
 
         if (protocol != DetectedProtocol.Unknown || declared != ServiceProtocol.Auto)
         {
-            await ServeAsync(listener, client, client, protocol, cluster, destination, pending);
+            await ServeAsync(listener, client, client, protocol, cluster, destination, pending, service);
             return;
         }
 
@@ -130,7 +139,7 @@ internal sealed class OutboundHandler(
         if (sniffer.IsHttp)
         {
             var isHttp2 = await sniffer.IsHttp2Async(options.ClientKeepAlive);
-            await ServeHttpAsync(listener, client, client, isHttp2, destination, pending, sniffer.Input);
+            await ServeHttpAsync(listener, client, client, isHttp2, destination, pending, sniffer.Input, service);
         }
     }
 
@@ -145,10 +154,10 @@ internal sealed class OutboundHandler(
 
     private Task ServeAsync(
         ListenerState listener, SocketStream client, Stream stream, DetectedProtocol protocol, RoutedCluster? cluster,
-        IPEndPoint? destination, PendingConnections.Entry pending) =>
+        IPEndPoint? destination, PendingConnections.Entry pending, Cluster? service = null) =>
         protocol == DetectedProtocol.Unknown
             ? RelayAsync(listener, client, stream, cluster, pending, sniffer: null)
-            : ServeHttpAsync(listener, client, stream, protocol == DetectedProtocol.Http2, destination, pending);
+            : ServeHttpAsync(listener, client, stream, protocol == DetectedProtocol.Http2, destination, pending, service: service);
 
     private async Task RelayAsync(
         ListenerState listener, SocketStream client, Stream stream, RoutedCluster? cluster, PendingConnections.Entry pending,
@@ -215,7 +224,7 @@ internal sealed class OutboundHandler(
     }
 
     private Task ServeHttpAsync(ListenerState listener, SocketStream client, Stream stream, bool isHttp2, IPEndPoint? destination,
-        PendingConnections.Entry pending, Stream? input = null, bool isEgress = false)
+        PendingConnections.Entry pending, Stream? input = null, Cluster? service = null, bool isEgress = false)
     {
         var isFromOutside = listener.Model.Ingress is not null;
         var pipeline = isFromOutside ? ingress : outbound;
@@ -238,6 +247,7 @@ internal sealed class OutboundHandler(
         {
             Pending = pending,
             Destination = destination,
+            DialedService = service,
             InProcess = InProcessTarget.Of(client),
             IsEgress = isEgress,
             ServerName = stream is SslStream tls ? HostSpelling.ToAscii(tls.TargetHostName) : null,

@@ -1,4 +1,6 @@
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Outbound.Egress;
@@ -14,7 +16,7 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 /// <param name="byHost">The cluster of a normalized host.</param>
 internal sealed class OutboundPipeline(
     ForwardingServices services, Func<string, RoutedCluster?> byHost, RetryingSender sender, RequestMirror mirrors,
-    DestinationHosts hosts)
+    DestinationHosts hosts, PlaintextClusters plaintext)
     : RequestPipeline(services)
 {
     /// <summary>Its headers come from the CORS step's edit of the response.</summary>
@@ -64,7 +66,8 @@ internal sealed class OutboundPipeline(
 
         if (request.Destination.Cluster is not { } cluster)
         {
-            return new(Unroutable(request));
+            request.Cluster = FindOutsideMesh(request);
+            return request.Cluster is null ? new(Unroutable(request)) : sender.SendAsync(request, _defaultPolicy);
         }
 
         if (cluster.Model.Config.Destination is not null)
@@ -171,8 +174,30 @@ internal sealed class OutboundPipeline(
     private static RequestPlan Split(RuleModel rule, ConnectionAffinity? affinity) =>
         (affinity is null ? null : rule.Find(affinity.IsPinnedTo)) ?? rule.Next();
 
-    /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one pass through.</summary>
-    private static LocalReply Unroutable(ProxyRequest request) => request.Connection.Destination is null
+    /// <summary>
+    /// A Kubernetes Service may leave the mesh while a connection to it is open. Its requests then go where a new connection would.
+    /// </summary>
+    /// <returns>Null unless a new connection would pass through.</returns>
+    private ClusterState? FindOutsideMesh(ProxyRequest request)
+    {
+        if (request.Connection is not { DialedService: { } service, Destination: { } dialed, Listener.Model.Capture: { } capture })
+        {
+            return null;
+        }
+
+        var candidates = new DestinationCandidates(capture, dialed);
+        var destination = candidates.MatchHost(ExternalHost.Normalize(HostOf(request))) ?? candidates.MatchAddress();
+        if (capture.MeshOnly || destination is not null)
+        {
+            return null;
+        }
+
+        var protocol = HttpProtocol.IsHttp2(request.Protocol) ? ServiceProtocol.Http2 : ServiceProtocol.Http;
+        return plaintext.For(capture, dialed, service, protocol);
+    }
+
+    /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one be routed anew.</summary>
+    public static LocalReply Unroutable(ProxyRequest request) => request.Connection.Destination is null
         ? LocalReply.NoRoute
         : request.Connection.IsEgress ? EgressRequests.Misdirected with { ClosesConnection = true }
         : LocalReply.Unavailable(ResponseFlag.UH, "no healthy upstream") with { ClosesConnection = true };

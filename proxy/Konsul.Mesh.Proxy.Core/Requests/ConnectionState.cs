@@ -46,6 +46,9 @@ internal sealed class ConnectionState
     /// <summary>Where a captured connection was meant to go; null on all others.</summary>
     public IPEndPoint? Destination { get; init; }
 
+    /// <summary>If <see cref="Destination"/> is the address of a Kubernetes Service, its cluster when the connection was opened.</summary>
+    public Cluster? DialedService { get; init; }
+
     /// <summary>Null unless the client is the app in this process.</summary>
     public InProcessTarget? InProcess { get; init; }
 

@@ -12,6 +12,7 @@ internal sealed class CaptureModel
     private readonly Dictionary<IPEndPoint, RoutedCluster> _ports = [];
     private readonly Dictionary<IPAddress, RoutedCluster> _addresses = [];
     private readonly Dictionary<IPEndPoint, RoutedCluster> _external = [];
+    private readonly Dictionary<IPEndPoint, Cluster> _unmeshed = [];
     private readonly DirectInstances _instances;
     private readonly ImmutableDictionary<string, RoutedCluster> _clusters;
     private readonly ILookup<int, DestinationRoute> _destinations;
@@ -23,6 +24,9 @@ internal sealed class CaptureModel
     public bool MeshOnly { get; private init; }
 
     public bool IsPod { get; private init; }
+
+    /// <summary>Where the proxy runs.</summary>
+    public Place? Place { get; private init; }
 
     /// <summary>Null if the snapshot has every service.</summary>
     public IServiceLoader? Loader { get; private init; }
@@ -37,7 +41,13 @@ internal sealed class CaptureModel
             return null;
         }
 
-        var model = new CaptureModel(instances, clusters, capture) { MeshOnly = capture.MeshOnly, IsPod = inbound.IsPod, Loader = loader };
+        var model = new CaptureModel(instances, clusters, capture)
+        {
+            MeshOnly = capture.MeshOnly,
+            IsPod = inbound.IsPod,
+            Place = inbound.Place,
+            Loader = loader,
+        };
         foreach (var (name, cluster) in snapshot.Clusters)
         {
             if (cluster.VirtualAddress is { } address)
@@ -56,14 +66,12 @@ internal sealed class CaptureModel
             }
 
             var pod = snapshot.Endpoints.GetValueOrDefault(name, []).FirstOrDefault(e => e is { IsDirectOnly: false, Pod: not null })?.Pod;
-            var claimed = pod is null || cluster.ManualPorts.IsEmpty ? "" : pod.ExternalAddresses;
-            foreach (var text in claimed.Split(',', StringSplitOptions.RemoveEmptyEntries))
+            foreach (var external in ExternalAddressesOf(cluster.ManualPorts.IsEmpty ? null : pod))
             {
-                if (IPEndPoint.TryParse(text, out var external))
-                {
-                    model._external[external] = clusters[name];
-                }
+                model._external[external] = clusters[name];
             }
+
+            model.AddUnmeshed(cluster);
         }
 
         return model;
@@ -84,10 +92,41 @@ internal sealed class CaptureModel
             ? service
             : _instances.Find(destination) ?? _external.GetValueOrDefault(destination);
 
+    /// <summary>Whether the destination is the address of a Kubernetes Service's port, which kube-proxy serves too.</summary>
+    public bool IsServicePort(IPEndPoint destination) =>
+        _ports.ContainsKey(destination) || (_external.TryGetValue(destination, out var service) && Find(destination) == service);
+
+    /// <summary>The cluster whose <see cref="Cluster.UnmeshedPods"/> take what passes through to this destination; null for none.</summary>
+    public Cluster? FindUnmeshed(IPEndPoint destination) =>
+        _unmeshed.TryGetValue(destination, out var cluster) && Find(destination) is null ? cluster : null;
+
     public IEnumerable<DestinationRoute> DestinationsOn(int port) => _destinations[port];
 
     public DestinationRoute? FindDestination(string? host, int port) => DestinationRoute.Find(_destinations[port], host, port);
 
     /// <summary>Null while the cluster has yet to arrive.</summary>
     public RoutedCluster? ClusterOf(DestinationRoute route) => _clusters.GetValueOrDefault(route.Cluster);
+
+    private static IEnumerable<IPEndPoint> ExternalAddressesOf(PodEndpoint? pod) =>
+        (pod?.ExternalAddresses ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Select(text => IPEndPoint.TryParse(text, out var address) ? address : null).OfType<IPEndPoint>();
+
+    /// <summary>A tenant can claim any external IP, so one never replaces a Service's own address.</summary>
+    private void AddUnmeshed(Cluster cluster)
+    {
+        if (cluster.UnmeshedPods is not { Addresses: [_, ..] addresses, Endpoints: [var first, ..] })
+        {
+            return;
+        }
+
+        foreach (var address in addresses)
+        {
+            _unmeshed[address] = cluster;
+        }
+
+        foreach (var external in ExternalAddressesOf(first.Pod))
+        {
+            _unmeshed.TryAdd(external, cluster);
+        }
+    }
 }

@@ -91,6 +91,7 @@ internal sealed class DirectInstances(Func<Cluster, ProxySnapshot, RoutedCluster
             VirtualAddress = null,
             ManualAddresses = [],
             ManualPorts = [],
+            UnmeshedPods = null,
             Failover = [],
             HealthCheck = null,
         };

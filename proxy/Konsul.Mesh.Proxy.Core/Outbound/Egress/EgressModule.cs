@@ -12,13 +12,13 @@ internal sealed class EgressModule
 {
     private readonly DestinationHosts _hosts;
 
-    public EgressModule(EngineContext context, DestinationHosts hosts, RequestReporter reporter)
+    public EgressModule(EngineContext context, DestinationHosts hosts, PlaintextClusters plaintext, RequestReporter reporter)
     {
         _hosts = hosts;
         var direct = new OriginalDestinationProxy(context.Options.PassthroughConnectTimeout, context.Time, context.Log);
         var traffic = new PassthroughTraffic(reporter, context.Metrics);
         var names = new ResolvedNames(context.Options.Network, context.Time);
-        Router = new EgressRouter(direct, traffic, names, context.Time, context.Log);
+        Router = new EgressRouter(direct, plaintext, traffic, names, context.Time, context.Log);
     }
 
     public EgressRouter Router { get; }

@@ -11,7 +11,8 @@ namespace Konsul.Mesh.Proxy.Core.Outbound.Egress;
 
 /// <summary>Matches a captured connection that leaves the mesh to a Destination, or else passes it through or denies it.</summary>
 internal sealed class EgressRouter(
-    OriginalDestinationProxy direct, PassthroughTraffic traffic, ResolvedNames names, TimeProvider time, ILogger log)
+    OriginalDestinationProxy direct, PlaintextClusters plaintext, PassthroughTraffic traffic, ResolvedNames names, TimeProvider time,
+    ILogger log)
 {
     private static readonly TimeSpan ShortWait = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(1);
@@ -26,7 +27,7 @@ internal sealed class EgressRouter(
 
     /// <summary>Traffic within a pod is neither restricted nor reported.</summary>
     public Task RelayWithinPodAsync(SocketStream client, IPEndPoint destination) =>
-        direct.RelayAsync(client, destination, upstream => TcpRelay.BetweenAsync(client, upstream, client.Budget, null, default));
+        direct.RelayAsync(client, [destination], upstream => TcpRelay.BetweenAsync(client, upstream, client.Budget, null, default));
 
     /// <summary>Finds the Destination of a connection. If there is none, it relays or resets the connection.</summary>
     /// <remarks>
@@ -49,7 +50,7 @@ internal sealed class EgressRouter(
 
         return capture.MeshOnly
             ? await MatchLateOrDenyAsync(listener, client, candidates)
-            : await PassThroughAsync(listener, client, candidates);
+            : await PassThroughAsync(listener, client, candidates, plaintext.TargetsOf(capture, destination));
     }
 
     /// <param name="deniesPassthrough">Ends the connections that pass through.</param>
@@ -145,13 +146,14 @@ internal sealed class EgressRouter(
     }
 
     /// <summary>Connects at once, so that a server may speak first. A slow client that then names a Destination still goes there.</summary>
-    private async Task<Match?> PassThroughAsync(ListenerState listener, SocketStream client, DestinationCandidates candidates)
+    private async Task<Match?> PassThroughAsync(
+        ListenerState listener, SocketStream client, DestinationCandidates candidates, List<IPEndPoint> targets)
     {
         using var entry = _passing.Enter(client);
         var source = client.RemoteEndPoint;
         var destination = candidates.Dialed;
         Match? lateMatch = null;
-        await direct.RelayAsync(client, destination, RelayUnlessMatchedAsync, ReportConnectFailure);
+        await direct.RelayAsync(client, targets, RelayUnlessMatchedAsync, ReportConnectFailure);
         return lateMatch;
 
         void ReportConnectFailure() => traffic.Begin(listener, source, destination, ClientPreface.Peek(client).Host, ResponseFlag.UF).End();

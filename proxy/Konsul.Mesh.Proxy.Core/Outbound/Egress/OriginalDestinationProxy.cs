@@ -15,11 +15,12 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
 
     private int _hasLoggedLoop;
 
+    /// <param name="targets">The first that accepts the connection gets it.</param>
     /// <param name="relay">Gets the upstream connection, which is closed when it returns.</param>
     /// <param name="failed">Called before the client is reset.</param>
     /// <exception cref="SocketException">The connection failed.</exception>
     /// <exception cref="OperationCanceledException">The connect timeout expired.</exception>
-    public async Task RelayAsync(SocketStream client, IPEndPoint destination, Func<SocketStream, Task> relay, Action? failed = null)
+    public async Task RelayAsync(SocketStream client, List<IPEndPoint> targets, Func<SocketStream, Task> relay, Action? failed = null)
     {
         if (_own.ContainsKey(((IPEndPoint)client.RemoteEndPoint!).Port))
         {
@@ -33,6 +34,32 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
             return;
         }
 
+        for (var i = 0; i < targets.Count; i++)
+        {
+            var isConnected = false;
+            try
+            {
+                await RelayToAsync(client, targets[i], upstream =>
+                {
+                    isConnected = true;
+                    return relay(upstream);
+                });
+                return;
+            }
+            catch (Exception e) when (e is SocketException or OperationCanceledException)
+            {
+                if (isConnected || i == targets.Count - 1)
+                {
+                    failed?.Invoke();
+                    client.Reset();
+                    throw;
+                }
+            }
+        }
+    }
+
+    private async Task RelayToAsync(SocketStream client, IPEndPoint destination, Func<SocketStream, Task> relay)
+    {
         using var socket = new Socket(destination.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(destination.AddressFamily == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Any : IPAddress.Any, 0));
         var port = ((IPEndPoint)socket.LocalEndPoint!).Port;
@@ -43,12 +70,6 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
             await using var upstream = await BoundSocket.ConnectAsync(socket, destination, client, limit.Token);
             SocketTuning.Apply(upstream);
             await relay(upstream);
-        }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
-        {
-            failed?.Invoke();
-            client.Reset();
-            throw;
         }
         finally
         {

@@ -1,0 +1,117 @@
+using System.Collections.Immutable;
+using System.Net;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Listeners.Capture;
+
+namespace Konsul.Mesh.Proxy.Core.Outbound.Egress;
+
+/// <summary>
+/// Gives an address of a Kubernetes Service that is outside the mesh a cluster, on first use. Its endpoints are the Service's
+/// <see cref="UnmeshedPods"/>, or else the address itself. Thread-safe.
+/// </summary>
+internal sealed class PlaintextClusters(Func<Cluster, ClusterState> create, TimeProvider time)
+{
+    /// <summary>A cluster that is unused for so long is retired, unless a longer session affinity depends on it.</summary>
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<(IPEndPoint Address, ServiceProtocol Protocol), Entry> _entries = [];
+
+    public IEnumerable<ClusterState> Clusters
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return [.. _entries.Values.Select(entry => entry.Cluster)];
+            }
+        }
+    }
+
+    /// <param name="service">The cluster that the address belongs or belonged to.</param>
+    /// <param name="protocol">The client's, which the app gets too.</param>
+    public ClusterState For(CaptureModel capture, IPEndPoint dialed, Cluster service, ServiceProtocol protocol)
+    {
+        var pods = capture.FindUnmeshed(dialed)?.UnmeshedPods;
+        lock (_lock)
+        {
+            if (!_entries.TryGetValue((dialed, protocol), out var entry))
+            {
+                _entries[(dialed, protocol)] = entry = new Entry(create(ConfigOf(dialed, service, protocol)));
+            }
+
+            if (entry.Cluster.Model.Source.IsEmpty || !ReferenceEquals(entry.Pods, pods))
+            {
+                entry.Pods = pods;
+                entry.Cluster.Update(entry.Cluster.Model.Config, EndpointsOf(dialed, pods), capture.Place);
+            }
+
+            entry.LastUsed = time.GetTimestamp();
+            return entry.Cluster;
+        }
+    }
+
+    /// <summary>Where to relay a connection that passes through, in order of preference. The last is always the dialed address.</summary>
+    public List<IPEndPoint> TargetsOf(CaptureModel capture, IPEndPoint dialed)
+    {
+        var pod = capture.FindUnmeshed(dialed) is { } service ? For(capture, dialed, service, ServiceProtocol.Tcp).Pick(null, []) : null;
+        return pod?.Target.Address is IPEndPoint address ? [address, dialed] : [dialed];
+    }
+
+    public void Sweep()
+    {
+        var now = time.GetTimestamp();
+        var idleTimeout = (long)(IdleTimeout.TotalSeconds * time.TimestampFrequency);
+        lock (_lock)
+        {
+            foreach (var (key, entry) in _entries)
+            {
+                if (now - entry.LastUsed > Math.Max(idleTimeout, entry.Cluster.Model.AffinityTimeout))
+                {
+                    _entries.Remove(key);
+                    entry.Cluster.Retire();
+                }
+            }
+        }
+    }
+
+    private static Cluster ConfigOf(IPEndPoint dialed, Cluster service, ServiceProtocol protocol) => new()
+    {
+        Name = $"{dialed}/{protocol.ToString().ToLowerInvariant()}@{service.Name}",
+        Service = service.Service,
+        Datacenter = service.Datacenter,
+        Identity = service.Identity,
+        Sni = "",
+        Protocol = protocol,
+        ConnectTimeout = service.ConnectTimeout,
+        Balancing = Balancing.Default with { Algorithm = BalancingAlgorithm.RoundRobin },
+    };
+
+    private static ImmutableArray<Endpoint> EndpointsOf(IPEndPoint dialed, UnmeshedPods? pods)
+    {
+        if (pods is null)
+        {
+            return [new Endpoint($"{dialed}", $"{dialed.Address}", dialed.Port, 1) { IsPlaintext = true }];
+        }
+
+        // Like kube-proxy, it keeps to the IP family that the app dialed.
+        var isIPv6 = $"{dialed.Address}".Contains(':');
+        return
+        [
+            .. from pod in pods.Endpoints
+               let usesSecondary = pod.Address.Contains(':') != isIPv6 && pod.SecondaryAddress.Length > 0
+               select pod with { Address = usesSecondary ? pod.SecondaryAddress : pod.Address, IsPlaintext = true },
+        ];
+    }
+
+    private sealed class Entry(ClusterState cluster)
+    {
+        public ClusterState Cluster => cluster;
+
+        public UnmeshedPods? Pods { get; set; }
+
+        public long LastUsed { get; set; }
+    }
+}
