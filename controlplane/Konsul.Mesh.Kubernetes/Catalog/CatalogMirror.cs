@@ -8,6 +8,10 @@ internal sealed class CatalogMirror(CatalogDump initial)
 
     public bool IsForeign(string node) => _foreign.Contains(node);
 
+    /// <summary>The node's records that are known to exist.</summary>
+    public IEnumerable<RecordKey> Existing(string node) =>
+        _nodes.GetValueOrDefault(node)?.Where(record => record.Value != Guid.Empty).Select(record => record.Key) ?? [];
+
     /// <summary>The operations that make the node hold exactly <paramref name="records"/>, in their order.</summary>
     public List<RecordChange> Diff(string node, IReadOnlyList<CatalogRecord> records)
     {

@@ -73,4 +73,9 @@ internal sealed record CatalogCheck(
     : CatalogRecord
 {
     internal override RecordKey Key => new("Check", Namespace, CheckID);
+
+    /// <param name="problem">Null for a healthy instance.</param>
+    public static CatalogCheck Readiness(string node, RecordKey instance, string? problem) => new(
+        node, $"service:{instance.Id}", "Kubernetes readiness", instance.Id, problem is null ? "passing" : "critical",
+        problem ?? "The pod is ready", instance.Namespace);
 }

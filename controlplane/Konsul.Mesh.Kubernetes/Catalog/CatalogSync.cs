@@ -9,6 +9,8 @@ internal sealed class CatalogSync(
     ClusterCache cache, MeshedNamespaces meshed, ServerClient server, Action<SyncWarning> warn, TimeProvider time, ILogger log)
     : IReconciler
 {
+    private readonly WriteBarrier.Writer _barrier = cache.Writes.Join();
+
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -24,15 +26,22 @@ internal sealed class CatalogSync(
         {
             var initial = await dumps.Reader.ReadAsync(cancellationToken);
             using var desired = new DesiredCatalog(cache, meshed, () => wakes.Writer.TryWrite(true));
-            var writer = new CatalogWriter(desired, initial, server, warn);
+            using var departing = new DepartingPods(desired.HasUnmeshedPod, desired.Recheck, time);
+            var writer = new CatalogWriter(desired, initial, server, warn) { Departing = departing };
+            _barrier.Wake = () => wakes.Writer.TryWrite(true);
             for (var failures = 0; ;)
             {
                 if (dumps.Reader.TryRead(out var dump))
                     writer.Audit(dump);
                 try
                 {
+                    _barrier.BeginPass();
                     if (!await writer.WriteAsync(cancellationToken))
+                    {
+                        _barrier.EndPass();
                         await wakes.Reader.ReadAsync(cancellationToken);
+                    }
+
                     failures = 0;
                 }
                 catch (Exception e) when (e is ServerException or HttpRequestException or IOException)

@@ -13,6 +13,9 @@ internal sealed class CatalogWriter(DesiredCatalog desired, CatalogDump initial,
     private readonly CatalogMirror _mirror = Adopt(initial, desired);
     private readonly HashSet<string> _refused = [];
 
+    /// <summary>Null removes every record at once.</summary>
+    public DepartingPods? Departing { get; init; }
+
     /// <summary>Queues the nodes that differ from the dump, and those that the server refused earlier.</summary>
     public void Audit(CatalogDump dump)
     {
@@ -83,10 +86,17 @@ internal sealed class CatalogWriter(DesiredCatalog desired, CatalogDump initial,
     private List<RecordChange> ChangesOf(string node)
     {
         var records = desired.InputsOf(node) is { } inputs ? PodTranslator.Translate(inputs, warn) : [];
-        if (records.Count == 0 || !_mirror.IsForeign(node))
-            return _mirror.Diff(node, records);
-        Warn(node, $"The catalog has a node \"{node}\" that does not belong to a pod");
-        return [];
+        if (records.Count > 0 && _mirror.IsForeign(node))
+        {
+            Warn(node, $"The catalog has a node \"{node}\" that does not belong to a pod");
+            return [];
+        }
+
+        var removed = records.Count == 0 ? [] : _mirror.Existing(node).Except(records.Select(record => record.Key)).ToHashSet();
+        var kept = Departing?.Keep(node, removed) ?? [];
+        var changes = _mirror.Diff(node, [.. records, .. kept.Select(key => DepartingPods.CheckOf(node, key))]);
+        changes.RemoveAll(change => kept.Contains(change.Key));
+        return changes;
     }
 
     private async Task SendAsync(NodeChanges[] batch, CancellationToken cancellationToken)

@@ -18,7 +18,7 @@ internal static class DefaultPort
         ? service.TcpPorts().FirstOrDefault(port => Describe(port) == chosen)
         : service.TcpPorts().FirstOrDefault();
 
-    /// <summary>Carries the choice over to the next version of a Service.</summary>
+    /// <summary>Carries the choice over to the next version of a Service, and with it the <see cref="PortAliases"/>.</summary>
     public static V1Service Inherit(V1Service? old, V1Service service)
     {
         if (old is null || old.Uid() != service.Uid())
@@ -27,7 +27,8 @@ internal static class DefaultPort
             ? new V1ServicePort { Port = int.Parse(number, null), Name = name }
             : Of(old);
         var others = old.TcpPorts().Where(port => port.Port != Of(old)?.Port).ToList();
-        return Choose(service, previous, port => others.Exists(other => other.Name == port.Name || other.Port == port.Port));
+        var chosen = Choose(service, previous, port => others.Exists(other => other.Name == port.Name || other.Port == port.Port));
+        return PortAliases.Inherit(old, chosen);
     }
 
     /// <param name="service">Is not modified.</param>

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Kubernetes.Catalog;
 
 /// <summary>
-/// Reads each Service's <see cref="DefaultPort"/> back from the catalog when a replica becomes the leader, and then starts the reconcilers
-/// that name ports.
+/// Reads each Service's <see cref="DefaultPort"/> and <see cref="PortAliases"/> back from the catalog when a replica becomes the leader,
+/// and then starts the reconcilers that name ports.
 /// </summary>
 internal sealed class DefaultPortRecovery(ClusterCache cache, MeshedNamespaces meshed, ServerClient server, TimeProvider time, ILogger log)
     : IReconciler
@@ -56,6 +56,8 @@ internal sealed class DefaultPortRecovery(ClusterCache cache, MeshedNamespaces m
             var addresses = VirtualIpSync.Parse(await server.GetAsync(VirtualIpSync.ListPath(cache.Name), cancellationToken));
             var registered = await ReadHeadlessAsync(cancellationToken);
             cache.Services.UpdateAll(s => IsHeadless(s) ? FromInstances(s, registered) : FromAddresses(s, addresses));
+            var byService = addresses.ToLookup(stored => ServiceOf(stored.Key));
+            cache.Services.UpdateAll(s => PortAliases.Recover(s, byService[(s.Namespace(), s.Name())]));
             return true;
         }
         catch (Exception e) when (e is ServerException or HttpRequestException or IOException or OperationCanceledException)
@@ -97,6 +99,9 @@ internal sealed class DefaultPortRecovery(ClusterCache cache, MeshedNamespaces m
 
         bool IsSecondary(V1ServicePort port) => registered.Contains(NameOf(service, port.Name ?? ""));
     }
+
+    private static (string Namespace, string Name) ServiceOf(string qualified) =>
+        (QualifiedName.NamespaceOf(qualified), ServiceFacts.ServiceOf(QualifiedName.NameOf(qualified)));
 
     private static string NameOf(V1Service service, string? port) =>
         KubernetesCatalog.ServiceName(service.Namespace(), service.Name(), isDefaultPort: port is null, port);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using k8s;
 using k8s.Models;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Kubernetes.Catalog;
@@ -16,6 +17,7 @@ internal sealed class DesiredCatalog : IDisposable
     private readonly MeshedNamespaces _meshed;
     private readonly Action _wake;
     private readonly ConcurrentQueue<(string Kind, string Namespace, string Name)> _events = new();
+    private readonly ConcurrentQueue<string> _rechecked = new();
     private readonly Dictionary<string, NamespaceIndex> _namespaces = [];
     private readonly Dictionary<string, (string Namespace, string Name)> _podsByNode = [];
     private readonly Queue<string> _queue = new();
@@ -42,6 +44,13 @@ internal sealed class DesiredCatalog : IDisposable
             _queue.Enqueue(node);
     }
 
+    /// <summary>Like <see cref="Enqueue"/>, but from any thread.</summary>
+    public void Recheck(string node)
+    {
+        _rechecked.Enqueue(node);
+        _wake();
+    }
+
     public string? Dequeue() => _queue.TryDequeue(out var node) && _queued.Remove(node) ? node : null;
 
     /// <summary>Takes in the events so far, and queues the nodes that they affect.</summary>
@@ -64,8 +73,16 @@ internal sealed class DesiredCatalog : IDisposable
                 Enqueue(KubernetesCatalog.NodeName(ns, pod, _cache.Name));
         }
 
+        while (_rechecked.TryDequeue(out var node))
+            Enqueue(node);
         return Audit(changed);
     }
+
+    /// <summary>Whether a pod without a sidecar provides a service of the catalog.</summary>
+    public bool HasUnmeshedPod(string ns, string name) =>
+        _namespaces.TryGetValue(ns, out var index) && _cache.Services.Get(ns, ServiceFacts.ServiceOf(name)) is { } service
+        && service.CatalogPorts().Any(port => QualifiedName.NameOf(port.Name) == name)
+        && index.PodsBehind(service).Any(pod => !pod.IsInjected() && !pod.IsFinished());
 
     /// <summary>Null if no pod of a meshed namespace has this node.</summary>
     public PodInputs? InputsOf(string node) => _podsByNode.TryGetValue(node, out var pod)

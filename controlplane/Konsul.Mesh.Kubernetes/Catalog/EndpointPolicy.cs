@@ -4,7 +4,7 @@ using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Kubernetes.Catalog;
 
-/// <summary>A Service's session affinity, traffic policy, hints and externalIPs, as metadata of one endpoint's proxy record.</summary>
+/// <summary>A Service's session affinity, traffic policy, hints and externalIPs, as metadata of one endpoint's record.</summary>
 internal static class EndpointPolicy
 {
     private const int DefaultAffinitySeconds = 10_800;

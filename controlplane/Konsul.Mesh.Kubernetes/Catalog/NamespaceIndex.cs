@@ -31,6 +31,10 @@ internal sealed class NamespaceIndex
 
     public IEnumerable<V1EndpointSlice> SlicesOf(string service) => _slicesByService[service].Select(slice => _slices[slice]);
 
+    /// <summary>The pods that a Service selects or its slices list. Some may repeat.</summary>
+    public IEnumerable<V1Pod> PodsBehind(V1Service service) =>
+        SelectedBy(service).Select(pod => _pods[pod]).Concat(SlicesOf(service.Name()).SelectMany(SliceEndpoint.Of).SelectMany(PodsOf));
+
     public PodInputs? InputsOf(string name, V1Namespace? ns)
     {
         if (!_pods.TryGetValue(name, out var pod))

@@ -64,7 +64,7 @@ internal sealed class PodTranslator
         foreach (var target in targets)
         {
             var instance = new CatalogService(target.Name, target.Name, ns) { Port = target.Port, Tags = tags, Meta = labels };
-            records.AddRange(instance, Check(instance, target.Problem));
+            records.AddRange(HasSidecar ? instance : WithPolicy(instance, target), Check(instance, target.Problem));
             var needsProxy = target.Name == _identity || IsMeshPort(target.Port);
             if (HasSidecar && needsProxy && Proxy(instance, target) is var proxy)
                 records.AddRange(proxy, Check(proxy, target.Problem));
@@ -80,9 +80,8 @@ internal sealed class PodTranslator
         List<Target> targets = [];
         if (_identity is not null && (HasSidecar || _addresses.Count > 0))
         {
-            var problem = _inputs.Services.Any(s => s.Name() == _identity && s.CatalogPorts().Any())
-                ? $"The pod is not an endpoint of Service {_identity}"
-                : Problem(IsReady);
+            var isServiceName = _inputs.Services.Any(s => s.Name() == _identity && s.TcpPorts().Any());
+            var problem = Problem(IsReady) ?? (isServiceName ? KubernetesCatalog.NotAnEndpoint + _identity : null);
             targets.Add(ports.Find(p => p.Name == _identity) ?? new(_identity, _annotations.ServicePort(), ServiceProtocol.Auto, problem));
         }
 
@@ -200,6 +199,16 @@ internal sealed class PodTranslator
         return value?.Length is > 0 and <= MaxMetaLength && meta.TryAdd(key, value);
     }
 
+    /// <summary>Callers pick among pods without sidecars too, while their Service has no meshed pod that is ready.</summary>
+    private CatalogService WithPolicy(CatalogService instance, Target target)
+    {
+        var meta = new SortedDictionary<string, string>();
+        target.Policy.ForEach(item => Set(meta, item.Key, item.Value));
+        foreach (var (key, value) in instance.Meta.Take(MaxMetaKeys - meta.Count))
+            meta[key] = value;
+        return instance with { Meta = meta };
+    }
+
     private CatalogService Proxy(CatalogService instance, Target target)
     {
         var (own, protocol) = (instance.Service == _identity, target.Protocol);
@@ -239,9 +248,7 @@ internal sealed class PodTranslator
         };
     }
 
-    private CatalogCheck Check(CatalogService instance, string? problem) => new(
-        NodeName, $"service:{instance.ID}", "Kubernetes readiness", instance.ID, problem is null ? "passing" : "critical",
-        problem ?? "The pod is ready", instance.Namespace);
+    private CatalogCheck Check(CatalogService instance, string? problem) => CatalogCheck.Readiness(NodeName, instance.Key, problem);
 
     /// <summary>A service that the pod provides. It is healthy if there is no problem.</summary>
     private sealed record Target(string Name, int Port, ServiceProtocol Protocol, string? Problem)

@@ -19,8 +19,18 @@ internal static class ServiceFacts
     public static IEnumerable<V1ServicePort> TcpPorts(this V1Service service) =>
         (service.Spec.Ports ?? []).Where(p => p.Protocol is null or "TCP" && service.Spec.Type != "ExternalName");
 
-    /// <summary>The TCP ports, each with the qualified name of its catalog service.</summary>
-    public static IEnumerable<(string Name, V1ServicePort Port)> CatalogPorts(this V1Service service)
+    /// <summary>
+    /// The qualified names of its catalog services, each with its port. A port has several while it is being renamed, of which the one with
+    /// its addresses comes first.
+    /// </summary>
+    public static IEnumerable<(string Name, V1ServicePort Port)> CatalogPorts(this V1Service service) =>
+        PortAliases.Addressed(service).Concat(PortAliases.Unaddressed(service));
+
+    /// <summary>The Service of a catalog service's unqualified name. A Kubernetes name has no '_', which starts the port's name.</summary>
+    public static string ServiceOf(string name) => name.Split('_')[0];
+
+    /// <summary>The TCP ports, each with the qualified name that the Service gives it.</summary>
+    public static IEnumerable<(string Name, V1ServicePort Port)> NamedPorts(this V1Service service)
     {
         var number = DefaultPort.Of(service)?.Port;
         return service.TcpPorts()

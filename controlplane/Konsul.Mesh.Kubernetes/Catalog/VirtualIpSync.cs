@@ -24,6 +24,9 @@ internal sealed class VirtualIpSync(
 
     private volatile Dictionary<string, string[]> _stored = [];
 
+    /// <summary>Chosen by a hash of the Service, whose writes must not overtake each other.</summary>
+    private readonly SemaphoreSlim[] _turns = [.. Enumerable.Range(0, 4 * Workers).Select(_ => new SemaphoreSlim(1))];
+
     public static string ListPath(string cluster) => cluster.Length == 0 ? $"{Path}?ns=*" : $"{Path}?ns=*&cluster={cluster}";
 
     /// <summary>The addresses by qualified service name, from the response to <see cref="ListPath"/>.</summary>
@@ -42,7 +45,9 @@ internal sealed class VirtualIpSync(
             _stored = Parse(body);
             var stored = _stored.SelectMany(s => s.Value.Where(HasPort).Select(address => (s.Key, address)));
             AddDifferences(stored, cache.Services.All.SelectMany(AddressesOf));
-            writing ??= queue.RunAsync(WriteAsync, Workers, cancellationToken);
+            writing ??= Task.WhenAll(
+                queue.RunAsync(WriteAsync, Workers, cancellationToken),
+                new PortHandover(cache, WriteAllAsync, time, log).RunAsync(cancellationToken));
             return Task.FromResult(ServerWatch.PauseAfter(_stored.Count));
         }, cancellationToken);
         cache.Services.Changed -= OnService;
@@ -80,16 +85,42 @@ internal sealed class VirtualIpSync(
     private IEnumerable<(string Service, string Address)> AddressesOf(V1Service? service) =>
         service is null || (service.HasSelector() && !meshed.Contains(service.Namespace()))
             ? []
-            : from port in service.CatalogPorts()
+            : from port in PortAliases.Addressed(service)
               where port.Name != "kubernetes" && IsValid(port.Name)
               from address in ServiceAddresses.Of(service, port.Port, cache.Nodes.All, meshed.Contains(service.Namespace()) ? warn : null)
               select (port.Name, address.ToString());
 
+    private async Task WriteAllAsync(V1Service service, CancellationToken cancellationToken)
+    {
+        foreach (var name in AddressesOf(service).Select(a => a.Service).Distinct())
+            await WriteAsync(name, cancellationToken);
+    }
+
+    /// <summary>
+    /// A name that has lost its addresses is written after the Service's other names. One that takes an address over does so in a single
+    /// write, and the address is never unassigned.
+    /// </summary>
     private async Task WriteAsync(string qualified, CancellationToken cancellationToken)
     {
-        // A Kubernetes name has no '_', which separates the port's name.
+        var (ns, service) = (QualifiedName.NamespaceOf(qualified), ServiceFacts.ServiceOf(QualifiedName.NameOf(qualified)));
+        var turn = _turns[(uint)HashCode.Combine(ns, service) % _turns.Length];
+        await turn.WaitAsync(cancellationToken);
+        try
+        {
+            var wanted = AddressesOf(cache.Services.Get(ns, service)).ToLookup(a => a.Service, a => a.Address);
+            var successors = wanted.Contains(qualified) ? [] : wanted.Select(other => other.Key);
+            foreach (var name in successors.Append(qualified))
+                await StoreAsync(name, wanted[name], cancellationToken);
+        }
+        finally
+        {
+            turn.Release();
+        }
+    }
+
+    private async Task StoreAsync(string qualified, IEnumerable<string> addresses, CancellationToken cancellationToken)
+    {
         var (ns, name) = QualifiedName.Split(qualified);
-        var addresses = AddressesOf(cache.Services.Get(ns, name.Split('_')[0])).Where(a => a.Service == qualified).Select(a => a.Address);
         string[] all = [.. _stored.GetValueOrDefault(qualified, []).Where(address => !HasPort(address)), .. addresses];
         try
         {

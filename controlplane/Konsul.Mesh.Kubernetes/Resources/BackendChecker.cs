@@ -28,8 +28,7 @@ internal sealed class BackendChecker(ClusterCache cache, ServiceSidecars sidecar
 
     private Problem? CheckResolved(string backend)
     {
-        // The name of a Kubernetes Service has no underscore, so one starts the name of a port.
-        var (ns, name) = (QualifiedName.NamespaceOf(backend), QualifiedName.NameOf(backend).Split('_')[0]);
+        var (ns, name) = (QualifiedName.NamespaceOf(backend), ServiceFacts.ServiceOf(QualifiedName.NameOf(backend)));
         plan.Services.Add((ns, name));
         if (cache.Services.Get(ns, name) is not { } service
             || service.CatalogPorts().FirstOrDefault(p => p.Name == backend).Port is not { } port)

@@ -38,6 +38,7 @@ internal sealed class ResourceReconciler : IReconciler
     private readonly ConcurrentDictionary<ResourceId, ResourceStatus> _statuses = new();
     private readonly ServiceIdentities _identities;
     private readonly ServiceSidecars _sidecars;
+    private readonly WriteBarrier.Writer _barrier;
 
     /// <summary>Null unless this replica leads.</summary>
     private volatile WorkQueue<ResourceId>? _statusQueue;
@@ -51,6 +52,8 @@ internal sealed class ResourceReconciler : IReconciler
     {
         (_gateways, _config) = (gateways, config);
         (_cache, _server, _kubernetes, _namespace, _time, _log) = (cache, server, kubernetes, releaseNamespace, time, log);
+        _barrier = cache.Writes.Join();
+        _barrier.Wake = Wake;
         _identities = new ServiceIdentities(cache.Pods);
         _sidecars = new ServiceSidecars(cache);
         _sidecars.Changed += OnService;
@@ -141,6 +144,7 @@ internal sealed class ResourceReconciler : IReconciler
         {
             var start = _time.GetTimestamp();
             _plan = null;
+            _barrier.BeginPass();
             var plan = _plan = planner.Plan();
             var cost = _time.GetElapsedTime(start);
             objects.Trim();
@@ -148,6 +152,7 @@ internal sealed class ResourceReconciler : IReconciler
                 continue;
             await store.ApplyAsync(plan, cancellationToken);
             await rollouts.AdvanceAsync(plan, cancellationToken);
+            _barrier.EndPass();
             StatusTranslator.CompleteGateways(plan, store);
             gateways.Submit(plan.Gateways, plan.Classes);
             foreach (var status in StatusTranslator.Translate(plan, store))

@@ -33,6 +33,9 @@ internal sealed class ClusterCache
 
     public ResourceCache<V1ServiceAccount> ServiceAccounts { get; } = new();
 
+    /// <summary>Joined by the reconcilers that write a Service's instances and routes.</summary>
+    public WriteBarrier Writes { get; } = new();
+
     public IEnumerable<ResourceType> CustomTypes => _custom.Keys;
 
     /// <summary>The cache of a custom type, empty while its CRD is not installed. Call it first before <see cref="RunAsync"/>.</summary>

@@ -38,11 +38,18 @@ internal sealed class ResourceCache<T>
     public void UpdateAll(Func<T, T> update)
     {
         using var scope = _writer.EnterScope();
-        foreach (var (old, item) in All.Select(old => (old, item: update(old))).Where(pair => !ReferenceEquals(pair.old, pair.item)))
-        {
-            _namespaces[KeyOf(old).Namespace][old.Name()] = item;
-            Changed?.Invoke(old, item);
-        }
+        foreach (var (ns, name) in All.Select(KeyOf))
+            Update(ns, name, update);
+    }
+
+    /// <summary>The same for one object, if it exists.</summary>
+    public void Update(string ns, string name, Func<T, T> update)
+    {
+        using var scope = _writer.EnterScope();
+        if (Get(ns, name) is not { } old || update(old) is var item && ReferenceEquals(old, item))
+            return;
+        _namespaces[ns][name] = item;
+        Changed?.Invoke(old, item);
     }
 
     public void Remove(T item)

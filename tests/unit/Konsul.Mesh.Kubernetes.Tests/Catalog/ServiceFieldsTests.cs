@@ -41,7 +41,11 @@ public sealed class ServiceFieldsTests : IDisposable
     public void Ports_WhenTheListIsEdited_KeepTheirNames(string versions, string expected, bool warns)
     {
         foreach (var ports in versions.Split(", "))
+        {
             _cache.Services.Upsert(Service(ports: Ports(ports)));
+            while (PortAliases.Of(_cache.Services.Get("prod", "api")!).Count > 0)
+                _cache.Services.Update("prod", "api", PortAliases.Advance);
+        }
 
         Assert.Equal(expected, string.Join(' ', Instances()));
         Assert.Equal(warns ? ["Service DefaultPortNotFirst"] : [], Warnings());
