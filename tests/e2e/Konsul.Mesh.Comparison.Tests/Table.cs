@@ -1,3 +1,4 @@
+using static Konsul.Mesh.Comparison.Tests.ChangeSteps;
 using static Konsul.Mesh.Comparison.Tests.MeshOnlySteps;
 using static Konsul.Mesh.Comparison.Tests.PodSteps;
 using static Konsul.Mesh.Comparison.Tests.Responses;
@@ -8,13 +9,16 @@ namespace Konsul.Mesh.Comparison.Tests;
 
 /// <summary>
 /// Rows run concurrently on the pods of <see cref="Workloads"/>, each with Services of its own. Blue and green share a service account,
-/// and canary has another. No Service selects lone or manual.
+/// and canary has another. Plain never has a sidecar. No Service selects lone or manual.
 /// </summary>
 internal static class Table
 {
     private const string Blue = "blue:8080";
     private const string Green = "green:8080";
     private const string Both = "blue:8080 green:8080";
+    private const string Admin = "blue:8081";
+    private const string BothPorts = "blue:8080 blue:8081";
+    private const string TwoPorts = "http:80:8080 admin:81:8081";
 
     // eng/k8s/cluster.sh names and labels the node.
     private const string ThisNode = "nodeName: node, zone: zone-a";
@@ -51,9 +55,17 @@ internal static class Table
         new("ports/change-target", s => AlternateAsync(s, ("blue", 8080), ("blue", 8081), "blue:8080 blue:8081")),
         new("ports/named-target", s => SelectAsync(s, "app: store", "http:80:named", "", "blue:8080 green:8081")),
         new("ports/udp", s => UdpAsync(s, "echo")),
+        new("ports/rename", s => EditPortsAsync(s, TwoPorts, "http:80:8080 ops:81:8081", Blue, Admin)),
+        new("ports/rename-tcp", s => EditPortsAsync(s, "http:80:8080 tcp-a:81:8081", "http:80:8080 tcp-b:81:8081", Blue, Admin)),
+        new("ports/rename-default", s => EditPortsAsync(s, TwoPorts, "web:80:8080 admin:81:8081", Blue, Admin)),
+        new("ports/swap-names", s => EditPortsAsync(s, TwoPorts, "admin:80:8080 http:81:8081", Blue, Admin)),
+        new("ports/swap-numbers", s => EditPortsAsync(s, TwoPorts, "http:81:8080 admin:80:8081", BothPorts, BothPorts)),
 
         new("selector/same-account", s => AlternateAsync(s, ("blue", 8080), ("green", 8080), Both)),
         new("selector/other-account", s => AlternateAsync(s, ("blue", 8080), ("canary", 8080), "blue:8080 canary:8080")),
+        new("selector/to-unmeshed", s => LeaveMeshAsync(s, "http", "blue:8080 plain:8080")),
+        new("selector/to-unmeshed-tcp", s => LeaveMeshAsync(s, "tcp", "blue:8080 plain:8080")),
+        new("selector/from-unmeshed", s => JoinMeshAsync(s, "joining:8080 plain:8080")),
         new("selectorless/with-target-ref", s => SelectorlessAsync(s, 8080, targetRef: true, "manual:8080")),
         new("selectorless/address-only", s => SelectorlessAsync(s, 8081, targetRef: false, "manual:8081")),
 

@@ -74,7 +74,8 @@ internal sealed class TestNamespace(Kubernetes client, string name, bool meshed)
                 : $"{found.Status.Phase}, {conditions.FirstOrDefault(c => c.Message is not null)?.Message}";
         });
         var injected = found.Spec.InitContainers?.Any(container => container.Name == "konsul-proxy") ?? false;
-        Assert.True(injected == meshed, $"pod {pod} has {(injected ? "a" : "no")} sidecar");
+        var optsOut = found.GetLabel("konsul.io/inject") == "disabled";
+        Assert.True(injected == (meshed && !optsOut), $"pod {pod} has {(injected ? "a" : "no")} sidecar");
         return found;
     }
 

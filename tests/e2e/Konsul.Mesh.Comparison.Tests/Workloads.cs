@@ -37,6 +37,7 @@ internal static class Workloads
             StartAsync(ns, "blue", Server("store"), "labels: {app: store, track: blue}"),
             StartAsync(ns, "green", Server("store", namedPort: 8081), "labels: {app: store, track: green}"),
             StartAsync(ns, "canary", Server("canary"), "labels: {track: canary}"),
+            StartAsync(ns, "plain", Server("default"), "labels: {track: plain, konsul.io/inject: disabled}"),
             StartAsync(ns, "lone", Server("lone")),
             StartAsync(ns, "manual", Server("manual")),
             StartAsync(
