@@ -53,7 +53,7 @@ internal sealed class DataPaths : IDisposable
         // Requests. The inbound pipeline of a terminating gateway and the ingress pipeline both end in the outbound one.
         var services = new ForwardingServices(options, parts.Tokens, parts.Tracer, reporter, metrics.Retries, drain, time, random);
         var mirrors = new RequestMirror(identity, metrics.Mirrors, time, log);
-        var sender = new RetryingSender(identity, time);
+        var sender = new RetryingSender(identity, time) { SuccessorOf = plaintext.SuccessorOf };
         var outbound = new OutboundPipeline(services, host => model.Current.Route(host), sender, mirrors, hosts, plaintext);
         var inbound = new InboundPipeline(services, limiter, App, outbound, metrics.Authorization, external);
         var ingress = new IngressPipeline(services, limiter, parts.Gateway.Sessions, parts.Gateway.Cache, outbound, external);
@@ -73,7 +73,7 @@ internal sealed class DataPaths : IDisposable
             InboundTls, parts.Authorization.Intentions, limiter, identity, Http, inbound, App, tcp, permissive, reporter, options, metrics,
             time, hosts);
         _outbound = new OutboundHandler(
-            Http, outbound, ingress, tcp, parts.Egress.Router, parts.Relays, options, metrics.Bounds, time, log);
+            Http, outbound, ingress, tcp, parts.Egress.Router, plaintext, parts.Relays, options, metrics.Bounds, time, log);
         InProcess = new InProcessDialer(CreateListener(socket: null, ListenerModel.Removed), _outbound, host => model.Current.Route(host));
         _ingress = new IngressHandler(_outbound, identity, options, time);
         _sniPassthrough = new SniPassthroughHandler(tcp, parts.Relays, options.HandshakeTimeout, time, log);

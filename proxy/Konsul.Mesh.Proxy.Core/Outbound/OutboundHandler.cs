@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
@@ -25,7 +26,7 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>Handles connections from the local app: detects the protocol and serves them as HTTP or TCP.</summary>
 internal sealed class OutboundHandler(
-    KestrelHost http, OutboundPipeline outbound, RequestPipeline ingress, TcpProxy tcp, EgressRouter egress,
+    KestrelHost http, OutboundPipeline outbound, RequestPipeline ingress, TcpProxy tcp, EgressRouter egress, PlaintextClusters plaintext,
     OpenTcpConnections relays, ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time, ILogger log) : IConnectionHandler
 {
     private long _lastId;
@@ -133,7 +134,7 @@ internal sealed class OutboundHandler(
 
         if (!sniffer.IsHttp)
         {
-            await RelayAsync(listener, client, client, cluster, pending, sniffer);
+            await RelayAsync(listener, client, client, cluster, pending, sniffer, service is null ? null : destination);
         }
 
         if (sniffer.IsHttp)
@@ -156,12 +157,13 @@ internal sealed class OutboundHandler(
         ListenerState listener, SocketStream client, Stream stream, DetectedProtocol protocol, RoutedCluster? cluster,
         IPEndPoint? destination, PendingConnections.Entry pending, Cluster? service = null) =>
         protocol == DetectedProtocol.Unknown
-            ? RelayAsync(listener, client, stream, cluster, pending, sniffer: null)
+            ? RelayAsync(listener, client, stream, cluster, pending, sniffer: null, service is null ? null : destination)
             : ServeHttpAsync(listener, client, stream, protocol == DetectedProtocol.Http2, destination, pending, service: service);
 
+    /// <param name="servicePort">The dialed address, if it is that of a Kubernetes Service.</param>
     private async Task RelayAsync(
         ListenerState listener, SocketStream client, Stream stream, RoutedCluster? cluster, PendingConnections.Entry pending,
-        HttpSniffer? sniffer)
+        HttpSniffer? sniffer, IPEndPoint? servicePort)
     {
         pending.Dispose();
         if (cluster is null)
@@ -175,7 +177,12 @@ internal sealed class OutboundHandler(
         var from = client.RemoteEndPoint;
         var caller = listener.Model.Ingress is null ? null
             : new ConnectionState(listener, from, isHttp: false, () => OpenTcpConnections.Abort(client)) { Pending = pending };
-        await tcp.RelayAsync(listener, cluster.Routes?.Connection() ?? cluster, stream, from, caller, sniffer: sniffer);
+        var routed = cluster.Routes?.Connection() ?? cluster;
+        await tcp.RelayAsync(listener, routed, stream, from, caller, sniffer: sniffer, successor: Successor);
+
+        ClusterState? Successor() => servicePort is not null && routed == cluster && listener.Model.Capture is { } capture
+            ? plaintext.SuccessorOf(cluster, capture, servicePort)
+            : null;
     }
 
     private async Task ServeDestinationAsync(

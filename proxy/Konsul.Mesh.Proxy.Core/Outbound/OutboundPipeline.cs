@@ -1,6 +1,4 @@
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Outbound.Egress;
@@ -66,7 +64,7 @@ internal sealed class OutboundPipeline(
 
         if (request.Destination.Cluster is not { } cluster)
         {
-            request.Cluster = FindOutsideMesh(request);
+            request.Cluster = plaintext.Find(request);
             return request.Cluster is null ? new(Unroutable(request)) : sender.SendAsync(request, _defaultPolicy);
         }
 
@@ -173,28 +171,6 @@ internal sealed class OutboundPipeline(
 
     private static RequestPlan Split(RuleModel rule, ConnectionAffinity? affinity) =>
         (affinity is null ? null : rule.Find(affinity.IsPinnedTo)) ?? rule.Next();
-
-    /// <summary>
-    /// A Kubernetes Service may leave the mesh while a connection to it is open. Its requests then go where a new connection would.
-    /// </summary>
-    /// <returns>Null unless a new connection would pass through.</returns>
-    private ClusterState? FindOutsideMesh(ProxyRequest request)
-    {
-        if (request.Connection is not { DialedService: { } service, Destination: { } dialed, Listener.Model.Capture: { } capture })
-        {
-            return null;
-        }
-
-        var candidates = new DestinationCandidates(capture, dialed);
-        var destination = candidates.MatchHost(ExternalHost.Normalize(HostOf(request))) ?? candidates.MatchAddress();
-        if (capture.MeshOnly || destination is not null)
-        {
-            return null;
-        }
-
-        var protocol = HttpProtocol.IsHttp2(request.Protocol) ? ServiceProtocol.Http2 : ServiceProtocol.Http;
-        return plaintext.For(capture, dialed, service, protocol);
-    }
 
     /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one be routed anew.</summary>
     public static LocalReply Unroutable(ProxyRequest request) => request.Connection.Destination is null

@@ -13,6 +13,9 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 /// <summary>Sends a routed request within its cluster's circuit breaker limits, retrying on other endpoints where that is safe.</summary>
 internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
 {
+    /// <summary>Another cluster for a request whose own has no endpoint; null fails the request.</summary>
+    public Func<ProxyRequest, ClusterState?>? SuccessorOf { get; init; }
+
     public async PooledTask<LocalReply?> SendAsync(ProxyRequest request, RoutePolicy policy)
     {
         var (cluster, attempts, isUpgrade) = (request.Cluster!, request.Attempts, request.IsUpgrade);
@@ -36,6 +39,13 @@ internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
         {
             if (!attempts.TryBegin(cluster, policy))
             {
+                if (SuccessorOf?.Invoke(request) is { } successor)
+                {
+                    attempts.End();
+                    request.Cluster = successor;
+                    return await SendAsync(request, policy);
+                }
+
                 var reason = cluster.ReportEmpty();
                 return LocalReply.Unavailable(ResponseFlag.UH, IsPublic(request) ? "no healthy upstream for the service" : reason);
             }

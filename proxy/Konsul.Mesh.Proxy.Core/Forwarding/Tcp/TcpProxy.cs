@@ -29,10 +29,11 @@ internal sealed class TcpProxy(
     /// <param name="pinned">The only endpoint to try; null to balance.</param>
     /// <param name="replyTo">The client, if it is a peer that waits for a <see cref="ConnectReply"/>.</param>
     /// <param name="sni">Replaces the cluster's own, on a dedicated connection.</param>
+    /// <param name="successor">Gives another cluster to try, or null, if this one has no endpoint.</param>
     public async Task RelayAsync(
         ListenerState listener, ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null,
         ReadOnlyMemory<byte> read = default, HttpSniffer? sniffer = null, EndpointState? pinned = null, Stream? replyTo = null,
-        string? serverName = null, string? sni = null)
+        string? serverName = null, string? sni = null, Func<ClusterState?>? successor = null)
     {
         var traffic = new TcpSession(reporter, cluster.Traffic, listener, from)
         {
@@ -61,7 +62,7 @@ internal sealed class TcpProxy(
             try
             {
                 var pace = caller is null ? null : rateLimiter.PaceOf(caller);
-                traffic.Flag = await RelayAsync(cluster, client, traffic, pace, read, sniffer, pinned, replyTo);
+                traffic.Flag = await RelayAsync(cluster, client, traffic, pace, read, sniffer, pinned, replyTo, successor);
             }
             finally
             {
@@ -91,10 +92,15 @@ internal sealed class TcpProxy(
     private async Task<ResponseFlag> RelayAsync(
         ClusterState cluster, Stream client, TcpSession traffic,
         Func<int, CancellationToken, ValueTask>? pace, ReadOnlyMemory<byte> read, HttpSniffer? sniffer, EndpointState? pinned,
-        Stream? replyTo)
+        Stream? replyTo, Func<ClusterState?>? successor)
     {
         var (endpoint, upstream, noEndpoint) =
             await DialAsync(cluster, client, traffic, pinned, sendsFirst: !read.IsEmpty);
+        if (noEndpoint == ResponseFlag.UH && successor?.Invoke() is { } other)
+        {
+            (endpoint, upstream, noEndpoint) = await DialAsync(other, client, traffic, pinned: null, sendsFirst: !read.IsEmpty);
+        }
+
         if (endpoint is null || upstream is null)
         {
             await ConnectReply.SendAsync(replyTo, ConnectReply.Failed);

@@ -1,9 +1,13 @@
 using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Listeners.Capture;
+using HttpProtocol = Microsoft.AspNetCore.Http.HttpProtocol;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound.Egress;
 
@@ -30,35 +34,39 @@ internal sealed class PlaintextClusters(Func<Cluster, ClusterState> create, Time
         }
     }
 
-    /// <param name="service">The cluster that the address belongs or belonged to.</param>
-    /// <param name="protocol">The client's, which the app gets too.</param>
-    public ClusterState For(CaptureModel capture, IPEndPoint dialed, Cluster service, ServiceProtocol protocol)
-    {
-        var pods = capture.FindUnmeshed(dialed)?.UnmeshedPods;
-        lock (_lock)
-        {
-            if (!_entries.TryGetValue((dialed, protocol), out var entry))
-            {
-                _entries[(dialed, protocol)] = entry = new Entry(create(ConfigOf(dialed, service, protocol)));
-            }
-
-            if (entry.Cluster.Model.Source.IsEmpty || !ReferenceEquals(entry.Pods, pods))
-            {
-                entry.Pods = pods;
-                entry.Cluster.Update(entry.Cluster.Model.Config, EndpointsOf(dialed, pods), capture.Place);
-            }
-
-            entry.LastUsed = time.GetTimestamp();
-            return entry.Cluster;
-        }
-    }
-
     /// <summary>Where to relay a connection that passes through, in order of preference. The last is always the dialed address.</summary>
     public List<IPEndPoint> TargetsOf(CaptureModel capture, IPEndPoint dialed)
     {
-        var pod = capture.FindUnmeshed(dialed) is { } service ? For(capture, dialed, service, ServiceProtocol.Tcp).Pick(null, []) : null;
-        return pod?.Target.Address is IPEndPoint address ? [address, dialed] : [dialed];
+        var cluster = capture.FindUnmeshed(dialed) is { } service ? For(capture, dialed, service, ServiceProtocol.Tcp) : null;
+        return cluster?.Pick(null, [])?.Target.Address is IPEndPoint pod ? [pod, dialed] : [dialed];
     }
+
+    /// <summary>For a request on a connection whose Service has left the mesh since it was opened.</summary>
+    /// <returns>Null unless a new connection would pass through.</returns>
+    public ClusterState? Find(ProxyRequest request)
+    {
+        if (request.Connection is not { DialedService: { } opened, Destination: { } dialed, Listener.Model.Capture: { } capture })
+        {
+            return null;
+        }
+
+        var service = request.Destination.Cluster?.Model.Config ?? capture.FindUnmeshed(dialed) ?? opened with { UnmeshedPods = null };
+        var host = ExternalHost.Normalize(HostName.Of(request.Header("Host")));
+        var destination = capture.FindDestination(host, dialed.Port)
+            ?? capture.FindDestination(ExternalHost.Of(dialed.Address), dialed.Port);
+        var protocol = HttpProtocol.IsHttp2(request.Protocol) ? ServiceProtocol.Http2 : ServiceProtocol.Http;
+        return capture.MeshOnly || destination is not null ? null : For(capture, dialed, service, protocol);
+    }
+
+    /// <summary>For a request that has found no endpoint, because its Service left the mesh just after it was routed.</summary>
+    public ClusterState? SuccessorOf(ProxyRequest request) =>
+        request.Cluster == request.Destination.Cluster && request.Cluster?.Model.Config.UnmeshedPods is not null ? Find(request) : null;
+
+    /// <summary>The same for a TCP connection. It names no host, so any Destination on its port may be meant.</summary>
+    public ClusterState? SuccessorOf(ClusterState cluster, CaptureModel capture, IPEndPoint dialed) =>
+        cluster.Model.Config is { UnmeshedPods: not null } service && !capture.MeshOnly && !capture.DestinationsOn(dialed.Port).Any()
+            ? For(capture, dialed, service, ServiceProtocol.Tcp)
+            : null;
 
     public void Sweep()
     {
@@ -74,6 +82,28 @@ internal sealed class PlaintextClusters(Func<Cluster, ClusterState> create, Time
                     entry.Cluster.Retire();
                 }
             }
+        }
+    }
+
+    /// <param name="service">The cluster that the address belongs or belonged to.</param>
+    /// <param name="protocol">The client's, which the app gets too.</param>
+    private ClusterState For(CaptureModel capture, IPEndPoint dialed, Cluster service, ServiceProtocol protocol)
+    {
+        lock (_lock)
+        {
+            if (!_entries.TryGetValue((dialed, protocol), out var entry))
+            {
+                _entries[(dialed, protocol)] = entry = new Entry(create(ConfigOf(dialed, service, protocol)));
+            }
+
+            if (entry.Cluster.Model.Source.IsEmpty || !ReferenceEquals(entry.Pods, service.UnmeshedPods))
+            {
+                entry.Pods = service.UnmeshedPods;
+                entry.Cluster.Update(entry.Cluster.Model.Config, EndpointsOf(dialed, entry.Pods), capture.Place);
+            }
+
+            entry.LastUsed = time.GetTimestamp();
+            return entry.Cluster;
         }
     }
 

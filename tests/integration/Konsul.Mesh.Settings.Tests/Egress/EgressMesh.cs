@@ -50,6 +50,9 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
 
     public Dictionary<string, (ProxyEngine Engine, MetricRegistry Metrics, int Port)> Proxies { get; } = [];
 
+    /// <summary>Applied to each snapshot before its proxy gets it.</summary>
+    public Func<ProxySnapshot, ProxySnapshot> Edit { get; set; } = snapshot => snapshot;
+
     /// <param name="entries">See <see cref="EntryText"/>.</param>
     public async Task ApplyAsync(string entries)
     {
@@ -69,7 +72,7 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
                 new Wire.V1.DeltaResponse { Type = type, Resources = { resources.Of(type).Values.Select(r => r.Wire) } })).Snapshot!;
             OutboundListener[] capture = snapshot.Gateway is not null ? []
                 : [new() { Name = "capture", Address = OutsideHosts.Local, Port = port, Protocol = ServiceProtocol.Http, Cluster = "" }];
-            Assert.Null(await engine.ApplyAsync(snapshot with { Version = _index, Outbound = [.. snapshot.Outbound, .. capture] }));
+            Assert.Null(await engine.ApplyAsync(Edit(snapshot) with { Version = _index, Outbound = [.. snapshot.Outbound, .. capture] }));
         }
     }
 

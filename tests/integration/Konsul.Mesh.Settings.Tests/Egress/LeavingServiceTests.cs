@@ -54,6 +54,26 @@ public sealed class LeavingServiceTests : IAsyncDisposable
         Assert.Equal("other api", await open.GetAsync("api"));
     }
 
+    [Theory]
+    [InlineData(ServiceProtocol.Http)]
+    [InlineData(ServiceProtocol.Tcp)]
+    public async Task Call_RoutedJustBeforeTheServiceLeaves_GoesToAnUnmeshedPod(ServiceProtocol protocol)
+    {
+        await StartAsync();
+
+        // Such a call has seen the cluster with its addresses, and then sees it without endpoints.
+        _mesh.Edit = snapshot => snapshot.Clusters.Values.FirstOrDefault(cluster => cluster.UnmeshedPods is not null) is { } left
+            ? snapshot with
+            {
+                Clusters = snapshot.Clusters.SetItem(
+                    left.Name, left with { ManualPorts = left.UnmeshedPods!.Addresses, Protocol = protocol }),
+            }
+            : snapshot;
+        await LeaveAsync();
+
+        Assert.Equal("site api", await _mesh.Dial(ClusterIp).GetAsync("api"));
+    }
+
     [Fact]
     public async Task Calls_WhereOnlyMeshDestinationsAreAllowed_NeverUsePlaintext()
     {
@@ -71,7 +91,8 @@ public sealed class LeavingServiceTests : IAsyncDisposable
     public async Task Request_ToAnAddressThatADestinationCovers_DoesNotBypassIt()
     {
         await StartAsync(
-            $"service-defaults pay Destination: {{Addresses: [{ClusterIp}], Port: $port}}; terminating-gateway egress Services: [{{Name: *}}]");
+            $"service-defaults pay Destination: {{Addresses: [{ClusterIp}], Port: $port}};"
+            + "terminating-gateway egress Services: [{Name: *}]");
         var open = await OpenAsync();
 
         await LeaveAsync();
