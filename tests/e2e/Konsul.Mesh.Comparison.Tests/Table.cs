@@ -55,10 +55,6 @@ internal static class Table
         new("ports/change-target", s => AlternateAsync(s, ("blue", 8080), ("blue", 8081), "blue:8080 blue:8081")),
         new("ports/named-target", s => SelectAsync(s, "app: store", "http:80:named", "", "blue:8080 green:8081")),
         new("ports/udp", s => UdpAsync(s, "echo")),
-        new("ports/rename", s => EditPortsAsync(s, TwoPorts, "http:80:8080 ops:81:8081", Blue, Admin)),
-        new("ports/rename-tcp", s => EditPortsAsync(s, "http:80:8080 tcp-a:81:8081", "http:80:8080 tcp-b:81:8081", Blue, Admin)),
-        new("ports/rename-default", s => EditPortsAsync(s, TwoPorts, "web:80:8080 admin:81:8081", Blue, Admin)),
-        new("ports/swap-names", s => EditPortsAsync(s, TwoPorts, "admin:80:8080 http:81:8081", Blue, Admin)),
         new("ports/swap-numbers", s => EditPortsAsync(s, TwoPorts, "http:81:8080 admin:80:8081", BothPorts, BothPorts)),
 
         new("selector/same-account", s => AlternateAsync(s, ("blue", 8080), ("green", 8080), Both)),
@@ -112,5 +108,11 @@ internal static class Table
         new("mesh-only/no-intention", StrangerIsDeniedAsync),
         new("mesh-only/loopback-port", LoopbackStaysPrivateAsync),
         new("mesh-only/admin-ports", s => ClosedAsync(s, s, "web", 19000, 19001)),
+
+        // kube-proxy matches a port to its EndpointSlice by name, and misses or confuses it until the slice has followed a rename.
+        new("mesh-only/rename", s => EditPortsAsync(s, TwoPorts, "http:80:8080 ops:81:8081", Blue, Admin)),
+        new("mesh-only/rename-tcp", s => EditPortsAsync(s, "http:80:8080 tcp-a:81:8081", "http:80:8080 tcp-b:81:8081", Blue, Admin)),
+        new("mesh-only/rename-default", s => EditPortsAsync(s, TwoPorts, "web:80:8080 admin:81:8081", Blue, Admin)),
+        new("mesh-only/swap-names", s => EditPortsAsync(s, TwoPorts, "admin:80:8080 http:81:8081", Blue, Admin)),
     ];
 }
