@@ -191,7 +191,9 @@ public sealed class ResourceCache
             VirtualAddress = target.VirtualAddress,
             ManualAddresses = [.. target.ManualAddresses.Select(IPEndPoint.Parse).Where(a => a.Port == 0).Select(a => a.Address)],
             ManualPorts = target.CapturesPorts ? target.ManualPorts() : [],
-            UnmeshedPods = !target.CapturesPorts && target.PassthroughPods is { } pods ? new(target.ManualPorts(), [.. pods]) : null,
+            UnmeshedPods = target is { CapturesPorts: false, PassthroughPods: { } pods } && target.ManualPorts() is [_, ..] ports
+                ? new(ports, [.. pods])
+                : null,
         })));
 
     internal EncodedResource Route(Route route) => Get(ResourceType.Route, route.Host, route.Cluster, () => RouteMapping.ToWire(route));

@@ -128,7 +128,7 @@ internal sealed record ResourceStore
             {
                 Failover = one.Failover.IsEmpty ? two.Failover : one.Failover,
                 ManualPorts = one.ManualPorts.IsEmpty ? two.ManualPorts : one.ManualPorts,
-                UnmeshedPods = one.UnmeshedPods ?? two.UnmeshedPods,
+                UnmeshedPods = one.ManualPorts.IsEmpty && two.ManualPorts.IsEmpty ? one.UnmeshedPods ?? two.UnmeshedPods : null,
             },
         };
 
