@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 /// <param name="byHost">The cluster of a normalized host.</param>
 internal sealed class OutboundPipeline(
     ForwardingServices services, Func<string, RoutedCluster?> byHost, RetryingSender sender, RequestMirror mirrors,
-    DestinationHosts hosts)
+    DestinationHosts hosts, PlaintextClusters plaintext)
     : RequestPipeline(services)
 {
     /// <summary>Its headers come from the CORS step's edit of the response.</summary>
@@ -64,7 +64,8 @@ internal sealed class OutboundPipeline(
 
         if (request.Destination.Cluster is not { } cluster)
         {
-            return new(Unroutable(request));
+            request.Cluster = plaintext.Find(request);
+            return request.Cluster is null ? new(Unroutable(request)) : sender.SendAsync(request, _defaultPolicy);
         }
 
         if (cluster.Model.Config.Destination is not null)
@@ -171,8 +172,8 @@ internal sealed class OutboundPipeline(
     private static RequestPlan Split(RuleModel rule, ConnectionAffinity? affinity) =>
         (affinity is null ? null : rule.Find(affinity.IsPinnedTo)) ?? rule.Next();
 
-    /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one pass through.</summary>
-    private static LocalReply Unroutable(ProxyRequest request) => request.Connection.Destination is null
+    /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one be routed anew.</summary>
+    public static LocalReply Unroutable(ProxyRequest request) => request.Connection.Destination is null
         ? LocalReply.NoRoute
         : request.Connection.IsEgress ? EgressRequests.Misdirected with { ClosesConnection = true }
         : LocalReply.Unavailable(ResponseFlag.UH, "no healthy upstream") with { ClosesConnection = true };
