@@ -52,7 +52,7 @@ line_length() {
 
 scripts() {
   command -v shellcheck >/dev/null || { echo "SKIP scripts: shellcheck is not installed"; return; }
-  shellcheck -x .ci/run eng/*.sh eng/*/*.sh bench/ui/run
+  shellcheck -x .ci/run eng/*.sh eng/*/*.sh eng/*/*/*.sh bench/ui/run
 }
 
 workflows() {
