@@ -2,9 +2,15 @@
 # Builds the server and proxy of released commits from the git history into the user's cache, once.
 # Prints the value for PREVIOUS_DIST: COMMIT=FOLDER for each release, separated by colons.
 # A commit that the history lacks is left out, and its upgrade tests are skipped.
-#   eng/previous-release.sh [COMMIT...]   default: all releases, which PreviousRelease.cs lists too
+#   eng/previous-release.sh [COMMIT...]           default: all releases, which PreviousRelease.cs lists too
+#   eng/previous-release.sh --kubernetes COMMIT   the controller and konsulctl instead, into a folder of their own
 set -euo pipefail
 cd "$(dirname "$0")/.."
+prefix=release projects=(controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy)
+if [ "${1:-}" = --kubernetes ]; then
+  prefix=kubernetes-release projects=(controlplane/Konsul.Mesh.Kubernetes cli/Konsul.Mesh.Cli)
+  shift
+fi
 [ $# -gt 0 ] || set -- 64895f8 5846d51e 86b630d1
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh
 
@@ -14,8 +20,9 @@ build() (
   partial=$2.$$
   trap 'rm -rf "$source" "$partial"' EXIT
   git archive "$1" | tar -x -C "$source"
-  projects='"controlplane/Konsul.Mesh.Server/Konsul.Mesh.Server.csproj", "proxy/Konsul.Mesh.Proxy/Konsul.Mesh.Proxy.csproj"'
-  echo "{\"solution\": {\"path\": \"Konsul.Mesh.sln\", \"projects\": [$projects]}}" >"$source/release.slnf"
+  files=
+  for project in "${projects[@]}"; do files+="${files:+, }\"$project/${project##*/}.csproj\""; done
+  echo "{\"solution\": {\"path\": \"Konsul.Mesh.sln\", \"projects\": [$files]}}" >"$source/release.slnf"
   publish=(eng/dotnet.sh publish "$source/release.slnf" -c Release -v q -nologo -p:RunAnalyzers=false -p:PublishAot=false -p:BuildUi=false)
   # The tests start these programs dozens of times, so precompiling pays off where the compiler is available.
   if ! "${publish[@]}" --use-current-runtime --self-contained -p:PublishReadyToRun=true -p:PublishReadyToRunComposite=false; then
@@ -23,13 +30,13 @@ build() (
     "${publish[@]}"
   fi
   mkdir -p "$partial"
-  for project in Server Proxy; do cp -R "$source/artifacts/publish/Konsul.Mesh.$project"/*/. "$partial"; done
+  for project in "${projects[@]}"; do cp -R "$source/artifacts/publish/${project##*/}"/*/. "$partial"; done
   [ -d "$2" ] || mv "$partial" "$2"
 )
 
 built=
 for release; do
-  out=$cache/release-$release-$(dotnet --version)
+  out=$cache/$prefix-$release-$(dotnet --version)
   if [ ! -d "$out" ]; then
     if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
       echo "Release $release is not in the git history; fetch it or set PREVIOUS_DIST." >&2

@@ -2,8 +2,9 @@
 # make e2e-k8s: provides a cluster and the images, then runs compare.sh and the scenarios.
 #   ONLY=gateway             gateway-scenario.sh alone, on the local cluster
 #   ONLY=library             library-scenario.sh alone, on the local cluster
+#   ONLY=nodes               nodes-scenario.sh alone, on a local cluster of two nodes
 #   ONLY=platforms           platform-scenario.sh and ipv6-scenario.sh alone, on an IPv6-only local cluster
-#   CLUSTER=local (default)  a one-node cluster in namespaces of its own, removed afterwards
+#   CLUSTER=local (default)  clusters in namespaces of their own, removed afterwards
 #   CLUSTER=kubeconfig       scenario.sh on the current context. For kind, Docker builds the images; any other cluster must be able to pull them
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -13,8 +14,8 @@ require() {
   for tool; do command -v "$tool" >/dev/null || { echo "CLUSTER=kubeconfig needs $tool on PATH" >&2; exit 69; }; done
 }
 
-[[ ${ONLY:-} =~ ^(gateway|library|platforms)?$ ]] ||
-  { echo "ONLY must be gateway, library or platforms, not \"$ONLY\"" >&2; exit 64; }
+[[ ${ONLY:-} =~ ^(gateway|library|nodes|platforms)?$ ]] ||
+  { echo "ONLY must be gateway, library, nodes or platforms, not \"$ONLY\"" >&2; exit 64; }
 case ${CLUSTER:-local} in
   kubeconfig)
     require kubectl jq openssl
@@ -89,6 +90,11 @@ elif [ -z "${ONLY:-}" ]; then
   else
     code=1
   fi
+fi
+
+if [ "${ONLY:-nodes}" = nodes ]; then
+  NODES=2 new_cluster
+  { previous_chart=$(eng/k8s/previous-images.sh "$dir") && scenario nodes-scenario "$previous_chart"; } || code=1
 fi
 
 # The platform scenario shares the IPv6 cluster, as on EKS, unless the kernel lacks IPv6.
