@@ -15,7 +15,9 @@ cd "$(dirname "$0")/../.."
 previous_chart=${1?usage: nodes-scenario.sh PREVIOUS_CHART [STEP...]}
 apps=eng/k8s/apps passed=0 skipped=0 current=start work=$(mktemp -d) notes=''
 
-values=(--set 'persistence.storageClass=local,ingressGateway.enabled=true')
+# Both nodes share the machine's CPUs, which go to the pods in proportion to their requests. The load must not starve the control plane.
+values=(--set 'persistence.storageClass=local,ingressGateway.enabled=true'
+  --set 'server.resources.requests.cpu=200m,controller.resources.requests.cpu=200m')
 
 cluster() { eng/k8s/cluster.sh "$1" "$HOME" "${@:2}"; }
 fail() { echo "$1" >&2; return 1; }

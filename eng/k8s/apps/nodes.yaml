@@ -37,7 +37,7 @@ spec:
           command: [nginx, -e, stderr]
           ports: [{name: http, containerPort: 8080}, {name: tcp, containerPort: 8081}]
           readinessProbe: {httpGet: {path: /, port: http}, periodSeconds: 1, timeoutSeconds: 5}
-          resources: {requests: {cpu: 100m}}
+          resources: {requests: {cpu: 20m}}
           volumeMounts: [{name: config, mountPath: /etc/nginx/conf.d}]
       volumes: [{name: config, configMap: {name: api}}]
 ---
@@ -63,7 +63,7 @@ spec:
           command: [nginx, -e, stderr]
           ports: [{name: http, containerPort: 8080}, {name: tcp, containerPort: 8081}]
           readinessProbe: {httpGet: {path: /, port: http}, periodSeconds: 1, timeoutSeconds: 5}
-          resources: {requests: {cpu: 100m}}
+          resources: {requests: {cpu: 20m}}
           volumeMounts: [{name: config, mountPath: /etc/nginx/conf.d}]
       volumes: [{name: config, configMap: {name: api}}]
 ---
@@ -93,7 +93,7 @@ spec:
         - name: web
           image: konsul-mesh/e2e-apps:test
           command: [sleep, "86400"]
-          resources: {requests: {cpu: 100m}}
+          resources: {requests: {cpu: 20m}}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -112,4 +112,4 @@ spec:
         - name: web
           image: konsul-mesh/e2e-apps:test
           command: [sleep, "86400"]
-          resources: {requests: {cpu: 100m}}
+          resources: {requests: {cpu: 20m}}
