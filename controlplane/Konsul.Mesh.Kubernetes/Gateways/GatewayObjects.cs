@@ -19,6 +19,9 @@ internal static class GatewayObjects
 
     private static readonly JsonSerializerOptions Sparse = new() { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
+    /// <summary>Otherwise a rollout counts the pods that it is about to remove, and can leave all new ones on one node.</summary>
+    private static readonly string[] SameRevision = ["pod-template-hash"];
+
     /// <summary>In the order in which to apply them. A rejected Gateway that is running still gets its certificates.</summary>
     public static List<(ResourceType Type, JsonNode Body)> Of(GatewayState gateway, ProxyUser user, InjectorConfig config)
     {
@@ -55,6 +58,7 @@ internal static class GatewayObjects
             maxSkew = 1,
             topologyKey = "kubernetes.io/hostname",
             whenUnsatisfiable = "ScheduleAnyway",
+            matchLabelKeys = SameRevision,
             labelSelector = new { matchLabels = Selector(gateway) },
         }));
 

@@ -91,6 +91,22 @@ public sealed partial class ChartTests
         Assert.Contains(expected, output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("controller", "controller")]
+    [InlineData("meshGateway", "mesh-gateway")]
+    [InlineData("ingressGateway", "ingress-gateway")]
+    [InlineData("terminatingGateway", "terminating-gateway")]
+    public async Task Deployment_SpreadsEachRevisionOverTheNodes(string section, string component)
+    {
+        var chart = await Chart.RenderAsync($"{section}.enabled=true");
+
+        var pod = chart[$"Deployment/konsul-{component}"]["spec"]!["template"]!["spec"]!;
+        var spread = Text(Assert.Single(pod["topologySpreadConstraints"]!.AsArray())!);
+
+        Assert.Contains("topologyKey:kubernetes.io/hostname", spread, StringComparison.Ordinal);
+        Assert.Contains("matchLabelKeys:[pod-template-hash]", spread, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Roles_GrantNoWildcard_AndNoSecretExceptByName()
     {

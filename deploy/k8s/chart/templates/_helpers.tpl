@@ -113,6 +113,10 @@ topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: kubernetes.io/hostname
     whenUnsatisfiable: ScheduleAnyway
+    {{- if ne (index . 1) "server" }}
+    # Otherwise a rollout counts the pods that it is about to remove, and can leave all new ones on one node.
+    matchLabelKeys: [pod-template-hash]
+    {{- end }}
     labelSelector:
       matchLabels:
         {{- include "konsul.selector" . | nindent 8 }}

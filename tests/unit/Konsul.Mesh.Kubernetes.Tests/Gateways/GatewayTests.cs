@@ -172,6 +172,17 @@ public sealed class GatewayTests
         Assert.Equal("2999", pod.ObjectsAt("containers").Single().TextAt("securityContext", "runAsUser"));
     }
 
+    [Fact]
+    public async Task Deployment_SpreadsEachRevisionOverTheNodes()
+    {
+        await _mesh.SettleAsync();
+
+        var spread = Object("Deployment").At("spec", "template", "spec").ObjectsAt("topologySpreadConstraints").Single();
+
+        Assert.Equal("kubernetes.io/hostname", spread.TextAt("topologyKey"));
+        Assert.Equal("""["pod-template-hash"]""", spread["matchLabelKeys"]?.ToJsonString());
+    }
+
     private static string Reason(JsonNode? holder, string type) =>
         holder!["conditions"]!.AsArray().Where(c => $"{c!["type"]}" == type).Select(c => $"{c!["reason"]}: {c["message"]}").Single();
 
