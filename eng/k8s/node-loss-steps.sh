@@ -23,7 +23,7 @@ move_leaders_to_node_2() {
     release_settles
   fi
   replicas_are_spread
-  server_leads_on_node_2 || konsulctl raft transfer-leader --id "$(peer_on_node_2 1)"
+  server_leads_on_node_2 || prints '^Transferred' konsulctl raft transfer-leader --id "$(peer_on_node_2 1)"
   within 10 server_leads_on_node_2
 }
 

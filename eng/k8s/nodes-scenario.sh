@@ -162,7 +162,7 @@ drain_node_2() {
   prints "violate the pod's disruption budget" \
     kubectl drain node --pod-selector app.kubernetes.io/component=server --delete-emptydir-data --timeout 2s
   [ "$(server_uids)" = "$servers" ] || fail "a second server was evicted"
-  konsulctl kv put during-the-drain yes
+  prints '^Stored' konsulctl kv put during-the-drain yes
   kubectl uncordon node node-2
   release_settles
 }
