@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # make e2e-k8s: provides a cluster and the images, then runs compare.sh and the scenarios.
+#   ONLY=cni                 cni-scenario.sh alone, with compare.sh under Pod Security "restricted", on the local cluster
 #   ONLY=gateway             gateway-scenario.sh alone, on the local cluster
 #   ONLY=library             library-scenario.sh alone, on the local cluster
 #   ONLY=nodes               nodes-scenario.sh alone, on a local cluster of two nodes
@@ -14,8 +15,8 @@ require() {
   for tool; do command -v "$tool" >/dev/null || { echo "CLUSTER=kubeconfig needs $tool on PATH" >&2; exit 69; }; done
 }
 
-[[ ${ONLY:-} =~ ^(gateway|library|nodes|platforms)?$ ]] ||
-  { echo "ONLY must be gateway, library, nodes or platforms, not \"$ONLY\"" >&2; exit 64; }
+[[ ${ONLY:-} =~ ^(cni|gateway|library|nodes|platforms)?$ ]] ||
+  { echo "ONLY must be cni, gateway, library, nodes or platforms, not \"$ONLY\"" >&2; exit 64; }
 case ${CLUSTER:-local} in
   kubeconfig)
     require kubectl jq openssl
@@ -87,6 +88,16 @@ elif [ -z "${ONLY:-}" ]; then
     scenario egress-scenario || code=1
     { scenario helm-scenario --installed && library_scenario && scenario gateway-scenario "$(gateway_api_data)" && scenario scenario; } ||
       code=1
+  else
+    code=1
+  fi
+fi
+
+if [ "${ONLY:-cni}" = cni ]; then
+  new_cluster
+  if scenario cni-scenario install; then
+    RESTRICTED=1 eng/k8s/compare.sh "$dir" | tee -a "$results" || code=1
+    scenario cni-scenario --installed || code=1
   else
     code=1
   fi
