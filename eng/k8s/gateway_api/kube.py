@@ -20,7 +20,7 @@ VERSIONS = {
     "PodDisruptionBudget": "policy/v1",
     "ServiceIntentions": "konsul.io/v1alpha1",
 }
-PLURALS = {"GatewayClass": "gatewayclasses", "ServiceIntentions": "serviceintentions"}
+PLURALS = {"GatewayClass": "gatewayclasses", "ServiceIntentions": "serviceintentions", "StorageClass": "storageclasses"}
 
 
 class Failure(Exception):
