@@ -15,12 +15,26 @@ public sealed class StateStore
 {
     private readonly WatchRegistry _watches = new();
     private readonly RowSum _sum = new();
+    private readonly Lock _publishing = new();
     private StateView _view = new(StateView.Schema.Empty);
 
     /// <summary>Called on the applying thread after the new view is published and before watches fire; must return at once and not throw.</summary>
     public event Action<StateChange>? Changed;
 
     public StateView View => Volatile.Read(ref _view);
+
+    /// <summary>
+    /// Like <see cref="View"/>, but waits until every watch has fired for the changes in it. Do not read it under a lock that a handler of
+    /// <see cref="Changed"/> takes.
+    /// </summary>
+    public StateView AnnouncedView
+    {
+        get
+        {
+            lock (_publishing)
+                return _view;
+        }
+    }
 
     /// <summary>How many watches have fired so far.</summary>
     public long Wakeups => _watches.Wakeups;
@@ -121,6 +135,7 @@ public sealed class StateStore
 
     private void Publish(StateView before, StateView after, IReadOnlyCollection<Topic> topics, bool restored)
     {
+        using var publishing = _publishing.EnterScope();
         Volatile.Write(ref _view, after);
         if (!restored && topics.Count == 0)
         {

@@ -23,6 +23,7 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
     private int _isRestored;
     private int _isSweepQueued;
     private int _users;
+    private ulong? _caughtUpTo;
 
     public ChangeLog Log { get; } = new();
 
@@ -83,7 +84,21 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
         }
     }
 
-    /// <summary>Logs all stale entries at once, so that a stream sees an address move between two services in one update.</summary>
+    /// <summary>Returns once the <see cref="Log"/> has every change that any entry so far can reflect.</summary>
+    public void CatchUp()
+    {
+        var index = store.AnnouncedView.Index;
+        lock (_lock)
+        {
+            if (index == _caughtUpTo)
+                return;
+
+            Sweep();
+            _caughtUpTo = index;
+        }
+    }
+
+    /// <summary>Logs the entries that are stale by now.</summary>
     private void Sweep()
     {
         lock (_lock)
@@ -187,6 +202,7 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
             variant.Watch.Dispose();
 
         _entries.Clear();
+        _caughtUpTo = null;
         Log.Reset();
     }
 

@@ -16,6 +16,9 @@ internal sealed class DirectoryTracker : IDisposable
 {
     private const long NoCursor = -1;
 
+    /// <summary>Lets an update go out even while the configuration keeps changing.</summary>
+    private const int MaxRounds = 4;
+
     private readonly StreamContext _context;
     private (OutboundSpec Spec, ReadAccess? Access, UpstreamDefaults? Upstreams)? _inputs;
     private long _cursor = NoCursor;
@@ -54,13 +57,31 @@ internal sealed class DirectoryTracker : IDisposable
         return _cursor == NoCursor;
     }
 
+    /// <summary>
+    /// One write can move an address between two services, but their changes reach the log one by one. A proxy that saw only the loss would
+    /// let calls to the address pass through as plaintext. So after a change of configuration, the log is completed and read again.
+    /// </summary>
     public void Update()
+    {
+        for (var round = 0; round < MaxRounds && ReadLog() && _cursor != NoCursor; round++)
+            _context.Entries.CatchUp();
+    }
+
+    public void Dispose()
+    {
+        _following?.Dispose();
+        _context.Entries.RemoveUser();
+    }
+
+    /// <returns>Whether a service may have lost an address.</returns>
+    private bool ReadLog()
     {
         var (spec, access, upstreams) = _inputs!.Value;
         var changed = _context.Entries.Log.Read(ref _cursor, Namespaces);
         if (changed is { Count: 0 })
-            return;
+            return false;
 
+        var before = Directory;
         var callsItself = spec.IsProxyless || spec.IsInProcess || CaptureScope.IsWhole(QualifiedName.NamespaceOf(spec.Service), spec.IsPod);
         var excluded = callsItself ? null : spec.Service;
         var (notable, reads) = (changed is null ? _notable.Clear() : _notable, Memoize(access));
@@ -69,6 +90,10 @@ internal sealed class DirectoryTracker : IDisposable
         var changes = (changed ?? AllServices()).Where(service => service != excluded).Select(Evaluate);
         Directory = (changed is null ? ServiceDirectory.Empty : Directory).With(changes, _context.Entries.Shards);
         Follow(notable);
+        return changed is null || changed.Any(WasReconfigured);
+
+        bool WasReconfigured(string service) =>
+            before.Find(service) is { } old && old.ConfigVersion != Directory.Find(service)?.ConfigVersion;
 
         (string, DirectoryEntry?) Evaluate(string service)
         {
@@ -88,12 +113,6 @@ internal sealed class DirectoryTracker : IDisposable
 
             return caller!;
         }
-    }
-
-    public void Dispose()
-    {
-        _following?.Dispose();
-        _context.Entries.RemoveUser();
     }
 
     private static ReadAccess? Memoize(ReadAccess? access)

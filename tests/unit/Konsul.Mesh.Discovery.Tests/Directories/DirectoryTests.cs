@@ -44,6 +44,29 @@ public sealed class DirectoryTests : IAsyncDisposable
         await _mesh.AssertInSyncAsync();
     }
 
+    /// <summary>The applying thread is held up after it has fired the old owner's watches, as on a busy machine.</summary>
+    [Fact]
+    public async Task Update_AddressMovesToAnotherService_NeverLeavesItUnclaimed()
+    {
+        _mesh.Mesh.Apply(new AssignManualAddresses { Service = "prod/api", Addresses = ["10.96.0.5:80"] });
+        var web = await StartAsync();
+        await LoadAsync(web, "10.96.0.5");
+        await Eventually.TrueAsync(() => _mesh.Requests.Any(request => request.Subscribe.Contains("prod/api")), () => "not subscribed");
+        _mesh.Pages.Clear();
+        _mesh.Mesh.Store.Changed += change =>
+        {
+            foreach (var topic in change.Topics.Where(topic => $"{topic}".Contains("prod/api", StringComparison.Ordinal)))
+                _mesh.Mesh.Store.Touch(topic);
+            SpinWait.SpinUntil(() => !_mesh.Pages.IsEmpty, TimeSpan.FromMilliseconds(500));
+        };
+
+        _mesh.Mesh.Apply(new AssignManualAddresses { Service = "prod/db", Addresses = ["10.96.0.5:80"] });
+
+        await Eventually.TrueAsync(() => _mesh.Pages.Any(page => page.Entries.Count > 0), () => "no update");
+        var update = _mesh.Pages.First(page => page.Entries.Count > 0);
+        Assert.Equal(["prod/api", "prod/db"], update.Entries.Select(entry => entry.Service).Order());
+    }
+
     [Theory]
     [InlineData("virtual")]
     [InlineData("10.1.0.2")]

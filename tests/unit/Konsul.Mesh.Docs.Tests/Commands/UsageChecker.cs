@@ -80,6 +80,9 @@ internal sealed partial class UsageChecker : IDisposable
                 return Check(AgentSchema.Create(), [.. native], values => new AgentOptions(values, consul));
             case ("konsul-proxy", _):
                 return Check(ProxySchema.Create(), words, v => v.Verb == WaitOptions.Verb ? WaitOptions.From(v) : SidecarOptions.From(v));
+            case (_, [CniOptions.Verb, .. var rest]):
+                // Its default directories exist only in its pod.
+                return Check(CniOptions.Schema, rest, values => values);
             default:
                 return Check(ControllerOptions.Schema, words, ControllerSettings.From);
         }
