@@ -55,6 +55,8 @@ def pod_start(rounds: int, kinds: dict[str, str]) -> None:
     times: dict[str, list[float]] = {kind: [] for kind in kinds}
     for number in range(rounds):
         for kind, annotation in kinds.items():
+            # The kubelet polls its containers every second, and the last pod ended on a poll. The pauses cover that second evenly.
+            time.sleep(1 + number / rounds)
             times[kind].append(start_pod(f"{kind}-{number}", annotation))
     baseline = statistics.median(next(iter(times.values())))
     for kind, seconds in times.items():
@@ -65,7 +67,7 @@ def pod_start_with_cni(rounds: int) -> None:
     """The daemon is installed with the plugin, so plain pods are measured again: they pass through it too."""
     run("helm", "upgrade", *HELM, "--set", "cni.enabled=true,cni.binDir=/var/lib/cni/bin,cni.confDir=/var/lib/cni/net.d")
     dry_run = ("kubectl", "-n", "shop", "run", "probe", "--image=none", "--dry-run=server", "-o", "json")
-    wait_for("injection for the plugin", lambda: "CNI_CAPTURE" in run(*dry_run))
+    wait_for("injection for the plugin", lambda: "CNI_CAPTURE" in subprocess.run(dry_run, capture_output=True, text=True).stdout)
     pod_start(rounds, {"plain-cni": "konsul.io/inject=false", "transparent-cni": "konsul.io/inject=true"})
     daemon = next(int(path.parent.name) for path in Path("/proc").glob("[0-9]*/cmdline") if "controller\0cni\0" in path.read_text())
     print(f"CNI daemon: {memory_mib(daemon, 'RssAnon'):.0f} MiB private, {memory_mib(daemon, 'VmHWM'):.0f} MiB peak")
