@@ -1,4 +1,5 @@
 using k8s.Models;
+using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Cni;
 using Konsul.Mesh.Kubernetes.Runtime;
@@ -7,7 +8,7 @@ using Konsul.Mesh.Model.Platforms;
 namespace Konsul.Mesh.Kubernetes.Platforms;
 
 /// <summary>Finds nodes whose pods rely on the CNI plugin, but that have no ready daemon.</summary>
-internal sealed class CniChecker(ResourceCache<V1Pod> pods)
+internal sealed class CniChecker(ResourceCache<V1Pod> pods, Func<InjectorConfig> config)
 {
     private const string DaemonName = "konsul-cni";
 
@@ -15,15 +16,21 @@ internal sealed class CniChecker(ResourceCache<V1Pod> pods)
         + "If the node has no such pod, set `cni.enabled=true` and let `cni.nodeSelector` and `cni.tolerations` cover it. "
         + "If you turned the plugin off, recreate the node's meshed pods.";
 
+    private static readonly PlatformFinding NoDaemon = new(
+        PlatformCheck.Network, PlatformSeverity.Warning, $"DaemonSet {DaemonName}",
+        "The CNI plugin is on, but no node has a ready daemon, so new meshed pods may not start.", Fix);
+
     public IEnumerable<PlatformFinding> Run()
     {
         var served = pods.All.Where(IsReadyDaemon).Select(pod => pod.Spec.NodeName).ToHashSet();
-        return
+        var ofNodes =
             from pod in pods.All
             where pod.CaptureRequest() is not null && !pod.IsFinished() && pod.Spec.NodeName is { } node && !served.Contains(node)
             group pod by pod.Spec.NodeName into node
             orderby node.Key
             select Finding(node.Key, isHoldingPods: !node.All(HasStartedSidecar));
+        var isNeededSoon = config() is { Enabled: true, Cni: true } && served.Count == 0;
+        return isNeededSoon ? ofNodes.DefaultIfEmpty(NoDaemon) : ofNodes;
     }
 
     /// <summary>Any tenant can set the label, so it counts only on the host network.</summary>

@@ -22,10 +22,23 @@ public sealed class CniCheckerTests
         AddDaemon("imitated", isOnHost: false);
         _pods.Upsert(FakeNode.Pod("plain", request: null, node: "unmeshed"));
 
-        var findings = new CniChecker(_pods).Run().Select(finding => (finding.Subject, finding.Severity));
+        var findings = new CniChecker(_pods, () => new()).Run().Select(finding => (finding.Subject, finding.Severity));
 
         var (warning, error) = (PlatformSeverity.Warning, PlatformSeverity.Error);
         Assert.Equal([("Node absent", warning), ("Node imitated", error), ("Node unready", error)], findings);
+    }
+
+    [Theory]
+    [InlineData(true, false, 1)]
+    [InlineData(true, true, 0)]
+    [InlineData(false, false, 0)]
+    public void Run_PluginOnWithoutAReadyDaemon_WarnsBeforeAnyPodWaits(bool isOn, bool isReady, int warnings)
+    {
+        AddDaemon("node", isReady);
+
+        var findings = new CniChecker(_pods, () => new() { Cni = isOn }).Run();
+
+        Assert.Equal(warnings, findings.Count(finding => finding.Severity == PlatformSeverity.Warning));
     }
 
     private void AddMeshed(string node, bool hasStarted)

@@ -175,7 +175,7 @@ public sealed class PlatformInspectorTests : IDisposable
         {
             Webhooks = new WebhookProbe(_kubernetes, Release, 9443),
             Cilium = Cilium(),
-            Cni = new CniChecker(_cache.Pods),
+            Cni = new CniChecker(_cache.Pods, () => new()),
             UserIds = new UserIdChecker(_cache, Release),
             RefusedPods = new RefusedPodChecker(_cache.Pods, Release, _ => true),
         };
