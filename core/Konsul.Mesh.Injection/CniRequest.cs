@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Injection;
 
 /// <summary>
 /// What a pod asks of the CNI plugin. It is stored in a variable of the sidecar because, unlike an annotation, that cannot change after
-/// admission. Whoever creates a pod can write it and the plugin runs as root, so only numbers and parsed addresses reach the rules.
+/// admission. A pod's author controls the variable and the CNI daemon runs as root, so only numbers and parsed addresses reach the rules.
 /// </summary>
 public static class CniRequest
 {

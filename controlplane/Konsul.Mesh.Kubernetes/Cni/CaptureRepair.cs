@@ -47,7 +47,7 @@ internal sealed class CaptureRepair(
         await Task.WhenAll(sandboxes.Select(sandbox => VerifyAsync(meshed[sandbox.PodUid], sandbox, _states[sandbox.PodUid])));
     }
 
-    /// <summary>Counts the attempt if it is.</summary>
+    /// <summary>Whether this sweep must look for the pod's sandbox. Counts an attempt unless the pod is known to be captured.</summary>
     private bool IsDue(string uid)
     {
         var state = _states.GetValueOrDefault(uid);

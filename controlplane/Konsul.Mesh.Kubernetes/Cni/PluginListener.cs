@@ -21,7 +21,8 @@ internal sealed class PluginListener : IDisposable
         _time = time;
         _log = log;
 
-        // A daemon that was killed leaves its socket behind. Nobody can connect before Listen, so the mode is set in time.
+        // A killed daemon leaves its socket file behind, which would make Bind fail.
+        // The socket refuses connections until Listen, so its file mode is restricted before any client can connect.
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         File.Delete(path);
         _socket.Bind(new UnixDomainSocketEndPoint(path));
