@@ -26,6 +26,7 @@ public sealed class KeepaliveTests : IAsyncLifetime
     private string _accessor = "";
     private volatile string? _problem;
     private int _acks;
+    private int _probes;
 
     private CheckStatus Status => _server.Server.State.Catalog.StatusOf("host", "shop/api");
 
@@ -47,7 +48,11 @@ public sealed class KeepaliveTests : IAsyncLifetime
         {
             OnRegistered = _ => { },
             Unavailability = () => null,
-            Probe = (_, _, _) => Task.FromResult(_problem),
+            Probe = (_, _, _) =>
+            {
+                Interlocked.Increment(ref _probes);
+                return Task.FromResult(_problem);
+            },
         };
         _ = _registration.RunAsync(_stop.Token);
         await _registration.Registered.WaitAsync(Eventually.DefaultTimeout);
@@ -67,8 +72,10 @@ public sealed class KeepaliveTests : IAsyncLifetime
     [Fact]
     public async Task NothingChanges_KeepalivesAloneKeepTheInstancePassing()
     {
+        await UntilAsync("keepalives are periodic", () => _acks > 1);
         await StepAsync();
-        var started = _time.GetTimestamp();
+        var link = _pool.Link(_pool.Preferred);
+        var lastOverHttp = link.LastHeartbeat;
         for (var i = 0; i < 15; i++)
         {
             await StepAsync();
@@ -76,15 +83,21 @@ public sealed class KeepaliveTests : IAsyncLifetime
         }
 
         Assert.Equal(CheckStatus.Passing, Status);
-        Assert.InRange(_time.GetElapsedTime(started, _pool.Link(_pool.Preferred).LastHeartbeat).TotalSeconds, double.MinValue, 15);
+        Assert.Equal(lastOverHttp, link.LastHeartbeat);
         await _serverTime.AdvanceUntilAsync("silence is noticed", TimeSpan.FromSeconds(1), () => Status == CheckStatus.Critical);
         await UntilAsync("the proxy repairs its check", () => Status == CheckStatus.Passing);
 
-        Task StepAsync()
+        // The clock moves on only when the acknowledgment is current and no earlier round of the registration is still running.
+        async Task StepAsync()
         {
-            var acks = _acks;
             _time.Advance(TimeSpan.FromSeconds(2));
-            return Eventually.TrueAsync(() => _acks > acks, () => "no acknowledgment");
+            await Eventually.TrueAsync(() => _pool.Keepalive.AcceptedFor == _pool.Keepalive.HeartbeatValidity, () => "no acknowledgment");
+            var probes = _probes;
+            await Eventually.HoldsAsync("a new round begins", () =>
+            {
+                _registration.Wake();
+                return Task.FromResult(_probes > probes);
+            });
         }
     }
 
