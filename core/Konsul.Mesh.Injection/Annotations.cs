@@ -33,6 +33,9 @@ public static class Annotations
     /// <summary>"true" or "false": whether traffic is captured. The injector sets it if the pod gets a sidecar.</summary>
     public const string TransparentProxy = "konsul.io/transparent-proxy";
 
+    /// <summary>The injector sets it to the Pod Security level that alone kept it from capturing the pod's traffic.</summary>
+    public const string CaptureForbiddenBy = "konsul.io/capture-forbidden-by";
+
     /// <summary>"true" or "false": whether the pod gets the xDS agent for gRPC instead of the sidecar.</summary>
     public const string Proxyless = "konsul.io/proxyless";
 

@@ -169,6 +169,8 @@ public static class PodInjector
             annotations[Annotations.LibraryContainer] = library.Container;
         else if (!settings.IsProxyless)
             annotations[Annotations.TransparentProxy] = settings.Redirect is null ? "false" : "true";
+        if (settings.CaptureForbiddenBy is { } level)
+            annotations[Annotations.CaptureForbiddenBy] = level;
         if (settings.Redirect is not null)
             annotations.TryAdd(Annotations.UnlistedPorts, "true");
         if (config.PrometheusAnnotations && !annotations.Any(a => a.Key.StartsWith("prometheus.io/", StringComparison.Ordinal)))

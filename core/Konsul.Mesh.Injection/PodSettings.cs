@@ -27,7 +27,7 @@ internal sealed record PodSettings(
         Annotations.MutualTlsMode, Annotations.PreStopSeconds, Annotations.ProxyLogLevel, Annotations.ProxyCpuRequest,
         Annotations.ProxyCpuLimit, Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit, Annotations.Secrets,
         Annotations.HookToken, Annotations.Proxyless, Annotations.SpiffeSocket, Annotations.Library, Annotations.LibraryContainer,
-        .. SecretVolume.Settings,
+        Annotations.CaptureForbiddenBy, .. SecretVolume.Settings,
     ];
 
     /// <summary>The sidecar's user ID.</summary>
@@ -35,6 +35,8 @@ internal sealed record PodSettings(
 
     /// <summary>Null unless the app runs the mesh itself.</summary>
     public required LibrarySettings? Library { get; init; }
+
+    public required string? CaptureForbiddenBy { get; init; }
 
     public bool IsProxyless => Workload.HasXds;
 
@@ -55,11 +57,12 @@ internal sealed record PodSettings(
             throw AnnotationValues.Invalid(Annotations.UnlistedPorts, unlisted, "must be true or false");
 
         var user = SidecarUser.Choose(pod, context, warnings);
-        RedirectRules? redirect = null;
+        var capture = new CapturePolicy(IsOn: false);
         if (workload.HasXds)
             CheckProxyless(pod, warnings);
         else if (library is null)
-            redirect = ReadRedirect(pod, context, config, user, warnings);
+            capture = ReadCapture(pod, context, config, warnings);
+        var redirect = capture.IsOn ? Rules(pod, context, user) : null;
         return new PodSettings(
             ServiceIdentity.Choose(pod, context),
             redirect,
@@ -74,17 +77,8 @@ internal sealed record PodSettings(
         {
             User = user,
             Library = library,
+            CaptureForbiddenBy = capture.ForbiddenBy,
         };
-    }
-
-    private static RedirectRules? ReadRedirect(
-        JsonObject pod, InjectionContext context, InjectorConfig config, int sidecarUser, List<string> warnings)
-    {
-        if (IsTransparent(pod, context, config, warnings))
-            return Rules(pod, context, sidecarUser);
-        var inert = CaptureAnnotations.Where(key => pod.Annotation(key) is not null);
-        warnings.AddRange(inert.Select(key => $"{key} has no effect without transparent proxy"));
-        return null;
     }
 
     /// <summary>Refuses the annotations without which the app would fail or be exposed, and warns of the other inert ones.</summary>
@@ -106,18 +100,26 @@ internal sealed record PodSettings(
         warnings.AddRange(inert.Select(key => $"{key} has no effect in a proxyless pod"));
     }
 
-    private static bool IsTransparent(JsonObject pod, InjectionContext context, InjectorConfig config, List<string> warnings)
+    private static CapturePolicy ReadCapture(JsonObject pod, InjectionContext context, InjectorConfig config, List<string> warnings)
     {
         const string Key = Annotations.TransparentProxy;
-        if ((pod.Annotation(Key) ?? context.Namespace.Annotation(Key) ?? context.Namespace.Label(Key)) is { } text)
-            return AnnotationValues.Switch(text) ?? throw AnnotationValues.Invalid(Key, text, "must be true or false");
-        if (!config.TransparentProxy || config.Cni
-            || context.Namespace.Label("pod-security.kubernetes.io/enforce") is not (var level and ("baseline" or "restricted")))
-            return config.TransparentProxy;
-        warnings.Add(
-            $"Pod Security \"{level}\" forbids NET_ADMIN, so traffic is not captured; declare upstreams in {Annotations.Upstreams}, "
-            + "or install the CNI plugin");
-        return false;
+        var setting = pod.Annotation(Key) ?? context.Namespace.Annotation(Key) ?? context.Namespace.Label(Key);
+        var capture = CapturePolicy.Of(setting, context.Namespace.Label(CapturePolicy.PodSecurityLabel), config)
+            ?? throw AnnotationValues.Invalid(Key, setting!, "must be true or false");
+        if (capture.ForbiddenBy is { } level)
+        {
+            warnings.Add(
+                $"Pod Security \"{level}\" forbids NET_ADMIN, so traffic is not captured; declare upstreams in {Annotations.Upstreams}, "
+                + "or install the CNI plugin");
+        }
+
+        if (!capture.IsOn)
+        {
+            var inert = CaptureAnnotations.Where(key => pod.Annotation(key) is not null);
+            warnings.AddRange(inert.Select(key => $"{key} has no effect without transparent proxy"));
+        }
+
+        return capture;
     }
 
     private static RedirectRules Rules(JsonObject pod, InjectionContext context, int sidecarUser)

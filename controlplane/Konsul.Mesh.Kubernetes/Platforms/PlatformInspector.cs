@@ -21,6 +21,8 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
 
     public required CniChecker Cni { get; init; }
 
+    public required UncapturedPodChecker UncapturedPods { get; init; }
+
     public required UserIdChecker UserIds { get; init; }
 
     public required RefusedPodChecker RefusedPods { get; init; }
@@ -56,8 +58,8 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
             // One failure is normal while the replicas start, so the report waits for the next probe.
             if (probeFailures != 1)
             {
-                PlatformFinding?[] findings =
-                    [webhooks, .. await Cilium.RunAsync(cancellationToken), .. Cni.Run(), UserIds.Run(), .. refusedPods()];
+                PlatformFinding[] ofNetwork = [.. await Cilium.RunAsync(cancellationToken), .. Cni.Run(), .. UncapturedPods.Run()];
+                PlatformFinding?[] findings = [webhooks, .. ofNetwork, UserIds.Run(), .. refusedPods()];
                 await publisher.PublishAsync(findings.OfType<PlatformFinding>(), cancellationToken);
             }
 

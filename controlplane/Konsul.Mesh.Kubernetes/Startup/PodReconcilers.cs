@@ -46,6 +46,7 @@ internal static class PodReconcilers
                 Webhooks = new WebhookProbe(client, settings.Namespace, settings.WebhookAddress.Port),
                 Cilium = new CiliumChecker(client, cache, () => injector.Current),
                 Cni = new CniChecker(cache.Pods, () => injector.Current),
+                UncapturedPods = new UncapturedPodChecker(cache, () => injector.Current),
                 UserIds = new UserIdChecker(cache, settings.Namespace),
                 RefusedPods = new RefusedPodChecker(cache.Pods, settings.Namespace, meshed.Contains),
             },

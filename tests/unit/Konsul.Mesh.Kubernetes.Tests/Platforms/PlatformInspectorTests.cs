@@ -176,6 +176,7 @@ public sealed class PlatformInspectorTests : IDisposable
             Webhooks = new WebhookProbe(_kubernetes, Release, 9443),
             Cilium = Cilium(),
             Cni = new CniChecker(_cache.Pods, () => new()),
+            UncapturedPods = new UncapturedPodChecker(_cache, () => new()),
             UserIds = new UserIdChecker(_cache, Release),
             RefusedPods = new RefusedPodChecker(_cache.Pods, Release, _ => true),
         };
