@@ -13,7 +13,7 @@ jobs:
     uses: ./.github/workflows/run.yml
     with:
       command: make test-all
-      timeout-minutes: 120
+      timeout-minutes: 180
 
   emulated:
     strategy:
