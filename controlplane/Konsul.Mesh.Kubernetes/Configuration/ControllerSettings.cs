@@ -25,6 +25,8 @@ internal sealed record ControllerSettings
 
     public string? InjectorConfigFile { get; init; }
 
+    public string? InjectorConfigMap { get; init; }
+
     /// <summary>Null unless the servers are external.</summary>
     public string? KubernetesUrl { get; init; }
 
@@ -50,6 +52,7 @@ internal sealed record ControllerSettings
         Namespace = values.Text("namespace"),
         Kubeconfig = ExistingFile(values, "kubeconfig"),
         InjectorConfigFile = ExistingFile(values, "injector-config"),
+        InjectorConfigMap = values.TextOrNull("injector-config-map"),
         KubernetesUrl = values.TextOrNull("kubernetes-url"),
         ReviewerDirectory = ReadReviewerDirectory(values),
         AgentManifest = ExistingFile(values, "agent-manifest") is { } manifest ? ReadDaemonSet(manifest) : null,

@@ -1,4 +1,6 @@
 using System.Net;
+using k8s;
+using k8s.Models;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
@@ -67,7 +69,9 @@ internal static class ControllerProgram
             loggers.CreateLogger<ResourceReconciler>());
         reconcilers.AddRange(
             PodReconcilers.Create(settings, cache, gateways, kubernetes, server, injectorConfig, resources, time, loggers));
-        var informers = cache.RunAsync(kubernetes, time, loggers.CreateLogger<ClusterCache>(), stopping);
+        var informers = Task.WhenAll(
+            cache.RunAsync(kubernetes, time, loggers.CreateLogger<ClusterCache>(), stopping),
+            FollowInjectorConfigAsync(context, settings, kubernetes, injectorConfig));
         await cache.WhenSyncedAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         synced.Met();
         var leadership = new Leadership(kubernetes, settings.Namespace, reconcilers, time, loggers.CreateLogger<Leadership>());
@@ -78,5 +82,19 @@ internal static class ControllerProgram
                 .RunAsync(leadership.RunAsync, stopping));
         await informers;
         return ExitCode.Ok;
+    }
+
+    /// <summary>Readiness does not wait for this, because roles that were written for an earlier version do not allow it.</summary>
+    private static Task FollowInjectorConfigAsync(
+        ProgramContext context, ControllerSettings settings, IKubernetes client, InjectorConfigSource source)
+    {
+        if (settings.InjectorConfigMap is not { } name)
+            return Task.CompletedTask;
+
+        var log = context.Logging.Factory.CreateLogger<InjectorConfigSource>();
+        var configMap = new ResourceCache<V1ConfigMap>();
+        source.Follow(configMap, log);
+        var type = new ResourceType("", "v1", "configmaps") { Namespace = settings.Namespace, Name = name };
+        return new Informer<V1ConfigMap>(client, type, configMap, context.Time, log).RunAsync(context.Drain.Draining);
     }
 }

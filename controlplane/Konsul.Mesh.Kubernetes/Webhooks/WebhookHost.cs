@@ -61,6 +61,8 @@ internal sealed class WebhookHost : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        if (_context.Drain.IsDraining)
+            await _listener.DrainAsync(_context.Time);
         await _listener.DisposeAsync();
         await _stop.CancelAsync();
         await _running;

@@ -28,8 +28,10 @@ internal sealed class WebhookListener(
     private const int MaxBodyBytes = 7 << 20;
 
     private static readonly JsonDocumentOptions Json = new() { AllowDuplicateProperties = false, MaxDepth = 256 };
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(1);
     private readonly ILogger _log = logging.Factory.CreateLogger<WebhookListener>();
     private WebApplication? _app;
+    private volatile bool _isDraining;
 
     /// <returns>The bound port.</returns>
     /// <exception cref="StartupException">The address cannot be bound.</exception>
@@ -58,6 +60,16 @@ internal sealed class WebhookListener(
         return new Uri(_app.Urls.First()).Port;
     }
 
+    /// <summary>
+    /// Asks busy clients to close their connections. The API server keeps a connection after the endpoint's removal, and refuses a pod
+    /// whose review it sends just as this side closes it.
+    /// </summary>
+    public Task DrainAsync(TimeProvider time)
+    {
+        _isDraining = true;
+        return Task.Delay(QuietPeriod, time);
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (_app is null)
@@ -76,6 +88,8 @@ internal sealed class WebhookListener(
 
     private async Task HandleAsync(HttpContext http)
     {
+        if (_isDraining && HttpProtocol.IsHttp11(http.Request.Protocol))
+            http.Response.Headers.Connection = "close";
         if (!handlers.TryGetValue(http.Request.Path.Value ?? "", out var handler) || !HttpMethods.IsPost(http.Request.Method))
         {
             await PlainResponse.WriteAsync(http, 404, $"expected POST {string.Join(" or ", handlers.Keys)}\n");

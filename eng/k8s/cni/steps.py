@@ -4,6 +4,7 @@ import json
 import os
 import signal
 import threading
+import time
 from collections import Counter
 from pathlib import Path
 
@@ -203,6 +204,24 @@ def wrong_directory() -> None:
     eventually(node.is_installed, 90)
 
 
+def every_pod_is_injected(for_plugin: bool, seconds: float) -> None:
+    deadline = time.monotonic() + seconds
+    pod = json.dumps(workloads.pod("trial", "true"))
+    while time.monotonic() < deadline:
+        injected = run("kubectl", "create", "--dry-run=server", "-o", "json", "-f", "-", stdin=pod)
+        expect(("CNI_CAPTURE" in injected) == for_plugin, "a pod got the settings from before the upgrade")
+
+
+def turned_off_and_on() -> None:
+    """When Helm returns, the API server still has a connection to an old controller, which sleeps for 5 s before it stops."""
+    helm("upgrade", CHART, "--wait", *VALUES, "--set=cni.enabled=false")
+    every_pod_is_injected(for_plugin=False, seconds=8)
+    kube.apply(workloads.pod("uncaptured", "sleep 86400"))
+    helm("upgrade", CHART, "--wait", *VALUES)
+    every_pod_is_injected(for_plugin=True, seconds=8)
+    eventually(lambda: matches(r"^warning +kubernetes-network.*\n.*Namespace shop(.*\n)+.*uncaptured", check()), 90)
+
+
 def uninstall() -> None:
     helm("uninstall", "--wait")
     node.await_no_daemon()
@@ -212,5 +231,5 @@ def uninstall() -> None:
 
 ALL = [
     install, restricted_pods_are_captured, plugin_missing, plugin_late, plugin_overwritten, kubelet_restarts, sandbox_is_lost,
-    forged_request, wrong_directory, uninstall,
+    forged_request, wrong_directory, turned_off_and_on, uninstall,
 ]

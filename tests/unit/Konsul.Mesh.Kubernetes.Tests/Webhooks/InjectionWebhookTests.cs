@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Konsul.Mesh.Injection;
+using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Webhooks;
 using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -135,6 +136,38 @@ public sealed class InjectionWebhookTests(WebhookFixture webhook) : IClassFixtur
             time.Advance(TimeSpan.FromSeconds(1));
             Assert.Equal("debug", source.Current.LogLevel);
         }
+    }
+
+    [Fact]
+    public void Config_ConfigMapChanges_AppliesBeforeTheMountedFileDoes()
+    {
+        var configMap = new ResourceCache<V1ConfigMap>();
+        using var source = new InjectorConfigSource(new InjectorConfig { LogLevel = "error" });
+        source.Follow(configMap, NullLogger.Instance);
+
+        foreach (var level in new[] { "debug", "loud" })
+        {
+            var data = new Dictionary<string, string> { ["config.json"] = $$"""{"logLevel":"{{level}}"}""" };
+            configMap.Upsert(new V1ConfigMap { Metadata = new() { Name = "konsul-injector" }, Data = data });
+            Assert.Equal("debug", source.Current.LogLevel);
+        }
+
+        configMap.Replace([]);
+        Assert.Equal("error", source.Current.LogLevel);
+    }
+
+    [Fact]
+    public async Task Drain_AsksTheApiServerToCloseItsConnection()
+    {
+        await using var replica = new WebhookFixture();
+        await replica.InitializeAsync();
+        var review = Review("job").ToJsonString();
+        using var before = await replica.PostAsync(review);
+
+        _ = replica.Listener.DrainAsync(new ManualTimeProvider());
+        using var after = await replica.PostAsync(review);
+
+        Assert.Equal((null, true), (before.Headers.ConnectionClose, after.EnsureSuccessStatusCode().Headers.ConnectionClose));
     }
 
     private static JsonNode Review(string name) => JsonNode.Parse(File.ReadAllText(Golden($"{name}.review.json")))!;

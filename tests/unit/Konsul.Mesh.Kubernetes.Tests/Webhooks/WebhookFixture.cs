@@ -19,7 +19,6 @@ public sealed class WebhookFixture : IAsyncLifetime
     private const string Host = "konsul-controller.konsul-system.svc";
     private readonly MetricRegistry _metrics = new(TimeProvider.System, new MetricRegistryOptions { Version = "test" });
     private LoggingSetup _logging = null!;
-    private WebhookListener _listener = null!;
     private HttpClient _http = null!;
 
     internal InjectorConfigSource Configs { get; } = new(new InjectorConfig { ProxyImage = "proxy:1", InitImage = "init:1" });
@@ -33,6 +32,8 @@ public sealed class WebhookFixture : IAsyncLifetime
         ["namespaces/restricted/resourcequotas"] = """{"items":[{"spec":{"hard":{"limits.cpu":"4"}}}]}""",
     };
 
+    internal WebhookListener Listener { get; private set; } = null!;
+
     internal ClusterCache Cache { get; } = new();
 
     public async ValueTask InitializeAsync()
@@ -41,14 +42,14 @@ public sealed class WebhookFixture : IAsyncLifetime
         var certificate = SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(pem.Pem, pem.KeyPem), null, offline: true);
         var contexts = new ClusterContextProvider(Api.CreateClient(), Cache, new TestKit.ManualTimeProvider(), NullLogger.Instance);
         _logging = new LoggingSetup(Stream.Null, LogFormat.Text, LogLevel.None, TimeProvider.System, _metrics);
-        _listener = new WebhookListener(
+        Listener = new WebhookListener(
             new Dictionary<string, Func<AdmissionRequest, CancellationToken, Task<AdmissionResult>>>
             {
                 ["/inject"] = new InjectionWebhook(Configs, contexts, "konsul-system").MutateAsync,
             },
             () => certificate,
             _logging);
-        var port = await _listener.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), CancellationToken.None);
+        var port = await Listener.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), CancellationToken.None);
         var handler = new SocketsHttpHandler { UseProxy = false };
         handler.SslOptions.CertificateChainPolicy = new X509ChainPolicy
         {
@@ -62,7 +63,7 @@ public sealed class WebhookFixture : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();
-        await _listener.DisposeAsync();
+        await Listener.DisposeAsync();
         _logging.Dispose();
         _metrics.Dispose();
     }

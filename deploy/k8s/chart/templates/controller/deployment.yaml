@@ -29,7 +29,7 @@ spec:
       labels:
         {{- include "konsul.labels" (list . "controller") | nindent 8 }}
       annotations:
-        # The kubelet takes up to a minute to update mounted files; after `helm upgrade --wait` the new settings must be in force.
+        # Some settings are read only at the start, and the kubelet takes up to a minute to update mounted files.
         checksum/config: {{ print (include (print .Template.BasePath "/controller/configmap.yaml") .) (include "konsul.secretsChecksum" (list . "token" "tls" "redis")) | sha256sum | quote }}
         {{- if $v.metrics.enabled }}
         {{- include "konsul.scrapeAnnotations" (list $ports.health "http") | nindent 8 }}
@@ -62,6 +62,7 @@ spec:
             {{- end }}
             - --namespace={{ .Release.Namespace }}
             - --injector-config=/etc/konsul/config.json
+            - --injector-config-map=konsul-injector
             {{- if include "konsul.gatewayAPI" . }}
             - --gateway-api
             {{- end }}

@@ -10,6 +10,7 @@ rules:
   - {apiGroups: [""], resources: [nodes], verbs: [list, watch]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [get, list, watch]}
   - {apiGroups: [""], resources: [limitranges, resourcequotas], verbs: [list]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [konsul-injector], verbs: [list, watch]}
   - {apiGroups: [""], resources: [events], verbs: [create]}
   # For konsulctl check: why pods were refused, and whether Cilium bypasses the sidecars.
   - {apiGroups: [""], resources: [events], verbs: [list, watch]}
