@@ -36,8 +36,11 @@ internal static class ControllerOptions
             },
             File("agent-manifest", "JSON file with the DaemonSet to run while a KonsulCluster has agent.mode daemonset"),
             File("injector-config", "JSON file with the injector's settings, reloaded on change"),
-            OptionSpec.Text("injector-config-map", "ConfigMap in --namespace that has that file as config.json; its changes apply at once")
-                with { Placeholder = "NAME" },
+            OptionSpec.Text(
+                "injector-config-map", "ConfigMap in --namespace that has that file as config.json; its changes apply at once") with
+            {
+                Placeholder = "NAME",
+            },
             OptionSpec.Flag("gateway-api", "Run the Gateways of this controller's GatewayClasses, which needs further RBAC rules"),
             OptionSpec.Flag("peering", "Reconcile PeeringAcceptors and PeeringDialers, which needs further RBAC rules"),
             OptionSpec.Listen("health-addr", "Listen address for /ready, /healthz and /metrics", "0.0.0.0:8080"),
