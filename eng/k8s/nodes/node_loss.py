@@ -39,7 +39,10 @@ def move_leaders_to_node_2() -> None:
         run("kubectl", "cordon", FIRST, SECOND)
         system("delete", "pod", active_controller())
         eventually(lambda: expect(active_controller() == controller, "the second node's controller does not lead"))
-        run("kubectl", "uncordon", FIRST, SECOND)
+        # Kubernetes lifts the nodes' taints in any order, and the successor takes the first node that is free.
+        run("kubectl", "uncordon", FIRST)
+        eventually(lambda: release.pod_on(FIRST, "controller"))
+        run("kubectl", "uncordon", SECOND)
         release.settles()
     release.replicas_are_spread()
     peer, role = peer_on_second_node()
