@@ -34,6 +34,9 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes, BlockPool p
     private bool _isFirstSend;
     private bool _isUnprocessed;
 
+    /// <summary>A timestamp of its pool's clock.</summary>
+    public long OpenedAt { get; init; }
+
     /// <summary>The lock shared by its successive exchanges.</summary>
     public Lock Gate { get; } = new();
 

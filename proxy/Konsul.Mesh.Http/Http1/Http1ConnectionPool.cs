@@ -43,6 +43,9 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// <summary>Opens a connection without waiting, such as a kmux stream, or returns null.</summary>
     public Func<Stream?>? TryOpen { get; init; }
 
+    /// <summary>A connection that is older than this is not kept for another request, so that a host name is resolved again.</summary>
+    public TimeSpan Lifetime { get; init; } = Timeout.InfiniteTimeSpan;
+
     public TimeSpan ContinueTimeout => _options.ContinueTimeout;
 
     internal bool IsRetired => _idle.IsDisposed;
@@ -82,6 +85,10 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         if (connection.Pin is { } pin)
         {
             pin.Put(this, connection);
+        }
+        else if (Lifetime > TimeSpan.Zero && _time.GetElapsedTime(connection.OpenedAt) >= Lifetime)
+        {
+            connection.Close();
         }
         else
         {
@@ -196,5 +203,5 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     }
 
     private Http1Connection CreateConnection(Stream stream, ConnectionPin? pin = null) =>
-        new(stream, _options.MaxResponseHeadBytes, _options.Buffers.Pool) { Pin = pin };
+        new(stream, _options.MaxResponseHeadBytes, _options.Buffers.Pool) { Pin = pin, OpenedAt = _time.GetTimestamp() };
 }

@@ -40,7 +40,7 @@ internal static class HealthProbe
                 && endpoint.Target.Outside is not null && cluster.Protocol is not (ServiceProtocol.Http2 or ServiceProtocol.Grpc);
             request.Version = isHttp1 ? HttpVersion.Version11 : HttpVersion.Version20;
             request.VersionPolicy = HttpVersionPolicy.RequestVersionExact;
-            using var response = await (isHttp1 ? link.External : link.Streams).SendAsync(request, cancellation);
+            using var response = await (isHttp1 ? link.Http1 : link.Streams).SendAsync(request, cancellation);
             return response.IsSuccessStatusCode
                 && (check.Kind != HealthCheckKind.Grpc || await IsServingAsync(response.Content, cancellation));
         }

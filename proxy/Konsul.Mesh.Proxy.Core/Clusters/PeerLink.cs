@@ -29,7 +29,6 @@ internal sealed class PeerLink
     private readonly HttpMessageInvoker? _muxed;
     private readonly Lazy<(Http2ConnectionPool Pool, HttpMessageInvoker Invoker)> _http2;
     private readonly Lazy<(Http1ConnectionPool Pool, HttpMessageInvoker Invoker)> _http1;
-    private readonly Lazy<HttpMessageInvoker> _external;
     private readonly Lazy<DialQueue> _dedicated;
     private int _references = 1;
     private int _dials;
@@ -70,10 +69,12 @@ internal sealed class PeerLink
             return (handler, _links is null ? Counted(handler) : new HttpMessageInvoker(handler));
         });
         _dedicated = new(() => new DialQueue(options.Buffers, time));
-        _external = new Lazy<HttpMessageInvoker>(() => SocketsInvoker.Create(options, ConnectHttp1Async));
         _http1 = new(() =>
         {
-            var handler = new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue }, ConnectHttp1Async, time);
+            var handler = new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue }, ConnectHttp1Async, time)
+            {
+                Lifetime = lifetime,
+            };
             return (handler, new HttpMessageInvoker(handler));
         });
 
@@ -96,11 +97,8 @@ internal sealed class PeerLink
     /// <summary>For ordinary requests: kmux/1 or HTTP/2.</summary>
     public HttpMessageInvoker Streams => _muxed ?? Http2;
 
-    /// <summary>Always HTTP/1.1: for upgrades, pinned connections, and what <see cref="External"/> cannot send.</summary>
+    /// <summary>Always HTTP/1.1: for upgrades, pinned connections, and apps without a sidecar.</summary>
     public HttpMessageInvoker Http1 => _http1.Value.Invoker;
-
-    /// <summary>For ordinary HTTP/1.1 requests to a service outside the mesh.</summary>
-    public HttpMessageInvoker External => _external.Value;
 
     private HttpMessageInvoker Http2 => _http2.Value.Invoker;
 
@@ -129,6 +127,9 @@ internal sealed class PeerLink
         return await Dedicated.DialAsync(() => DialAsync(TlsRules.KonsulTcp, default).AsTask(), hasLeft);
     }
 
+    /// <summary>Whether a request that goes straight to an app, and not to its sidecar, must be HTTP/2.</summary>
+    public bool AppNeedsHttp2(bool isGrpc) => NeedsHttp2(isGrpc, isFromHttp2: false);
+
     /// <summary>Counts a request as pending if the endpoint has no open connection.</summary>
     /// <returns>The circuit breaker on which to end the wait; null if the request is not counted.</returns>
     /// <exception cref="DialException">Too many requests are waiting.</exception>
@@ -140,7 +141,7 @@ internal sealed class PeerLink
     /// <summary>The pool for a request, if that is known without connecting: that of an open kmux link, or of an app.</summary>
     public HttpMessageHandler? KnownPool(bool isGrpc) => _links is { IsOpen: true } ? _streams
         : _endpoint.Target.Outside is null ? null
-        : NeedsHttp2(isGrpc, isFromHttp2: false) ? _http2.Value.Pool
+        : AppNeedsHttp2(isGrpc) ? _http2.Value.Pool
         : _http1.Value.Pool;
 
     /// <summary>The pool behind <see cref="Streams"/>. Connects if the peer's protocol is not known yet.</summary>
@@ -183,7 +184,6 @@ internal sealed class PeerLink
 
         (_http2.IsValueCreated ? Http2 : null)?.Dispose();
         (_http1.IsValueCreated ? Http1 : null)?.Dispose();
-        (_external.IsValueCreated ? External : null)?.Dispose();
     }
 
     /// <summary>Whether an app that gets this proxy's bytes unchanged must get HTTP/2.</summary>

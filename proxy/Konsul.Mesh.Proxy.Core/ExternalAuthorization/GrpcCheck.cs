@@ -118,13 +118,14 @@ internal static class GrpcCheck
             Method = method,
             Path = target,
             Host = host,
-            Scheme = request.Scheme,
+            Scheme = request.ClientScheme,
             Size = request.BodyLength ?? -1,
             Protocol = request.IsGrpc || request.IsFromHttp2 ? "HTTP/2" : request.Protocol,
             Body = check.PackAsBytes ? "" : Encoding.UTF8.GetString(body.Span),
             RawBody = UnsafeByteOperations.UnsafeWrap(check.PackAsBytes ? body : default),
         };
-        HeaderField[] pseudo = [new(":authority", host), new(":method", method), new(":path", target), new(":scheme", request.Scheme)];
+        HeaderField[] pseudo =
+            [new(":authority", host), new(":method", method), new(":path", target), new(":scheme", request.ClientScheme)];
         foreach (var values in pseudo.Concat(headers).GroupBy(h => h.Name.ToLowerInvariant(), h => h.Value).Where(h => h.Key != "host"))
         {
             // Parsers reject a string that is not UTF-8, which would let a client cause an error.

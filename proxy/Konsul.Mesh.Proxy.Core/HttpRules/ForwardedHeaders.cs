@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
@@ -12,8 +13,10 @@ internal static class ForwardedHeaders
 {
     public const string For = "X-Forwarded-For";
     public const string Proto = "X-Forwarded-Proto";
+    public const string Host = "X-Forwarded-Host";
+    public const string Port = "X-Forwarded-Port";
 
-    private static readonly string[] Others = ["Forwarded", "X-Real-IP", "X-Forwarded-Host", "X-Forwarded-Port"];
+    private static readonly string[] Others = ["Forwarded", "X-Real-IP", Host, Port];
 
     /// <summary>Takes the remote address from X-Forwarded-For, if the request passed through all trusted proxies.</summary>
     public static void UseTrustedAddress(HttpContext http, int trustedHops) =>
@@ -25,6 +28,20 @@ internal static class ForwardedHeaders
         var entries = Entries(forwardedFor);
         return entries.Length >= trustedHops && IPEndPoint.TryParse(entries[^trustedHops], out var caller) ? caller.Address : null;
     }
+
+    /// <summary>The scheme that the outermost proxy saw; null if the value names none.</summary>
+    public static string? SchemeOf(StringValues forwardedProto) => Entries(forwardedProto).FirstOrDefault()?.ToLowerInvariant() switch
+    {
+        "http" => "http",
+        "https" => "https",
+        _ => null,
+    };
+
+    /// <summary>The port that the outermost proxy saw; null if the value names none.</summary>
+    public static int? PortOf(StringValues forwardedPort) =>
+        ushort.TryParse(Entries(forwardedPort).FirstOrDefault(), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
+            ? port
+            : null;
 
     /// <param name="trustedHops">The number of trusted proxies in front of this one.</param>
     public static void Apply(IHeaderEditor headers, IPAddress client, bool isTls, int trustedHops)
@@ -55,6 +72,6 @@ internal static class ForwardedHeaders
         }
     }
 
-    private static string[] Entries(StringValues forwardedFor) =>
-        forwardedFor.ToString().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] Entries(StringValues values) =>
+        values.ToString().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 }

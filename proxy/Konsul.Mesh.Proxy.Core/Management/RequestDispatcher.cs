@@ -66,10 +66,8 @@ internal sealed class RequestDispatcher(
 
         if (context.Target.IsRedirect)
         {
-            RequestPipeline.AddResponseHeaders(context);
-            context.Http.Response.Headers.Location = context.Target.Text;
-            context.Http.Response.StatusCode = StatusCodes.Status307TemporaryRedirect;
-            return default;
+            var redirect = LocalReply.FromRoute(StatusCodes.Status307TemporaryRedirect, [new("Location", context.Target.Text)], body: []);
+            return new(RequestPipeline.Reject(context, redirect));
         }
 
         if (services.Options.TrustedHops > 0 && !isPeer)

@@ -77,7 +77,7 @@ internal static class RouteTableCompiler
         }
 
         var shares = new (int, RequestPlan)[rule.Shares.Length];
-        var mirror = rule.Mirror is { } copy ? new MirrorStep(clusters[copy.Cluster], copy) : null;
+        MirrorStep[]? mirrors = rule.Mirror is { } copy ? [new MirrorStep(clusters[copy.Cluster], copy)] : null;
         var upTo = 0;
         for (var i = 0; i < shares.Length; i++)
         {
@@ -90,7 +90,7 @@ internal static class RouteTableCompiler
                     : rule.PrefixRewrite.Length > 0 ? new RewriteStep(rule.Match, rule.PrefixRewrite) : null,
                 RequestHeaders = HeaderStep.Of(share.RequestHeaders),
                 ResponseHeaders = HeaderStep.Of(share.ResponseHeaders),
-                Mirror = mirror,
+                Mirrors = mirrors,
             };
             shares[i] = (upTo, new RequestPlan(clusters[share.Cluster], Policy(rule, share), steps == RouteSteps.None ? null : steps));
         }

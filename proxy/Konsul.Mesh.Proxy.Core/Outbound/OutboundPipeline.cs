@@ -134,8 +134,8 @@ internal sealed class OutboundPipeline(
 
         if (steps.Response is { } response)
         {
-            var listenerPort = request.Destination.Ingress?.Listener?.Port ?? 0;
-            return LocalReply.FromRoute(response.Status, response.HeadersFor(request, listenerPort), response.Body);
+            var gatewayPort = request.Destination.Ingress?.Listener is { } listener ? request.ClientPort(listener.Port) : 0;
+            return LocalReply.FromRoute(response.Status, response.HeadersFor(request, gatewayPort), response.Body);
         }
 
         if (steps.Rewrite is { } rewrite)
@@ -144,9 +144,9 @@ internal sealed class OutboundPipeline(
         }
 
         steps.RequestHeaders?.Apply(request.EditHeaders(), request);
-        if (steps.Mirror is { } mirror)
+        if (steps.Mirrors is { } copies)
         {
-            await MirrorAsync(request, plan, filter, mirror);
+            await MirrorAsync(request, plan, filter, copies);
             return null;
         }
 
@@ -157,8 +157,8 @@ internal sealed class OutboundPipeline(
         filter is null ? sender.SendAsync(request, plan.Policy) : FilterAsync(request, plan, filter);
 
     /// <summary>A method of its own, so that only a mirrored request allocates the closure.</summary>
-    private Task MirrorAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter, MirrorStep mirror) =>
-        mirrors.ForwardAndMirrorAsync(request, mirror, () => SendAsync(request, plan, filter));
+    private Task MirrorAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter, MirrorStep[] copies) =>
+        mirrors.ForwardAndMirrorAsync(request, copies, () => SendAsync(request, plan, filter));
 
     private async PooledTask<LocalReply?> FilterAsync(ProxyRequest request, RequestPlan plan, SendFilter filter)
     {

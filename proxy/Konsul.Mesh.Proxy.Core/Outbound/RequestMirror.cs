@@ -1,5 +1,9 @@
+using System.Net;
+using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
@@ -10,88 +14,147 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>
-/// Request mirroring. The copy is sent after the original request has completed and its response is discarded. The number and size of
-/// copies are limited.
+/// Request mirroring. The copies are sent after the original request has completed and their responses are discarded. The number and size
+/// of copies are limited.
 /// </summary>
 internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metrics, TimeProvider time, ILogger log)
 {
     /// <summary>
-    /// Gives the client the response from <paramref name="send"/>, and then sends the copy. <see cref="MirrorStep.NeedsGeneralPath"/> keeps
-    /// the request off the fast path.
+    /// Gives the client the response from <paramref name="send"/>, and then sends the copies. <see cref="MirrorStep.NeedsGeneralPath"/>
+    /// keeps the request off the fast path.
     /// </summary>
-    public async Task ForwardAndMirrorAsync(ProxyRequest request, MirrorStep mirror, Func<PooledTask<LocalReply?>> send)
+    public async Task ForwardAndMirrorAsync(ProxyRequest request, MirrorStep[] mirrors, Func<PooledTask<LocalReply?>> send)
     {
         var context = GeneralPath.Require(request, "Mirroring");
-        using var copy = Begin(context, mirror);
-        await context.RespondAsync(send());
-        if (copy is not null)
-        {
-            context.Trace?.Inject(context.EditHeaders());
-            await copy.SendAsync(context.Http, context.TraceId);
-        }
-    }
-
-    /// <summary>Starts buffering the request body. Returns null if the request is not mirrored.</summary>
-    private MirroredRequest? Begin(RequestContext context, MirrorStep mirror)
-    {
-        if (!mirror.Takes() || Upgrade.IsRequested(context))
-        {
-            return null;
-        }
-
-        if (!mirror.TryEnter())
-        {
-            metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
-            return null;
-        }
-
-        MirroredBody? body = null;
-        if (context.Body.Exists)
-        {
-            body = new MirroredBody(context.Http.Request.Body, mirror.Rules.MaxBodyBytes, context.Services.Options.Buffers);
-            context.Http.Request.Body = body;
-        }
-
-        return new MirroredRequest(this, mirror, body);
-    }
-
-    /// <summary>Counts a copy that was dropped because its body was too large or incomplete.</summary>
-    public void Drop(MirrorStep mirror) => metrics.Dropped(mirror.Cluster.Model.Config.Name).Inc();
-
-    public async Task SendAsync(MirrorStep mirror, HttpRequestMessage request, string? traceId)
-    {
-        var cluster = mirror.Cluster;
-        metrics.Sent(cluster.Model.Config.Name).Inc();
-        using var limit = new CancellationTokenSource(mirror.Rules.Timeout, time);
+        var waiting = new Queue<MirrorStep>(Upgrade.IsRequested(context) ? [] : mirrors.Where(TryEnter));
         try
         {
-            if (identity.Current is not { } credentials || cluster.Pick(hash: null, []) is not { } endpoint)
+            var body = waiting.Count > 0 ? RecordBody(context, waiting.Max(mirror => mirror.Rules.MaxBodyBytes)) : null;
+            await context.RespondAsync(send());
+            context.Trace?.Inject(context.EditHeaders());
+            while (waiting.TryPeek(out var mirror))
             {
-                return;
-            }
+                var isKept = body is null || (body.IsWhole && body.Kept.Length <= mirror.Rules.MaxBodyBytes);
+                if (isKept)
+                {
+                    _ = SendAsync(mirror, Copy(context, body), context.IsGrpc, context.TraceId);
+                }
+                else
+                {
+                    metrics.Dropped(NameOf(mirror)).Inc();
+                    mirror.Leave();
+                }
 
-            var link = endpoint.AcquireLink(credentials);
-            endpoint.Load.Begin(time.GetTimestamp());
-            try
-            {
-                using var response = await link.Streams.SendAsync(request, limit.Token);
-                await response.Content.CopyToAsync(Stream.Null, limit.Token);
+                waiting.Dequeue();
             }
-            finally
-            {
-                endpoint.Load.End();
-                link.Release();
-            }
-        }
-        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
-        {
-            using var scope = log.BeginTraceScope(traceId);
-            log.LogDebug("Mirrored request to {Cluster} failed: {Reason}", cluster.Model.Config.Name, e.Message);
         }
         finally
         {
-            request.Dispose();
+            foreach (var unsent in waiting)
+            {
+                unsent.Leave();
+            }
+        }
+    }
+
+    private static string NameOf(MirrorStep mirror) => mirror.Cluster.Model.Config.Name;
+
+    /// <returns>Null for a request without a body.</returns>
+    private static MirroredBody? RecordBody(RequestContext context, int limit)
+    {
+        if (!context.Body.Exists)
+        {
+            return null;
+        }
+
+        var body = new MirroredBody(context.Http.Request.Body, limit, context.Services.Options.Buffers);
+        context.Http.Request.Body = body;
+        return body;
+    }
+
+    /// <summary>The request as it was forwarded.</summary>
+    private static HttpRequestMessage Copy(RequestContext context, MirroredBody? body)
+    {
+        var copy = new HttpRequestMessage(HttpMethod.Parse(context.Method), RequestTarget.OriginOf(PeerLink.PeerPrefix))
+        {
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = body is null ? null : new ReadOnlyMemoryContent(body.Kept),
+        };
+        var fields = HeaderCopier.CopyRequest(context.RequestHeaders, copy);
+        if (HeaderRules.WantsTrailers(context.RequestHeaders))
+        {
+            fields.Add("TE", "trailers");
+        }
+
+        copy.SetSendOptions(new SendOptions { Fields = fields, PathAndQuery = context.RawTarget });
+        return copy;
+    }
+
+    /// <summary>If the mirror takes the request, it holds one of its places until <see cref="MirrorStep.Leave"/>.</summary>
+    private bool TryEnter(MirrorStep mirror)
+    {
+        if (!mirror.Takes())
+        {
+            return false;
+        }
+
+        var hasPlace = mirror.TryEnter();
+        if (!hasPlace)
+        {
+            metrics.Dropped(NameOf(mirror)).Inc();
+        }
+
+        return hasPlace;
+    }
+
+    private async Task SendAsync(MirrorStep mirror, HttpRequestMessage copy, bool isGrpc, string? traceId)
+    {
+        using var limit = new CancellationTokenSource(mirror.Rules.Timeout, time);
+        try
+        {
+            await DeliverAsync(mirror.Cluster, copy, isGrpc, limit.Token);
+            metrics.Sent(NameOf(mirror)).Inc();
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
+        {
+            metrics.Failed(NameOf(mirror)).Inc();
+            using var scope = log.BeginTraceScope(traceId);
+            log.LogDebug("Mirrored request to {Cluster} failed: {Reason}", NameOf(mirror), e.Message);
+        }
+        finally
+        {
+            copy.Dispose();
             mirror.Leave();
+        }
+    }
+
+    /// <exception cref="HttpRequestException">The copy did not reach an app.</exception>
+    private async Task DeliverAsync(ClusterState cluster, HttpRequestMessage copy, bool isGrpc, CancellationToken cancellation)
+    {
+        if (identity.Current is not { } credentials || cluster.Pick(hash: null, []) is not { } endpoint)
+        {
+            throw new HttpRequestException("no healthy upstream");
+        }
+
+        var link = endpoint.AcquireLink(credentials);
+        endpoint.Load.Begin(time.GetTimestamp());
+        try
+        {
+            var isToPeer = endpoint.Target.Outside is null;
+            var isHttp1 = !isToPeer && !link.AppNeedsHttp2(isGrpc);
+            copy.Version = isHttp1 ? HttpVersion.Version11 : HttpVersion.Version20;
+            using var response = await (isHttp1 ? link.Http1 : link.Streams).SendAsync(copy, cancellation);
+            if (isToPeer && ParsedResponse.FieldsOf(response).ValueOf(HeaderRules.ResponseFlags) is { } flags)
+            {
+                throw new HttpRequestException($"its sidecar replied with the flag {flags}");
+            }
+
+            await response.Content.CopyToAsync(Stream.Null, cancellation);
+        }
+        finally
+        {
+            endpoint.Load.End();
+            link.Release();
         }
     }
 }

@@ -55,12 +55,12 @@ internal sealed class DirectResponse
     }
 
     /// <summary>The headers, except Content-Length.</summary>
-    /// <param name="listenerPort">The port of a Gateway's listener, which a redirect defaults to; otherwise 0.</param>
-    public HeaderField[] HeadersFor(IEditedRequest request, int listenerPort)
+    /// <param name="gatewayPort">The port at which the client reached a Gateway, which a redirect defaults to; otherwise 0.</param>
+    public HeaderField[] HeadersFor(IEditedRequest request, int gatewayPort)
     {
         HeaderField own = _location is null
             ? new(HeaderNames.ContentType, "text/plain; charset=utf-8")
-            : new(HeaderNames.Location, _location.For(request, listenerPort));
+            : new(HeaderNames.Location, _location.For(request, gatewayPort));
         if (_edits is null)
         {
             return [own];

@@ -9,6 +9,9 @@ internal interface IEditedRequest
     /// <summary>The remote address, or the client address reported by trusted proxies.</summary>
     IPAddress? Client { get; }
 
+    /// <summary>The listener's scheme, or the one reported by trusted proxies.</summary>
+    string ClientScheme { get; }
+
     /// <summary>The other end of the connection.</summary>
     IPEndPoint? Remote { get; }
 

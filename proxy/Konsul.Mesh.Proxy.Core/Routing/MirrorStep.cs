@@ -14,8 +14,8 @@ internal sealed class MirrorStep(ClusterState cluster, RouteMirror rules)
     public RouteMirror Rules => rules;
 
     /// <summary>A copy is made from the request's <c>HttpContext</c> and its body stream.</summary>
-    /// <param name="mirror">Null for a rule without one.</param>
-    public static bool NeedsGeneralPath(MirrorStep? mirror) => mirror is not null;
+    /// <param name="mirrors">Null for a rule without any.</param>
+    public static bool NeedsGeneralPath(MirrorStep[]? mirrors) => mirrors is not null;
 
     public bool Takes() => _copied.Takes(rules.Percent);
 

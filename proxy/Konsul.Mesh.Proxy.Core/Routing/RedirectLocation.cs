@@ -15,8 +15,8 @@ internal sealed class RedirectLocation(ServiceRouteRedirect redirect, ServiceRou
     public bool IsVerbatim =>
         !string.Concat(redirect.Scheme, redirect.Host, redirect.Path, redirect.PathPrefix).AsSpan().ContainsAnyExceptInRange('!', '~');
 
-    /// <param name="listenerPort">The port of a Gateway's listener; otherwise 0.</param>
-    public string For(IEditedRequest request, int listenerPort)
+    /// <param name="gatewayPort">The port at which the client reached a Gateway; otherwise 0.</param>
+    public string For(IEditedRequest request, int gatewayPort)
     {
         var target = TargetFor(request.HeaderOrPseudoHeader(":path").ToString());
         if (redirect is { Scheme: "", Host: "", Port: 0 })
@@ -25,9 +25,9 @@ internal sealed class RedirectLocation(ServiceRouteRedirect redirect, ServiceRou
             return $"/{target.AsSpan().TrimStart("/\\")}";
         }
 
-        var scheme = redirect.Scheme.Length > 0 ? redirect.Scheme : request.HeaderOrPseudoHeader(":scheme").ToString();
+        var scheme = redirect.Scheme.Length > 0 ? redirect.Scheme : request.ClientScheme;
         var host = redirect.Host.Length > 0 ? redirect.Host : new HostString(request.HeaderOrPseudoHeader("Host").ToString()).Host;
-        var authority = PortFor(scheme, listenerPort) is { } port ? new HostString(host, port) : new HostString(host);
+        var authority = PortFor(scheme, gatewayPort) is { } port ? new HostString(host, port) : new HostString(host);
 
         // Only a rule's host can need Punycode. The encoder throws for some names that a client may send, such as one with an empty label.
         var encoded = Ascii.IsValid(host) ? authority.Value : authority.ToUriComponent();
@@ -46,19 +46,19 @@ internal sealed class RedirectLocation(ServiceRouteRedirect redirect, ServiceRou
         return _prefixRewrite?.Apply(requested) ?? requested;
     }
 
-    /// <summary>On a Gateway, a redirect that keeps the scheme keeps the listener's port, and the scheme's own port is left out.</summary>
+    /// <summary>On a Gateway, a redirect that keeps the scheme keeps the client's port, and the scheme's own port is left out.</summary>
     /// <returns>Null for no port.</returns>
-    private int? PortFor(string scheme, int listenerPort)
+    private int? PortFor(string scheme, int gatewayPort)
     {
         int? port = redirect.Port > 0 ? redirect.Port : null;
-        if (listenerPort == 0)
+        if (gatewayPort == 0)
         {
             return port;
         }
 
         if (redirect.Scheme.Length == 0)
         {
-            port ??= listenerPort;
+            port ??= gatewayPort;
         }
 
         var defaultPort = scheme == "https" ? 443 : 80;

@@ -16,10 +16,10 @@ internal sealed record RouteSteps
 
     public HeaderStep? ResponseHeaders { get; init; }
 
-    public MirrorStep? Mirror { get; init; }
+    public MirrorStep[]? Mirrors { get; init; }
 
     /// <summary>Whether the fast path can apply them all.</summary>
-    public bool IsFast => !MirrorStep.NeedsGeneralPath(Mirror)
+    public bool IsFast => !MirrorStep.NeedsGeneralPath(Mirrors)
         && Response is not { IsVerbatim: false }
         && Rewrite is not { IsVerbatim: false }
         && RequestHeaders is not { IsVerbatim: false }

@@ -24,9 +24,7 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
 
     public bool HasEnded => _isOver;
 
-    public bool IsImmediate { get; set; }
-
-    protected override bool IsBatchable => !_buffer.IsEmpty && !IsImmediate;
+    protected override bool IsBatchable => !_buffer.IsEmpty;
 
     public void Changed(Readiness readiness)
     {
@@ -88,7 +86,7 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
         if (count >= 0)
         {
             _takenAt = stream.Loop.Turn;
-            if (count < _buffer.Length && !_isOver && !IsImmediate)
+            if (count < _buffer.Length && !_isOver)
             {
                 MarkExhausted();
             }

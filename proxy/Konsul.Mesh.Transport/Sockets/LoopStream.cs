@@ -118,9 +118,6 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
 
     public override int Peek(Span<byte> buffer) => _receive.Peek(buffer);
 
-    /// <summary>Makes reads complete synchronously when they can, instead of with the loop's next batch. No read may be pending.</summary>
-    public void DisableReadBatching() => _receive.IsImmediate = true;
-
     public override void ShutdownSend()
     {
         if (!_isShutDown)

@@ -63,6 +63,18 @@ internal static class GrpcStatus
         _ => Unavailable,
     };
 
+    /// <summary>What a client makes of a response that has this HTTP status and no gRPC status (http-grpc-status-mapping.md).</summary>
+    public static string AsClientsRead(int status) => status switch
+    {
+        StatusCodes.Status400BadRequest => Internal,
+        StatusCodes.Status401Unauthorized => Unauthenticated,
+        StatusCodes.Status403Forbidden => PermissionDenied,
+        StatusCodes.Status404NotFound => Unimplemented,
+        StatusCodes.Status429TooManyRequests or (>= StatusCodes.Status502BadGateway and <= StatusCodes.Status504GatewayTimeout) =>
+            Unavailable,
+        _ => $"{Unknown}",
+    };
+
     /// <returns>Null unless the failure is an RST_STREAM from the upstream.</returns>
     public static string? OfReset(Exception? failure) => ExceptionChain.Find<HttpProtocolException>(failure)?.ErrorCode switch
     {

@@ -11,13 +11,16 @@ using Microsoft.AspNetCore.Http;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 /// <summary>
-/// A response that the proxy generates. An error has a one-line reason and a response flag, and a gRPC call gets it as trailers only.
-/// A reply <see cref="FromRoute">from a route</see> has neither, and every client gets it as it is.
+/// A response that the proxy generates. An error has a one-line reason and a response flag, and a reply
+/// <see cref="FromRoute">from a route</see> has neither. A gRPC call gets either as trailers only, unless a route responds with 200.
 /// </summary>
 internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
 {
     /// <summary>Lets a reply leave before its connection is aborted.</summary>
     public static readonly TimeSpan AbortDelay = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>gRPC clients limit the size of metadata, and a route's body may be long.</summary>
+    private const int MaxGrpcMessageBytes = 256;
 
     public static LocalReply NoRoute { get; } = new(StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host");
 
@@ -87,7 +90,7 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
         };
     }
 
-    public int HttpStatus(bool isGrpc) => isGrpc && IsError ? StatusCodes.Status200OK : Status;
+    public int HttpStatus(bool isGrpc) => isGrpc ? StatusCodes.Status200OK : Status;
 
     /// <summary>Adds the headers, except Content-Length.</summary>
     /// <returns>The body; null if the response has no Content-Length.</returns>
@@ -98,6 +101,11 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
             return RenderError(response, isGrpc);
         }
 
+        if (isGrpc && Status != StatusCodes.Status200OK)
+        {
+            return RenderAsTrailers(response);
+        }
+
         foreach (var (name, value) in Headers)
         {
             response.Append(name, value);
@@ -106,17 +114,38 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
         return Body;
     }
 
+    /// <summary>The status is the one that a gRPC client derives from the HTTP status, unless the route sets its own.</summary>
+    private byte[] RenderAsTrailers(IHeaderEditor response)
+    {
+        foreach (var (name, value) in Headers.Where(header => !DescribesContent(header.Name)))
+        {
+            response.Append(name, value);
+        }
+
+        response.Append("Content-Type", "application/grpc");
+        if (!Headers.Any(header => HttpSyntax.IsSameName(header.Name, GrpcStatus.Header)))
+        {
+            var text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body?.Length ?? 0, MaxGrpcMessageBytes))).Trim();
+            response.Append(GrpcStatus.Header, GrpcStatus.AsClientsRead(Status));
+            response.Append(GrpcStatus.MessageHeader, GrpcStatus.EncodeMessage(text.Length > 0 ? text : $"HTTP status {Status}"));
+        }
+
+        return [];
+    }
+
+    private static bool DescribesContent(string name) =>
+        HttpSyntax.IsSameName(name, "Content-Type") || HttpSyntax.IsSameName(name, "Content-Encoding");
+
     private byte[] RenderError(IHeaderEditor response, bool isGrpc)
     {
         var body = isGrpc ? null : Body;
         var hasType = false;
         foreach (var (name, value) in Headers)
         {
-            var isType = HttpSyntax.IsSameName(name, "Content-Type");
-            if (body is not null || !(isType || HttpSyntax.IsSameName(name, "Content-Encoding")))
+            if (body is not null || !DescribesContent(name))
             {
                 response.Append(name, value);
-                hasType |= isType;
+                hasType |= HttpSyntax.IsSameName(name, "Content-Type");
             }
         }
 

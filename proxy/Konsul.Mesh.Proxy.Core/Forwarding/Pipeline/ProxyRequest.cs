@@ -97,6 +97,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>That of the listener, whatever an HTTP/2 client claims.</summary>
     public string Scheme => connection.Listener.Model.Ingress?.Tls is null ? "http" : "https";
 
+    public string ClientScheme => IsBehindTrustedProxy ? ForwardedHeaders.SchemeOf(Header(ForwardedHeaders.Proto)) ?? Scheme : Scheme;
+
     public abstract IPAddress? Client { get; }
 
     public abstract IEnumerable<KeyValuePair<string, StringValues>> Headers { get; }
@@ -120,6 +122,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Canceled when the client has gone.</summary>
     public abstract CancellationToken Aborted { get; }
 
+    private bool IsBehindTrustedProxy => services.Options.TrustedHops > 0 && connection.Peer is null;
+
     private EndpointState? LastEndpoint => Cluster is null || Lane == Lane.Reject ? null : Attempts.Endpoint;
 
     IPEndPoint? IEditedRequest.Remote => connection.Remote as IPEndPoint;
@@ -134,6 +138,11 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     public StringValues Header(string name) =>
         name is [':', ..] ? PseudoHeaders.ValueOf(name, Method, Scheme, Field("Host"), Target.Text) : Field(name);
+
+    /// <summary>The port that the client dialed. A proxy in front may listen on another one than it forwards to.</summary>
+    public int ClientPort(int listenerPort) => IsBehindTrustedProxy
+        ? ForwardedHeaders.PortOf(Header(ForwardedHeaders.Port)) ?? HostName.PortOf(Header("Host"), ClientScheme == "https")
+        : listenerPort;
 
     public abstract StringValues ResponseHeader(string name);
 

@@ -59,7 +59,7 @@ internal static class HeaderCopier
     }
 
     /// <summary>Only YARP can add the empty content that a content header needs in a request without a body.</summary>
-    public static void AddTo(HttpRequestMessage message, string name, StringValues values) =>
+    private static void AddTo(HttpRequestMessage message, string name, StringValues values) =>
         RequestTransform.AddHeader(new RequestTransformContext { ProxyRequest = message }, name, values);
 
     /// <summary>Whether a response field reaches the client.</summary>
@@ -77,7 +77,7 @@ internal static class HeaderCopier
             }
         }
 
-        // RFC 9112 section 6.3. SocketsHttpHandler accepts a response with both.
+        // RFC 9112 section 6.3.
         if (fields.Contains("Transfer-Encoding"))
         {
             headers.ContentLength = null;

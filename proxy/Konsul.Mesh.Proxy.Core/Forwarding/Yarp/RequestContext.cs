@@ -68,7 +68,7 @@ internal sealed class RequestContext : ProxyRequest
     /// <summary>The target to forward.</summary>
     public string RawTarget => _request.RawTarget;
 
-    /// <summary>Whether it needs nothing that only the proxy's own connection pools support.</summary>
+    /// <summary>Whether it is a plain exchange of one request and one response, which a hedge can duplicate.</summary>
     public bool IsOrdinary => Affinity is null && OriginalTarget is null && !Upgrade.IsRequested(this) && !TrailersAndHints.IsNeeded(this);
 
     /// <summary>Response body bytes relayed so far, or the size of a local reply.</summary>

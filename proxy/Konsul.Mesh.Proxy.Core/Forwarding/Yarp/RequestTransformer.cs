@@ -33,22 +33,10 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
             options.Body = new WriteBehindUpload(content, context.Body, Buffers);
         }
 
+        options.Fields = fields;
+        options.PathAndQuery = context.RawTarget;
         proxyRequest.SetSendOptions(options);
-        if (external is null)
-        {
-            (options.Fields, options.PathAndQuery) = (fields, context.RawTarget);
-            proxyRequest.RequestUri = RequestTarget.OriginOf(destinationPrefix);
-        }
-        else
-        {
-            // SocketsHttpHandler reads only the message.
-            proxyRequest.RequestUri = RequestTarget.Of(destinationPrefix, context.RawTarget);
-            foreach (var (name, value) in fields)
-            {
-                HeaderCopier.AddTo(proxyRequest, name, value);
-            }
-        }
-
+        proxyRequest.RequestUri = RequestTarget.OriginOf(destinationPrefix);
         return ValueTask.CompletedTask;
     }
 

@@ -1,6 +1,5 @@
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
@@ -48,12 +47,14 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
     private static (HttpMessageInvoker Invoker, bool IsHttp1) SelectClient(RequestContext context)
     {
         var (endpoint, link) = (context.Attempts.Endpoint, context.Attempts.Link);
-        var isHttp1 = context.IsUpgrade || ((endpoint.Target.Outside is not null || context.Affinity is not null)
-            && endpoint.Cluster.Model.Config.Protocol is not (ServiceProtocol.Http2 or ServiceProtocol.Grpc) && !context.IsGrpc);
-        var invoker = isHttp1 ? (context.IsOrdinary ? link.External : link.Http1)
-            : context.Attempts.Hedge is { } hedge && context.IsOrdinary ? new HttpMessageInvoker(new HedgingHandler(hedge))
-            : link.Streams;
-        return (invoker, isHttp1);
+        var isDirect = endpoint.Target.Outside is not null || context.Affinity is not null;
+        if (context.IsUpgrade || (isDirect && !link.AppNeedsHttp2(context.IsGrpc)))
+        {
+            return (link.Http1, true);
+        }
+
+        var hedge = context.IsOrdinary ? context.Attempts.Hedge : null;
+        return (hedge is null ? link.Streams : new HttpMessageInvoker(new HedgingHandler(hedge)), false);
     }
 
     /// <summary>

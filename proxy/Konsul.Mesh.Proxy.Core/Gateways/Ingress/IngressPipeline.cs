@@ -76,12 +76,11 @@ internal sealed class IngressPipeline(
         var isPassed = limit is { IsCompletedSuccessfully: true, Result: null };
         return isPassed && sessions is null && cache is null && authorizer.IngressChecks is null
             ? SendAsync(request, service, null)
-            : WaitAsync(request, service, port, limit);
+            : WaitAsync(request, service, limit);
     }
 
     /// <summary>The stages that may wait. Other requests skip the method, which stays suspended until the response has ended.</summary>
-    private async PooledTask<LocalReply?> WaitAsync(
-        ProxyRequest request, IngressService service, IngressModel port, ValueTask<RateLimitDenial?> limit)
+    private async PooledTask<LocalReply?> WaitAsync(ProxyRequest request, IngressService service, ValueTask<RateLimitDenial?> limit)
     {
         if (await limit is { } limited)
         {
@@ -95,7 +94,7 @@ internal sealed class IngressPipeline(
         cache?.InvalidateAfter(request);
         if (sessions is not null)
         {
-            await sessions.EnterAsync(request, port.Tls is not null);
+            await sessions.EnterAsync(request, isTls: request.ClientScheme == "https");
         }
 
         if (checks is null)

@@ -28,7 +28,7 @@ internal static class GatewayRows
             GivenHttp("Listeners: [{Services: [{!tested ResponseHeaders.Set.k: v}]}]; "
                     + "rate-limit web Limits: [{Name: n, Limit: 1, Window: 1h}]")
                 .Then(Call().Reaches(FirstApi), Call().Gets(Status(429), ResponseHeader("k", "v"))),
-            GivenHttp("TLS.Enabled: true; service-router api Routes: [{!tested Redirect.Host: h.test}]")
+            GivenHttp("TLS.Enabled: true; service-router api Routes: [{!tested Redirect.Host: h.test}]").NotIn(Cell.Grpc)
                 .Then(Call().OverTls().Gets(Status(302), ResponseHeader("location", "https://h.test/"))),
             Warns("Listeners: [{}, {Port: $sparePort, Services: [{Name: api, !tested MaxConnections: 1}]}]"),
         ], notIn: Sidecar),

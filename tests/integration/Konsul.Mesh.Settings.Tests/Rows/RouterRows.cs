@@ -15,6 +15,9 @@ internal static class RouterRows
 {
     private const string AllowOrigin = "access-control-allow-origin";
 
+    /// <summary>gRPC has no redirects, so its status is UNKNOWN.</summary>
+    private static Outcome Redirected => Status(302).Or(ResponseHeader("grpc-status", "2"));
+
     public static IEnumerable<Row> All() =>
     [
         .. Within("service-router api Routes: [{Match.HTTP: {...}, Destination.Service: alt}]", MatchesThatLeadToAlt()),
@@ -76,12 +79,13 @@ internal static class RouterRows
     public static IEnumerable<Row> Responses() =>
     [
         GivenHttp("Redirect: {!tested Scheme: https, !tested Host: h.test, !tested Port: 7, !tested Path: /q, !tested StatusCode: 308}")
+            .NotIn(Cell.Grpc)
             .Then(Call("/p").Gets(Status(308), ResponseHeader("location", "https://h.test:7/q"))),
-        GivenHttp("Redirect: {!tested PathPrefix: /q/}").Then(Call("/p").Gets(Status(302), ResponseHeader("location", "/q/p"))),
+        GivenHttp("Redirect: {!tested PathPrefix: /q/}").Then(Call("/p").Gets(Redirected, ResponseHeader("location", "/q/p"))),
         GivenHttp("Redirect: {Path: /q, ResponseHeaders: {!tested Add.p: v, !tested Set.q: w, !tested Remove: [location]}}")
-            .Then(Call().Gets(Status(302), ResponseHeader("p", "v"), ResponseHeader("q", "w"), NoResponseHeader("location"))),
+            .Then(Call().Gets(Redirected, ResponseHeader("p", "v"), ResponseHeader("q", "w"), NoResponseHeader("location"))),
         GivenHttp("Response: {!tested StatusCode: 404, !tested Body: text, !tested Headers.k: v}")
-            .Then(Call().Gets(Status(404), Body("text"), ResponseHeader("k", "v"))),
+            .Then(Call().Gets(Status(404), Body("text").Or(ResponseHeader("grpc-message", "text")), ResponseHeader("k", "v"))),
     ];
 
     /// <summary>What a route does besides forwarding.</summary>
