@@ -116,6 +116,9 @@ e2e-wan: ## three datacenters and two peers joined only by mesh gateways, and th
 e2e-k8s: ## the Helm chart and the kustomize manifests on real pods (root; CLUSTER=kubeconfig: the current context)
 	@eng/k8s/e2e.sh
 
+conformance: ## the Gateway API project's suite on real pods (root; SUITE=FILE IMAGES=DIR SIDECARS=on|off|both RUN=REGEX)
+	@eng/k8s/conformance.sh
+
 soak: ## random process, network, disk and clock faults on Raft and etcd (root; MINUTES=20 SEED=1)
 	@eng/soak.sh "$(or $(MINUTES),20)" "$(or $(SEED),1)"
 

@@ -1,0 +1,1 @@
+"""Runs the conformance suite of the Gateway API project against the chart."""
