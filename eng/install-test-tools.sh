@@ -3,11 +3,12 @@
 set -uo pipefail
 PATH=$PATH:/usr/sbin
 
-# Debian has no Consul, Nomad, Traefik or Vault.
+# Debian has no Consul, Nomad, oauth2-proxy, Traefik or Vault.
 # shellcheck source=eng/k8s/tools.sh
 . "$(dirname "$0")/k8s/tools.sh"
 conda_tool consul consul consul=1.7.3 || echo "Tests that need Consul will be skipped."
 conda_tool nomad nomad nomad=1.11 || echo "Tests that need Nomad will be skipped."
+conda_tool oauth2-proxy oauth2-proxy oauth2-proxy=7 || echo "Tests that need oauth2-proxy will be skipped."
 conda_tool traefik traefik traefik=3 || echo "Tests that need Traefik will be skipped."
 conda_tool vault vault vault || echo "Tests that need Vault will be skipped."
 

@@ -42,6 +42,10 @@ internal static class ControllerResources
                     // Both kinds have the same spec.
                     ResourceSchema.Validate(spec, "peeringdialers.yaml");
                     return true;
+                case (RouteFilterParser.Kind, RouteFilterParser.Group):
+                    Field("apiVersion").OneOf(KubernetesResources.ApiVersion);
+                    RouteFilterParser.Parse(spec, metadata["namespace"].Text ?? "default");
+                    return true;
                 case ("ReferenceGrant", RouteParser.Group):
                     ReferenceGrant.Validate(spec);
                     return true;

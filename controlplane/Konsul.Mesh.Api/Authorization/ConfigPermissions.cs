@@ -68,7 +68,8 @@ public static class ConfigPermissions
 
     private static IEnumerable<string> LedTo(ConfigEntry entry) => entry switch
     {
-        ServiceRouter router => router.Routes.SelectMany(r => (string[])[r.Destination?.Service ?? "", r.Mirror?.Service ?? ""]),
+        ServiceRouter router => router.Routes.SelectMany(r => r.AllMirrors().Select(m => m.Service).Prepend(r.Destination?.Service ?? "")),
+        IngressGateway gateway => gateway.Authorizers().Select(authorizer => authorizer.Service),
         AttachedRoute route => route.Services(),
         ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),
         ServiceResolver resolver =>

@@ -13,6 +13,9 @@ internal sealed class AttachedIndex
         var routes = Local<AttachedRoute>(AttachedRoute.KindWord).ToLookup(route => route.Listeners.IsEmpty);
         (GatewayRoutes, ConsumerRoutes) = (routes[false].ToLookup(r => r.Parent!.Service), routes[true].ToLookup(r => r.Parent!.Service));
         ConsumedServices = routes[true].ToLookup(r => QualifiedName.NamespaceOf(r.Name), r => r.Parent!.Service);
+        BackendCertFiles = Local<AttachedListeners>(AttachedListeners.KindWord)
+            .Where(entry => entry.BackendCertFile.Length > 0)
+            .ToLookup(entry => entry.Parent!.Service, entry => entry.BackendCertFile);
         Listeners = Local<AttachedListeners>(AttachedListeners.KindWord)
             .SelectMany(entry => entry.Listeners, (entry, listener) => (entry.Parent!.Service, Listener: listener))
             .ToLookup(pair => pair.Service, pair => pair.Listener);
@@ -22,6 +25,8 @@ internal sealed class AttachedIndex
     }
 
     public ILookup<string, GatewayListener> Listeners { get; }
+
+    public ILookup<string, string> BackendCertFiles { get; }
 
     public ILookup<string, AttachedRoute> GatewayRoutes { get; }
 

@@ -18,8 +18,9 @@ internal static class AttachedRouteTranslator
     public static RouteRule Translate(AttachedRule rule, IReadOnlyDictionary<string, UpstreamChain> backends)
     {
         var written = rule.Route ?? new();
-        var mirror = written.Mirror is { } copy ? SharesOf(backends[copy.Service]) : [];
-        return RouteTableTranslator.Rule(written, [.. Shares(rule, backends)], mirror) with { Precedence = rule.Precedence };
+        var mirrored = written.AllMirrors().Select(mirror => SharesOf(backends[mirror.Service]));
+        var translated = RouteTableTranslator.Rule(written, [.. Shares(rule, backends)], mirrored);
+        return translated with { Precedence = rule.Precedence, Edge = rule.Edge };
     }
 
     /// <summary>The chain of a caller whose namespace has routes for the target. They replace the target's own router.</summary>

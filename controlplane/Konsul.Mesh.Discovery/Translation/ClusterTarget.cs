@@ -56,6 +56,9 @@ public sealed record ClusterTarget
     /// </summary>
     public RouteBackend? Backend { get; init; }
 
+    /// <inheritdoc cref="Model.Snapshots.Cluster.BackendTls"/>
+    public OutsideRules? BackendTls { get; init; }
+
     /// <summary>The caller may not learn its config entries and addresses.</summary>
     public bool IsHidden { get; init; }
 

@@ -65,11 +65,13 @@ internal static class IngressTranslator
         [
             cache.TrustBundle(view, domain, options.AllowsTls12),
             .. routes.Tables.Select(cache.RouteTable),
+            .. routes.AuthorizerRoutes.Select(cache.Route),
             cache.Intentions(view, gateway.Name, options.DefaultAllow),
             .. RateLimitsTranslator.Translate(view, gateway.Name, () => view.Catalog.Instances(gateway.Name).Count()),
             new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)),
         ];
-        resources.AddRange(new AuthorizerTranslator(view, gateway.Name, domain, options, cache).Reach(side.Checks, reached));
+        var checks = side.Checks.Concat(entry.Authorizers().Select(ExternalCheck.Of));
+        resources.AddRange(new AuthorizerTranslator(view, gateway.Name, domain, options, cache).Reach(checks, reached));
         topics.Add(Topic.ConfigEntry(ServiceDefaults.KindWord, gateway.Name));
         reached.EvaluateIntentions(view, options, cache, remote);
         return reached.Complete(
@@ -101,6 +103,7 @@ internal static class IngressTranslator
                         KeyFile = written.Tls?.KeyFile ?? "",
                         RequestHeaders = written.RequestHeaders,
                         ResponseHeaders = written.ResponseHeaders,
+                        Edge = written.Edge,
                         Permission = written.Jwt is null && listener.Jwt is null ? null : new IntentionPermission { Action = "allow", Jwt = written.Jwt, CommonJwt = listener.Jwt },
                     };
                 }

@@ -188,6 +188,7 @@ public sealed class ResourceCache
             ConnectTimeout = target.ConnectTimeout,
             Failover = target.Failover,
             AllowsAllRequests = target.AllowsAllRequests,
+            BackendTls = target.BackendTls,
             VirtualAddress = target.VirtualAddress,
             ManualAddresses = [.. target.ManualAddresses.Select(IPEndPoint.Parse).Where(a => a.Port == 0).Select(a => a.Address)],
             ManualPorts = target.CapturesPorts ? target.ManualPorts() : [],

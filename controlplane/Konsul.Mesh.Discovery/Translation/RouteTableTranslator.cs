@@ -25,35 +25,37 @@ internal static class RouteTableTranslator
     }
 
     /// <param name="shares">Empty for a redirect or direct response.</param>
-    /// <param name="mirrored">Where the mirror's service leads.</param>
-    public static RouteRule Rule(ServiceRoute written, ImmutableArray<RouteShare> shares, ImmutableArray<RouteShare> mirrored) => new()
-    {
-        Match = written.Match?.Http,
-        Fault = written.Fault,
-        Cors = written.Cors,
-        Redirect = written.Redirect,
-        Response = written.Response,
-        Shares = shares,
-        PrefixRewrite = written.Destination?.PrefixRewrite ?? "",
-        PathRewrite = written.Destination?.PathRewrite ?? "",
-        IdleTimeout = written.Destination?.IdleTimeout ?? TimeSpan.Zero,
-        Retry = Retry(written.Destination),
+    /// <param name="mirrored">Where the service of each mirror leads.</param>
+    public static RouteRule Rule(
+        ServiceRoute written, ImmutableArray<RouteShare> shares, IEnumerable<ImmutableArray<RouteShare>> mirrored) => new()
+        {
+            Match = written.Match?.Http,
+            Fault = written.Fault,
+            Cors = written.Cors,
+            Redirect = written.Redirect,
+            Response = written.Response,
+            Shares = shares,
+            PrefixRewrite = written.Destination?.PrefixRewrite ?? "",
+            PathRewrite = written.Destination?.PathRewrite ?? "",
+            IdleTimeout = written.Destination?.IdleTimeout ?? TimeSpan.Zero,
+            Retry = Retry(written.Destination),
+            RegexRewrite = written.Destination?.RegexRewrite,
+            Mirrors = written.AllMirrors() is [_, ..] mirrors ? [.. mirrors.Zip(mirrored, Mirror)] : [],
+        };
 
-        // A mirror has one destination, so use a splitter's highest-weighted split.
-        Mirror = written.Mirror is { } mirror && mirrored.MaxBy(s => s.Parts) is { } target
-            ? new RouteMirror(target.Cluster, mirror.Percent ?? 100)
-            {
-                MaxRequests = mirror.MaxRequests > 0 ? mirror.MaxRequests : RouteMirror.DefaultMaxRequests,
-                MaxBodyBytes = mirror.MaxBodyBytes > 0 ? mirror.MaxBodyBytes : RouteMirror.DefaultMaxBodyBytes,
-                Timeout = mirror.Timeout > TimeSpan.Zero ? mirror.Timeout : RouteMirror.DefaultTimeout,
-            }
-            : null,
-    };
+    /// <summary>A mirror has one destination, so it takes a splitter's highest-weighted split.</summary>
+    private static RouteMirror Mirror(ServiceRouteMirror mirror, ImmutableArray<RouteShare> shares) =>
+        new(shares.MaxBy(share => share.Parts)!.Cluster, mirror.Percent ?? 100)
+        {
+            MaxRequests = mirror.MaxRequests > 0 ? mirror.MaxRequests : RouteMirror.DefaultMaxRequests,
+            MaxBodyBytes = mirror.MaxBodyBytes > 0 ? mirror.MaxBodyBytes : RouteMirror.DefaultMaxBodyBytes,
+            Timeout = mirror.Timeout > TimeSpan.Zero ? mirror.Timeout : RouteMirror.DefaultTimeout,
+        };
 
     private static RouteRule Rule(DiscoveryChain chain, IReadOnlyDictionary<string, ClusterTarget> clusters, ChainRoute route) => Rule(
         route.Definition,
         route.NextNode.Length == 0 ? [] : Shares(chain, clusters, route.NextNode, route.Definition.Destination),
-        route.MirrorNode.Length == 0 ? [] : Shares(chain, clusters, route.MirrorNode, null));
+        route.MirrorNodes.Select(node => Shares(chain, clusters, node, null)));
 
     private static ImmutableArray<RouteShare> Shares(
         DiscoveryChain chain, IReadOnlyDictionary<string, ClusterTarget> clusters, string node, ServiceRouteDestination? route)

@@ -66,6 +66,18 @@ internal static class ServiceFacts
             _ => ServiceProtocol.Auto,
         };
 
+    /// <summary>Null if it has no appProtocol, or an unknown one.</summary>
+    public static ServiceProtocol? AppProtocolOf(this V1ServicePort port) => Named(port.AppProtocol);
+
+    /// <summary>What <see cref="MeshProtocol"/> goes by, for messages.</summary>
+    public static string ProtocolSource(this V1ServicePort port)
+    {
+        if (port.AppProtocolOf() is not null)
+            return $"the appProtocol {port.AppProtocol}";
+        var isNamed = (Named(port.Name) ?? Named(port.Name?.Split('-')[0])) is not null;
+        return isNamed ? $"the port name {port.Name}" : "the port number of another protocol";
+    }
+
     private static ServiceProtocol? Named(string? word) => word?.ToLowerInvariant() switch
     {
         "http" or "ws" or "kubernetes.io/ws" => ServiceProtocol.Http,

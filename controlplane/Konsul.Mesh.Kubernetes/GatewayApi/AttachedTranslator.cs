@@ -10,15 +10,17 @@ internal static class AttachedTranslator
 {
     public static AttachedRoute ForGateway(ResolvedRoute route, IEnumerable<string> listeners)
     {
-        var entry = new AttachedRoute { Listeners = [.. listeners], Hostnames = [.. route.Spec.Hostnames], Rules = RulesOf(route, null) };
+        var rules = route.Spec.RoutesConnections ? [ForConnections(route)] : RulesOf(route, null);
+        var entry = new AttachedRoute { Listeners = [.. listeners], Hostnames = [.. route.Spec.Hostnames], Rules = rules };
         var backends =
             from port in route.Backends.Values.IntersectBy(entry.Services(), port => port.Service)
-            where port is { Protocol: "http2" or "grpc" } or { Addresses: not "" }
+            where port is { Protocol: "http2" or "grpc" } or { Addresses: not "" } or { TlsPolicy: not null }
             select new RouteBackend
             {
                 Service = port.Service,
                 Http2 = port.Protocol is "http2" or "grpc",
                 Addresses = [.. port.Addresses.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
+                Tls = port.TlsPolicy?.Tls,
             };
         return entry with { Backends = [.. backends] };
     }
@@ -31,8 +33,30 @@ internal static class AttachedTranslator
            let translated = RuleTranslator.Translate(route, rule, servicePort)
            from match in rule.Matches
            from expanded in RuleTranslator.Expand(route.Spec.IsGrpc ? OnlyGrpc(match.Http) : match.Http, rule.Filters, translated.Action)
-           select new AttachedRule { Precedence = PrecedenceOf(route.Spec, match), Route = expanded, Splits = translated.Splits },
+           select new AttachedRule
+           {
+               Precedence = PrecedenceOf(route.Spec, match),
+               Route = expanded,
+               Splits = translated.Splits,
+               Edge = EdgeOf(route, rule.Filters.Edge),
+           },
     ];
+
+    /// <summary>A rule whose authorizer is invalid has only a response, and needs no policy.</summary>
+    private static EdgePolicy? EdgeOf(ResolvedRoute route, RouteFilterSpec? filter)
+    {
+        if (filter?.ExternalAuth is not var (backend, _))
+            return filter?.ToPolicy(authorizer: "");
+        return route.Backends.TryGetValue(backend, out var authorizer) ? filter.ToPolicy(authorizer.Service) : null;
+    }
+
+    /// <summary>A response or a fault refuses the connections that invalid backends would have got.</summary>
+    private static AttachedRule ForConnections(ResolvedRoute route)
+    {
+        var (action, splits) = RuleTranslator.Translate(route, route.Spec.Rules[0], servicePort: null);
+        var refuses = action is not { Response: null, Fault: null };
+        return new AttachedRule { Route = refuses ? action with { Destination = null } : null, Splits = splits };
+    }
 
     /// <summary>Where both kinds of route share a host, a GRPCRoute comes first, and must leave other requests alone.</summary>
     private static ServiceRouteHttpMatch OnlyGrpc(ServiceRouteHttpMatch match) => match is { PathExact: "", PathPrefix: "" }

@@ -12,15 +12,16 @@ internal static class RuleTranslator
     public static (ServiceRoute Action, ImmutableArray<ServiceSplit> Splits) Translate(
         ResolvedRoute route, RouteSpec.Rule rule, int? servicePort)
     {
-        var filters = rule.Filters;
+        // gRPC clients read 503 as UNAVAILABLE.
+        var (filters, invalidStatus) = (rule.Filters, route.Spec.IsGrpc ? 503 : 500);
+        if (filters.Edge?.ExternalAuth is var (authorizer, _) && !route.Backends.ContainsKey(authorizer))
+            return (Respond(invalidStatus, "the route has no valid authorizer"), []);
         if (filters.Redirect is { } redirect)
         {
             redirect = servicePort is { } number ? WithPort(redirect, filters, number) : redirect;
             return (new() { Redirect = redirect with { ResponseHeaders = filters.ResponseHeaders }, Cors = filters.Cors }, []);
         }
 
-        // gRPC clients read 503 as UNAVAILABLE.
-        var invalidStatus = route.Spec.IsGrpc ? 503 : 500;
         var valid = rule.Backends.Where(b => route.Backends.ContainsKey(b.Target)).ToList();
         var (weight, total) = (valid.Sum(b => (long)b.Weight), rule.Backends.Sum(b => (long)b.Weight));
         if (weight == 0)
@@ -44,12 +45,19 @@ internal static class RuleTranslator
             });
         }
 
+        var mirrors = filters.Mirrors.Where(mirror => route.Backends.ContainsKey(mirror.Target))
+            .Select(mirror => new ServiceRouteMirror { Service = route.Backends[mirror.Target].Service, Percent = mirror.Percent })
+            .ToList();
         var action = new ServiceRoute
         {
-            Destination = rule.Policy with { RequestHeaders = filters.RequestHeaders, ResponseHeaders = filters.ResponseHeaders },
-            Mirror = filters.Mirror is { } mirror && route.Backends.TryGetValue(mirror, out var port)
-                ? new() { Service = port.Service, Percent = filters.MirrorPercent }
-                : null,
+            Destination = rule.Policy with
+            {
+                RequestHeaders = filters.RequestHeaders,
+                ResponseHeaders = filters.ResponseHeaders,
+                RegexRewrite = filters.Edge?.RegexRewrite,
+            },
+            Mirror = mirrors.FirstOrDefault(),
+            Mirrors = [.. mirrors.Skip(1)],
             Fault = weight == total ? null : new() { AbortPercent = 100.0 * (total - weight) / total, AbortStatus = invalidStatus },
             Cors = filters.Cors,
         };

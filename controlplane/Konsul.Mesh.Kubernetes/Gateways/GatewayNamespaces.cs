@@ -16,8 +16,8 @@ internal sealed class GatewayNamespaces(ClusterCache cache, GatewayCache gateway
 {
     private readonly ResourceCache<CustomResource> _grants = cache.Watch(RouteResolver.ReferenceGrants);
 
-    /// <summary>How many routes of a namespace name a Gateway.</summary>
-    private readonly Dictionary<(string From, string Namespace, string Gateway), int> _references = [];
+    /// <summary>How many routes of a namespace name a Gateway or a ListenerSet.</summary>
+    private readonly Dictionary<(string From, RouteSpec.Parent Parent), int> _references = [];
     private readonly Lock _lock = new();
     private HashSet<string> _current = [];
 
@@ -26,7 +26,7 @@ internal sealed class GatewayNamespaces(ClusterCache cache, GatewayCache gateway
     {
         foreach (var type in routeTypes)
             cache.Watch(type).Changed += OnRoute;
-        foreach (var source in new[] { gateways.Classes, gateways.Gateways, _grants })
+        foreach (var source in new[] { gateways.Classes, gateways.Gateways, gateways.ListenerSets, _grants })
             source.Changed += (_, _) => Update();
         cache.Services.Changed += (old, now) =>
         {
@@ -50,7 +50,7 @@ internal sealed class GatewayNamespaces(ClusterCache cache, GatewayCache gateway
         var before = _references.Count;
         foreach (var (_, parent) in RouteSpec.GatewayParents(route?.Namespace() ?? "", route?.Spec))
         {
-            var key = (route.Namespace(), parent.Namespace, parent.Name);
+            var key = (route.Namespace(), parent with { Field = "", Port = null, SectionName = null });
             if ((_references[key] = _references.GetValueOrDefault(key) + step) == 0)
                 _references.Remove(key);
         }
@@ -62,10 +62,9 @@ internal sealed class GatewayNamespaces(ClusterCache cache, GatewayCache gateway
     {
         lock (_lock)
         {
-            var routed = _references.Keys.Where(r => gateways.IsOurs(gateways.Gateways.Get(r.Namespace, r.Gateway)))
-                .Select(r => r.From).ToHashSet();
+            var routed = _references.Keys.Where(r => gateways.IsOurs(gateways.GatewayOf(r.Parent))).Select(r => r.From).ToHashSet();
             var granting = _grants.All.Where(grant => (grant.Spec?["from"] as JsonArray ?? []).OfType<JsonObject>()
-                .Any(from => $"{from["kind"]}" != "Gateway" && routed.Contains($"{from["namespace"]}")));
+                .Any(from => $"{from["kind"]}" is not ("Gateway" or "ListenerSet") && routed.Contains($"{from["namespace"]}")));
             HashSet<string> next = [.. routed, .. gateways.Gateways.All.Where(gateways.IsOurs).Concat(granting).Select(r => r.Namespace())];
             foreach (var ns in next.Union(_current))
                 meshed.Count(ns, _current.Contains(ns), next.Contains(ns));

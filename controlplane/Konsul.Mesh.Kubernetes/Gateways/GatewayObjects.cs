@@ -25,7 +25,7 @@ internal static class GatewayObjects
     /// <summary>In the order in which to apply them. A rejected Gateway that is running still gets its certificates.</summary>
     public static List<(ResourceType Type, JsonNode Body)> Of(GatewayState gateway, ProxyUser user, InjectorConfig config)
     {
-        var data = gateway.Listeners.Where(l => l.IsServed).SelectMany(l => l.Certificates).ToDictionary();
+        var data = gateway.Files.All;
         var secret = Create(gateway, Secrets, "Secret", new { data });
         if (gateway.Rejected is not null)
             return gateway.Certificates is null ? [] : [secret];
@@ -75,13 +75,13 @@ internal static class GatewayObjects
         spec["selector"] = ToJson(Selector(gateway));
         spec["ports"] = ToJson(gateway.Listeners.Where(l => l.IsAccepted).DistinctBy(l => l.Port).Select(l => new
         {
-            name = $"{(l.IsTls ? "https" : "http")}-{l.Port}",
+            name = $"{l.Protocol.ToLowerInvariant()}-{l.Port}",
             protocol = "TCP",
             port = l.Port,
             targetPort = l.Port,
             nodePort = gateway.Parameters.NodePorts.GetValueOrDefault($"{l.Port}"),
         }));
-        if (gateway.Address is { } address)
+        if (gateway.Addresses is [.., var address])
             spec["loadBalancerIP"] = address;
         return spec;
     }

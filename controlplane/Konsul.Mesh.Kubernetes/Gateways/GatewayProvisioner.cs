@@ -15,6 +15,7 @@ namespace Konsul.Mesh.Kubernetes.Gateways;
 internal sealed class GatewayProvisioner(IKubernetes client, TimeProvider time)
 {
     private const string CertificatesAnnotation = "konsul.io/certificates-version";
+    private const string HandoverManager = "konsul-replicas-handover";
 
     /// <summary>For a changed Secret to reach the kubelets' own watches.</summary>
     private static readonly TimeSpan Propagation = TimeSpan.FromMilliseconds(500);
@@ -29,11 +30,14 @@ internal sealed class GatewayProvisioner(IKubernetes client, TimeProvider time)
             try
             {
                 // A Gateway that was deleted and created again takes over what is left of its predecessor.
-                if (await ReadAsync(type, gateway.Namespace, gateway.Workload, cancellationToken) is { } existing
+                var existing = await ReadAsync(type, gateway.Namespace, gateway.Workload, cancellationToken);
+                if (existing is not null
                     && (existing.GetLabel(Annotations.Gateway), existing.GetLabel(ManagedObjects.ManagedByLabel))
                     != (gateway.Workload, ManagedObjects.Manager))
                     return new("Invalid", $"{subject} exists and is not this Gateway's; rename one of them");
 
+                if (existing is not null && type == GatewayObjects.Deployments && gateway.Parameters.Replicas is null)
+                    await HandOverReplicasAsync(existing, cancellationToken);
                 await client.CustomObjects.PatchNamespacedCustomObjectAsync(
                     new V1Patch(body.ToJsonString(), V1Patch.PatchType.ApplyPatch), type.Group, type.Version, gateway.Namespace,
                     type.Plural, gateway.Workload, fieldManager: ManagedObjects.Manager, force: true, cancellationToken: cancellationToken);
@@ -87,6 +91,27 @@ internal sealed class GatewayProvisioner(IKubernetes client, TimeProvider time)
         catch (JsonException)
         {
             return $"status {(int)error.Response.StatusCode}";
+        }
+    }
+
+    /// <summary>
+    /// A field that its only manager stops applying returns to its default, which would cut the Gateway to one pod. So a second manager
+    /// holds the current number until an autoscaler changes it.
+    /// </summary>
+    private async Task HandOverReplicasAsync(CustomResource deployment, CancellationToken cancellationToken)
+    {
+        var (type, replicas) = (GatewayObjects.Deployments, deployment.Spec?["replicas"]);
+        var metadata = new { name = deployment.Name() };
+        var claim = new { apiVersion = "apps/v1", kind = "Deployment", metadata, spec = new { replicas } };
+        try
+        {
+            await client.CustomObjects.PatchNamespacedCustomObjectAsync(
+                new V1Patch(JsonSerializer.Serialize(claim), V1Patch.PatchType.ApplyPatch), type.Group, type.Version,
+                deployment.Namespace(), type.Plural, metadata.name, fieldManager: HandoverManager, cancellationToken: cancellationToken);
+        }
+        catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.Conflict)
+        {
+            // An autoscaler has just changed the number, and manages it now.
         }
     }
 

@@ -4,12 +4,15 @@ using k8s;
 using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Injection;
+using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Gateways;
 
-/// <summary>Provisions the Gateways of the latest pass, and writes their status and that of their classes. One for each term.</summary>
+/// <summary>
+/// Provisions the Gateways of the latest pass, and writes their status and that of their classes and ListenerSets. One for each term.
+/// </summary>
 internal sealed class GatewayReconciler(
     ClusterCache cache, GatewayCache gateways, IKubernetes client, Func<InjectorConfig> config, TimeProvider time, ILogger log)
 {
@@ -49,6 +52,8 @@ internal sealed class GatewayReconciler(
         var resource = gateways.Gateways.Get(key.Namespace, key.Name);
         if (resource is null || !gateways.IsOurs(resource))
         {
+            if (resource is null && _applied.ContainsKey(key))
+                await ReportOrphansAsync(key, cancellationToken);
             _applied.TryRemove(key, out _);
             if (resource is not null && resource.DeletionTimestamp() is null && gateways.ServiceOf(resource) is not null)
                 await _provisioner.DeleteAsync(resource, cancellationToken);
@@ -65,9 +70,27 @@ internal sealed class GatewayReconciler(
         var pods = cache.Pods.InNamespace(key.Namespace).Where(pod => pod.GetLabel(Annotations.Gateway) == gateway.Workload).ToList();
         var status = GatewayStatus.Of(gateway, resource.Status, service, pods, failure, time.GetUtcNow());
         await WriteAsync(GatewayCache.GatewayType, resource, status, cancellationToken);
+        foreach (var set in gateway.Sets)
+            await ReportSetAsync(set, gateway, failure, cancellationToken);
         await _provisioner.RefreshMountsAsync(gateway, pods, cancellationToken);
         if (failure is not null)
             throw new InvalidOperationException(failure.Message);
+    }
+
+    private async Task ReportOrphansAsync((string, string) deleted, CancellationToken cancellationToken)
+    {
+        foreach (var set in gateways.ListenerSets.All.Where(set => GatewayCache.ParentOf(set) == deleted))
+            await WriteAsync(GatewayTypes.ListenerSets, set, GatewayStatus.OfOrphan(set, time.GetUtcNow()), cancellationToken);
+    }
+
+    private async Task ReportSetAsync(ListenerSetState set, GatewayState gateway, Problem? failure, CancellationToken cancellationToken)
+    {
+        var resource = gateways.ListenerSets.Get(set.Resource.Namespace(), set.Resource.Name());
+        if (resource is null || (resource.Uid(), resource.Generation()) != (set.Resource.Uid(), set.Resource.Generation()))
+            return;
+
+        var status = GatewayStatus.OfSet(set, gateway, resource.Status, failure, time.GetUtcNow());
+        await WriteAsync(GatewayTypes.ListenerSets, resource, status, cancellationToken);
     }
 
     /// <summary>Applies the objects if they should differ, or if anyone has changed or deleted one.</summary>

@@ -6,13 +6,23 @@ using Konsul.Mesh.Kubernetes.Runtime;
 
 namespace Konsul.Mesh.Kubernetes.Gateways;
 
-/// <summary>Reads Gateways, and resolves their certificates and parameters.</summary>
-internal sealed class GatewayResolver(GatewayCache gateways, RouteResolver references, IObjectSource objects)
+/// <summary>Reads Gateways, and resolves their listeners and parameters.</summary>
+internal sealed class GatewayResolver(ClusterCache cache, GatewayCache gateways, IObjectSource objects)
 {
     private const string InvalidParameters = "InvalidParameters";
-    private const string InvalidCertificate = "InvalidCertificateRef";
 
-    public IEnumerable<GatewayState> Gateways() => gateways.Gateways.All.Where(gateways.IsOurs).Select(Resolve);
+    private readonly RouteResolver _references = new(cache);
+
+    public GatewayCache Cache => gateways;
+
+    public IEnumerable<GatewayState> Gateways()
+    {
+        var sets = gateways.ListenerSets.All.Where(set => set.DeletionTimestamp() is null).ToLookup(GatewayCache.ParentOf);
+        return gateways.Gateways.All.Where(gateways.IsOurs)
+            .Select(gateway => Resolve(gateway, sets[(gateway.Namespace(), gateway.Name())]));
+    }
+
+    public BackendTlsPolicies TlsPolicies() => new(cache, objects);
 
     /// <summary>This controller's classes whose parameters have been read.</summary>
     public List<(CustomResource Class, Problem? Rejected)> Classes()
@@ -34,29 +44,15 @@ internal sealed class GatewayResolver(GatewayCache gateways, RouteResolver refer
         return classes;
     }
 
-    private static void FindConflicts(List<ListenerState> listeners)
+    /// <returns>Null for one that leaves the choice to the load balancer.</returns>
+    private static string? ReadAddress(SpecNode address) => (address["type"].Text, address["value"].Text) switch
     {
-        var valid = listeners.FindAll(l => l.Rejected is null);
-        foreach (var listener in valid)
-        {
-            var (others, at) = (valid.FindAll(l => l != listener && l.Port == listener.Port), listener.Spec.Path);
-            listener.Conflict = others.Find(l => l.IsTls != listener.IsTls) is { } mixed
-                ? new("ProtocolConflict", $"{at}.protocol: listener {mixed.Name} has another protocol on this port")
-                : others.Find(l => l.Hostname == listener.Hostname) is { } same
-                ? new("HostnameConflict", $"{at}.hostname: listener {same.Name} has the same host name and port")
-                : null;
-        }
-    }
-
-    private static string? ReadAddress(SpecNode list) => list.Items switch
-    {
-        [] => null,
-        [var one] when one["type"].Text is null or "IPAddress" && one["value"].Text is null or "" => null,
-        [var one] when one["type"].Text is null or "IPAddress" && IPAddress.TryParse(one["value"].Text, out var ip) => ip.ToString(),
-        _ => throw new SpecException(list.Path, "only one address, of type IPAddress, is supported", "UnsupportedAddress"),
+        (null or "IPAddress", null or "") => null,
+        (null or "IPAddress", var value) when IPAddress.TryParse(value, out var ip) => ip.ToString(),
+        _ => throw new SpecException(address.Path, "only an IP address of type IPAddress is supported", "UnsupportedAddress"),
     };
 
-    private GatewayState Resolve(CustomResource resource)
+    private GatewayState Resolve(CustomResource resource, IEnumerable<CustomResource> sets)
     {
         var (gateway, spec) = (new GatewayState(resource), new SpecNode(resource.Spec, "spec"));
         gateway.IsPending = !(objects.TryGet(gateway.Namespace, gateway.Workload, out V1Deployment? deployment)
@@ -65,7 +61,9 @@ internal sealed class GatewayResolver(GatewayCache gateways, RouteResolver refer
         gateway.Certificates = GatewayCache.IsOwnedBy(mounted, resource) ? mounted : null;
         try
         {
-            ReadListeners(gateway, spec);
+            var certificates = new GatewayCertificates(gateway, _references, objects);
+            certificates.ReadBackend(spec["tls"]["backend"]);
+            new GatewayListeners(gateway, certificates, cache.Namespaces).Read(spec, sets);
             ReadInfrastructure(gateway, spec);
         }
         catch (SpecException e)
@@ -76,33 +74,13 @@ internal sealed class GatewayResolver(GatewayCache gateways, RouteResolver refer
         return gateway;
     }
 
-    private void ReadListeners(GatewayState gateway, SpecNode spec)
-    {
-        gateway.Listeners.AddRange(spec["listeners"].Items.Select(l => new ListenerState(l, gateway.Namespace)).DistinctBy(l => l.Name));
-        FindConflicts(gateway.Listeners);
-        foreach (var listener in gateway.Listeners.Where(l => l is { IsTls: true, Rejected: null }))
-        {
-            // Serving without the client certificates that were asked for would admit everyone.
-            if (spec["tls"]["frontend"] is { IsSet: true } frontend)
-                listener.Rejected = frontend.Error("client certificate validation is not supported").Problem;
-
-            var list = listener.Spec["tls"]["certificateRefs"];
-            var problems = list.Items.Select((reference, i) => AddCertificate(gateway, listener, reference, i)).ToList();
-            listener.Unresolved ??=
-                problems is [] ? new(InvalidCertificate, $"{list.Path}: is required") : problems.Find(p => p is not null);
-        }
-
-        if (!gateway.Listeners.Exists(l => l.IsAccepted))
-            throw new SpecException("spec.listeners", "no listener is accepted; see status.listeners", "ListenersNotValid");
-    }
-
     private void ReadInfrastructure(GatewayState gateway, SpecNode spec)
     {
-        spec.Only("gatewayClassName", "listeners", "addresses", "infrastructure", "allowedListeners", "tls")["tls"].Only("frontend");
-        spec["allowedListeners"]["namespaces"]["from"].OneOf("None");
+        spec.Only("gatewayClassName", "listeners", "addresses", "infrastructure", "allowedListeners", "tls");
+        spec["tls"].Only("frontend", "backend");
         var infrastructure = spec["infrastructure"].Only("labels", "annotations", "parametersRef");
         (gateway.Labels, gateway.Annotations) = (infrastructure["labels"].Map, infrastructure["annotations"].Map);
-        gateway.Address = ReadAddress(spec["addresses"]);
+        gateway.Addresses = [.. spec["addresses"].Items.Select(ReadAddress).OfType<string>()];
 
         var inherited = gateways.ClassOf(gateway.Resource) ?? throw spec["gatewayClassName"].Error("the GatewayClass does not exist");
         if (ParametersOf(inherited, $"GatewayClass {inherited.Name()}: spec") is { } defaults
@@ -137,26 +115,5 @@ internal sealed class GatewayResolver(GatewayCache gateways, RouteResolver refer
         {
             throw new SpecException(reference.Path, $"ConfigMap {ns}/{name}: {e.Message}", InvalidParameters);
         }
-    }
-
-    private Problem? AddCertificate(GatewayState gateway, ListenerState listener, SpecNode reference, int index)
-    {
-        if (reference["group"].Text is not (null or "" or "core") || reference["kind"].Text is not (null or "Secret"))
-            return new(InvalidCertificate, $"{reference.Path}: only Secrets are supported");
-        var (ns, name) = (reference["namespace"].Text ?? gateway.Namespace, reference["name"].Required);
-        var subject = $"{reference.Path}: Secret {ns}/{name}";
-        if (!references.IsGranted("Gateway", gateway.Namespace, "Secret", ns, name))
-            return new("RefNotPermitted", $"{subject} needs a ReferenceGrant for Gateways in namespace {gateway.Namespace}");
-        gateway.IsPending |= !objects.TryGet(ns, name, out V1Secret? secret);
-        if (secret is null)
-            return new(InvalidCertificate, $"{subject} does not exist");
-
-        // Named after what it serves, so that a listener can be renamed or move to another Secret without a gap.
-        var (file, bundle) = ($"{listener.Port}-{GatewayCache.Digest(listener.Hostname)}-{index}.pem", CertificateBundle.Of(secret));
-        var pem = bundle.Pem ?? gateway.Certificates?.Data?.AsReadOnly().GetValueOrDefault(file);
-        if (pem is not null)
-            listener.Certificates[file] = pem;
-        return bundle.Pem is not null ? null
-            : new(InvalidCertificate, $"{subject} {bundle.Error}{(pem is null ? "" : " (the previous certificate stays in use)")}");
     }
 }

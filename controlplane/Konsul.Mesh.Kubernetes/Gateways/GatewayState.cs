@@ -1,11 +1,9 @@
 using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
-using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Kubernetes.Gateways;
 
@@ -22,7 +20,19 @@ internal sealed class GatewayState(CustomResource resource)
     /// <summary>Its qualified name in the mesh.</summary>
     public string Service => QualifiedName.Of(Namespace, Workload);
 
+    /// <summary>Its own, and then those of its ListenerSets.</summary>
     public List<ListenerState> Listeners { get; } = [];
+
+    /// <summary>Oldest first.</summary>
+    public List<ListenerSetState> Sets { get; } = [];
+
+    public GatewayFiles Files { get; } = new();
+
+    /// <summary>The file with the certificate that it presents to backends; null for none.</summary>
+    public string? BackendCertificate { get; set; }
+
+    /// <summary>Why that certificate is invalid.</summary>
+    public Problem? Unresolved { get; set; }
 
     /// <summary>While this is set, its Deployment and Service stay as they are.</summary>
     public Problem? Rejected { get; set; }
@@ -39,8 +49,8 @@ internal sealed class GatewayState(CustomResource resource)
 
     public Dictionary<string, string> Annotations { get; set; } = [];
 
-    /// <summary>The IP address that it asks its load balancer for.</summary>
-    public string? Address { get; set; }
+    /// <summary>The IP addresses in its spec. A Service can ask its load balancer for only one, and asks for the last.</summary>
+    public List<string> Addresses { get; set; } = [];
 
     public V1Deployment? Deployment { get; set; }
 
@@ -52,15 +62,7 @@ internal sealed class GatewayState(CustomResource resource)
     {
         Name = $"{Service}.{GatewayCache.Digest(ClusterNames.Qualify(datacenter, cluster))}",
         Parent = new() { Service = Service, Datacenter = datacenter, Cluster = cluster },
-        Listeners =
-        [
-            .. Listeners.Where(l => l.IsServed).Select(l => new GatewayListener
-            {
-                Name = l.Name,
-                Port = l.Port,
-                Hostname = l.Hostname,
-                CertFiles = [.. l.Certificates.Keys.Select(file => $"{GatewayPod.CertificatePath}/{file}")],
-            }),
-        ],
+        Listeners = [.. Listeners.Where(listener => listener.IsServed).Select(listener => listener.ToEntry())],
+        BackendCertFile = BackendCertificate is null ? "" : GatewayFiles.PathOf(BackendCertificate),
     };
 }

@@ -23,6 +23,8 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
 
     public required UncapturedPodChecker UncapturedPods { get; init; }
 
+    public required GatewayChecker Gateways { get; init; }
+
     public required UserIdChecker UserIds { get; init; }
 
     public required RefusedPodChecker RefusedPods { get; init; }
@@ -59,7 +61,7 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
             if (probeFailures != 1)
             {
                 PlatformFinding[] ofNetwork = [.. await Cilium.RunAsync(cancellationToken), .. Cni.Run(), .. UncapturedPods.Run()];
-                PlatformFinding?[] findings = [webhooks, .. ofNetwork, UserIds.Run(), .. refusedPods()];
+                PlatformFinding?[] findings = [webhooks, .. ofNetwork, UserIds.Run(), .. refusedPods(), .. Gateways.Run()];
                 await publisher.PublishAsync(findings.OfType<PlatformFinding>(), cancellationToken);
             }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Gateways;
@@ -11,17 +12,23 @@ using Konsul.Mesh.Model.Text;
 namespace Konsul.Mesh.Kubernetes.Resources;
 
 /// <summary>Adds Gateways' listeners, their routes and consumer routes to a plan. Call it for the oldest route first.</summary>
-internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolver, EntryStore store)
+internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolver, GatewayResolver gateways, EntryStore store)
 {
     /// <summary>The servers' limit for one entry.</summary>
     private const int MaxEntryBytes = 512 * 1024;
 
     private readonly PassCache<(ParsedResource Route, string Inputs), (ManagedEntry Entry, Problem? Problem)> _entries = new();
+    private readonly RouteFilterResolver _filters = new(cache);
+    private BackendTlsPolicies _policies = gateways.TlsPolicies();
 
-    public void BeginPass(EntryPlan plan, IEnumerable<GatewayState> gateways)
+    /// <summary>So far in this pass.</summary>
+    public IEnumerable<BackendTlsPolicy> UsedTlsPolicies => _policies.Used;
+
+    public void BeginPass(EntryPlan plan)
     {
         _entries.NextPass();
-        foreach (var gateway in gateways)
+        _policies = gateways.TlsPolicies();
+        foreach (var gateway in gateways.Gateways())
         {
             plan.Gateways[(gateway.Namespace, gateway.Resource.Metadata.Name)] = gateway;
             var entry = ManagedEntry.Owned(gateway.ToEntry(store.Datacenter, store.Cluster), store.Owner);
@@ -36,9 +43,9 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
     public List<Outcome> AttachToGateways(EntryPlan plan, ParsedResource route)
     {
         List<Outcome> all = [];
-        foreach (var parents in route.GatewayParents.GroupBy(p => (p.Parent.Namespace, p.Parent.Name)))
+        foreach (var parents in route.GatewayParents.GroupBy(p => gateways.Cache.GatewayOf(p.Parent)))
         {
-            if (!plan.Gateways.TryGetValue(parents.Key, out var gateway))
+            if (parents.Key is not { } resource || !plan.Gateways.TryGetValue((resource.Namespace(), resource.Name()), out var gateway))
                 continue;
             var (spec, invalid) = route.ForGateway();
             var outcomes = parents.Select(p => new Outcome { Parent = p.Json, Route = spec, Problem = invalid }).ToList();
@@ -46,13 +53,20 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
             if (spec is null || plan.IsWithheld(route))
                 continue;
 
-            var (resolved, unresolved) = Resolve(plan, route, spec, producer: null);
-            outcomes.ForEach(outcome => outcome.Warning = unresolved);
+            var (filtered, invalidFilter, filterVersion) = _filters.Resolve(route.Id.Namespace, spec);
+            var (resolved, unresolved, isPending) = Resolve(plan, route, filtered, target => resolver.BackendOfGateway(
+                route.Id.Kind.Name, route.Id.Namespace, target, spec.RoutesConnections, _policies));
+            outcomes.ForEach(outcome => outcome.Warning = invalidFilter ?? unresolved);
             var listeners = parents.Zip(outcomes).SelectMany(p => Select(gateway, route, p.First.Parent, p.Second)).Distinct().ToList();
-            var names = listeners.ConvertAll(l => l.Name);
-            var parent = new Target(gateway.Namespace, gateway.Service, string.Join(' ', names));
-            if (names.Count > 0 && Add(plan, route, resolved, parent, outcomes, () => AttachedTranslator.ForGateway(resolved, names)))
-                listeners.ForEach(l => l.Routes[route.Id.Kind.Name][route.Name] = HostsOf(spec, l));
+            if (listeners.Count == 0)
+                continue;
+
+            var names = listeners.ConvertAll(l => l.EntryName);
+            var parent = new Target(gateway.Namespace, gateway.Service, $"{string.Join(' ', names)} {filterVersion}", isPending);
+            if (Add(plan, route, resolved, parent, outcomes, () => AttachedTranslator.ForGateway(resolved, names)))
+                listeners.ForEach(l => l.Routes[(route.Id.Kind.Name, route.Name)] = HostsOf(spec, l));
+            foreach (var backend in filtered.References.Where(target => IsGranted(route, target)))
+                _policies.AddAncestor((resource.Namespace(), resource.Name()), backend);
         }
 
         return all;
@@ -61,7 +75,10 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
     /// <summary>For a parent Service in another namespace. Nothing is written there, so its other callers notice nothing.</summary>
     public void AttachAsConsumer(EntryPlan plan, ParsedResource route, ServicePort parent, Outcome outcome, BackendChecker checker)
     {
-        var (resolved, unresolved) = Resolve(plan, route, route.Route!, QualifiedName.NamespaceOf(parent.Service));
+        // Backends in the parent's namespace need no grant, because the callers reach them under their own names.
+        var producer = QualifiedName.NamespaceOf(parent.Service);
+        var (resolved, unresolved, _) = Resolve(plan, route, route.Route!, backend => resolver.Backend(
+            route.Id.Kind.Name, backend.Namespace == producer ? producer : route.Id.Namespace, backend));
         outcome.Warning = unresolved
             ?? resolved.Backends.Values.Prepend(parent).Select(port => checker.Check(port.Service)).FirstOrDefault(p => p is not null);
         if (store.Find(EntryKey.Defaults(parent.Service))?.Entry is ServiceDefaults { Protocol: "tcp" })
@@ -82,7 +99,7 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
         var producer = stored.Listeners.IsEmpty ? QualifiedName.NamespaceOf(parent) : null;
 
         // A backend is SERVICE or SERVICE_PORTNAME.
-        return listeners.All(l => !stored.Listeners.Contains(l.Name) || l.Allows(kind, ns, cache.Namespaces.Get("", ns)))
+        return listeners.All(l => !stored.Listeners.Contains(l.EntryName) || l.Allows(kind, ns, cache.Namespaces.Get("", ns)))
             && stored.Services().Where(service => service.Length > 0).Select(QualifiedName.Split)
                 .All(s => s.Namespace == producer || resolver.IsGranted(kind, ns, "Service", s.Namespace, s.Name.Split('_')[0]));
     }
@@ -111,7 +128,7 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
         var (spec, kind, ns, listeners) = (outcome.Route!, route.Id.Kind.Name, route.Id.Namespace, gateway.Listeners);
         var other = (spec.IsGrpc ? ResourceKind.HttpRoute : ResourceKind.GrpcRoute).Name;
         Keep(
-            l => (parent.SectionName ?? l.Name) == l.Name && (parent.Port ?? l.Port) == l.Port,
+            l => l.BelongsTo(parent) && (parent.SectionName ?? l.Name) == l.Name && (parent.Port ?? l.Port) == l.Port,
             "NoMatchingParent", $"{parent.Field}: no listener has this sectionName and port");
         Keep(
             l => l.Allows(kind, ns, cache.Namespaces.Get("", ns)),
@@ -120,9 +137,11 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
             l => spec.Hostnames.Count == 0 || HostsOf(spec, l).Length > 0,
             "NoMatchingListenerHostname", "spec.hostnames: none matches the hostname of a listener");
         Keep(
-            l => !HostsOf(spec, l).Any(a => l.Routes[other].Values.Any(hosts => hosts.Any(b => HostPatterns.Intersect(a, b) is not null))),
+            l => !HostsOf(spec, l).Any(a => HostsOfOtherKind(l).Any(b => HostPatterns.Intersect(a, b) is not null)),
             "Conflicted", $"spec.hostnames: an older {other} has one of them on the same listener");
         return listeners;
+
+        IEnumerable<string> HostsOfOtherKind(ListenerState l) => l.Routes.Where(r => r.Key.Kind == other).SelectMany(r => r.Value);
 
         void Keep(Predicate<ListenerState> condition, string reason, string message)
         {
@@ -131,24 +150,27 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
         }
     }
 
-    /// <param name="producer">
-    /// For a consumer route, its parent's namespace. Backends there need no grant, because the callers reach them under their own names.
-    /// </param>
-    private (ResolvedRoute Route, Problem? Unresolved) Resolve(EntryPlan plan, ParsedResource route, RouteSpec spec, string? producer)
+    private bool IsGranted(ParsedResource route, RouteSpec.Reference target) =>
+        target.IsService && resolver.IsGranted(route.Id.Kind.Name, route.Id.Namespace, "Service", target.Namespace, target.Name);
+
+    /// <param name="find">Gives neither a port nor a problem for a backend that is pending.</param>
+    private static (ResolvedRoute Route, Problem? Unresolved, bool IsPending) Resolve(
+        EntryPlan plan, ParsedResource route, RouteSpec spec, Func<RouteSpec.Reference, (ServicePort? Port, Problem? Problem)> find)
     {
         var backends = new Dictionary<RouteSpec.Reference, ServicePort>(ReferenceEqualityComparer.Instance);
         Problem? unresolved = null;
+        var isPending = false;
         foreach (var target in spec.References)
         {
             plan.Services.Add((target.Namespace, target.Name));
-            var (port, problem) =
-                resolver.Backend(route.Id.Kind.Name, target.Namespace == producer ? producer : route.Id.Namespace, target);
+            var (port, problem) = find(target);
             if (port is not null)
-                backends[target] = producer is null ? resolver.WithAddresses(port, target) : port;
+                backends[target] = port;
             unresolved ??= problem;
+            isPending |= port is null && problem is null;
         }
 
-        return (new ResolvedRoute(route.Name, spec, backends), unresolved);
+        return (new ResolvedRoute(route.Name, spec, backends), unresolved, isPending);
     }
 
     /// <returns>Whether the route is accepted.</returns>
@@ -158,7 +180,7 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
         if (resolved.Spec.Rules.Count == 0)
             return true;
 
-        var (ns, parent, inputs) = target;
+        var (ns, parent, inputs, isPending) = target;
         var backends = string.Join(',', resolved.Spec.References.Select(resolved.Backends.GetValueOrDefault));
         var (entry, problem) = _entries.Get((route, $"{parent} {inputs} {backends}"), () =>
         {
@@ -180,12 +202,15 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
             outcome.Entries.Add(entry.Key);
         }
 
-        if (problem is null)
+        if (isPending)
+            plan.Kept.Add(entry.Key);
+        else if (problem is null)
             plan.Desired[entry.Key] = entry;
         return problem is null;
     }
 
     /// <param name="Namespace">The entry's.</param>
     /// <param name="Inputs">What the translation depends on besides the route and its backends.</param>
-    private sealed record Target(string Namespace, string Parent, string Inputs);
+    /// <param name="IsPending">A backend's policy has not been read yet, so the stored entry must stay as it is.</param>
+    private sealed record Target(string Namespace, string Parent, string Inputs, bool IsPending = false);
 }

@@ -48,7 +48,7 @@ internal sealed class BackendChecker(ClusterCache cache, ServiceSidecars sidecar
     private IEnumerable<string> BackendsOf(ConfigEntry? entry) => entry switch
     {
         ServiceRouter router => router.Routes.Where(r => r is { Redirect: null, Response: null })
-            .SelectMany(r => new[] { r.Destination?.Service ?? "", r.Mirror?.Service })
+            .SelectMany(r => r.AllMirrors().Select(m => m.Service).Prepend(r.Destination?.Service ?? ""))
             .Append(router.Routes.Any(MatchesAll) ? null : "").OfType<string>(),
         ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),
         ServiceResolver { Redirect: { } to } => IsLocal(to.Datacenter, to.Peer) ? [to.Service] : [],

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Gateways;
 using Konsul.Mesh.Kubernetes.Rollouts;
 using Konsul.Mesh.Kubernetes.Runtime;
@@ -59,6 +60,9 @@ internal sealed class EntryPlan
     public Dictionary<(string, string), GatewayState> Gateways { get; } = [];
 
     public List<(CustomResource Class, Problem? Rejected)> Classes { get; init; } = [];
+
+    /// <summary>The BackendTLSPolicies that Gateways' routes lead to.</summary>
+    public List<BackendTlsPolicy> TlsPolicies { get; } = [];
 
     /// <summary>The Services that routes and entries refer to, whether or not they exist.</summary>
     public HashSet<(string Namespace, string Name)> Services { get; } = [];

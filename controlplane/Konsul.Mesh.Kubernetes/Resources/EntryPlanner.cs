@@ -13,7 +13,7 @@ internal sealed class EntryPlanner(
     string releaseNamespace)
 {
     private readonly PassCache<(ResourceId, string?, long?), Parsed> _parsed = new();
-    private readonly AttachmentPlanner _attachments = new(cache, new RouteResolver(cache), store);
+    private readonly AttachmentPlanner _attachments = new(cache, new RouteResolver(cache), gateways, store);
     private readonly GuardPlanner _guards = new();
     private long _sequence;
 
@@ -24,7 +24,7 @@ internal sealed class EntryPlanner(
         _parsed.NextPass();
         _guards.NextPass();
         var plan = new EntryPlan { Classes = gateways.Classes() };
-        _attachments.BeginPass(plan, gateways.Gateways());
+        _attachments.BeginPass(plan);
         var checker = new BackendChecker(cache, sidecars, store, plan);
         var invalid = new Dictionary<string, Report>();
         foreach (var (resource, entry) in ResourceKind.Entries.SelectMany(kind => Parse(plan, kind)))
@@ -47,6 +47,7 @@ internal sealed class EntryPlanner(
         }
 
         Routes.Plan(plan, ResourceKind.Routes.SelectMany(kind => Parse(plan, kind)).Select(route => route.Resource), owned, checker);
+        plan.TlsPolicies.AddRange(_attachments.UsedTlsPolicies);
 
         // A resource that now names another service keeps its old entry until the new one is written.
         var unsettled = plan.Reports

@@ -26,7 +26,7 @@ internal sealed partial class ParsedResource
         {
             if (id.Kind.EntryKind is not null)
                 Entry = ReadEntry(spec ?? [], releaseNamespace);
-            else if ((Parents = RouteSpec.ServiceParents(spec)).Count > 0)
+            else if (!id.Kind.RoutesConnections && (Parents = RouteSpec.ServiceParents(spec)).Count > 0)
                 Route = RouteParser.Parse(id.Kind == ResourceKind.GrpcRoute, id.Namespace, spec);
         }
         catch (SpecException e)
@@ -83,13 +83,17 @@ internal sealed partial class ParsedResource
     {
         try
         {
-            return _forGateway ??= (RouteParser.ParseForGateway(Id.Kind == ResourceKind.GrpcRoute, Id.Namespace, _spec), null);
+            return _forGateway ??= (ParseForGateway(), null);
         }
         catch (SpecException e)
         {
             return _forGateway ??= (null, e.Problem);
         }
     }
+
+    private RouteSpec ParseForGateway() => Id.Kind.RoutesConnections
+        ? RouteParser.ParseForConnections(Id.Namespace, _spec)
+        : RouteParser.ParseForGateway(Id.Kind == ResourceKind.GrpcRoute, Id.Namespace, _spec);
 
     private ConfigEntry ReadEntry(JsonObject spec, string releaseNamespace)
     {

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.ConfigFiles;
 
@@ -12,6 +13,8 @@ internal sealed class ResourceKind(string name, ResourceType type)
     public static readonly ResourceKind HttpRoute = new("HTTPRoute", new(RouteParser.Group, "v1", "httproutes"));
 
     public static readonly ResourceKind GrpcRoute = new("GRPCRoute", new(RouteParser.Group, "v1", "grpcroutes"));
+    public static readonly ResourceKind TlsRoute = new("TLSRoute", GatewayTypes.TlsRoutes);
+    public static readonly ResourceKind TcpRoute = new("TCPRoute", GatewayTypes.TcpRoutes);
 
     /// <summary>One for each kind of config entry.</summary>
     public static readonly IReadOnlyList<ResourceKind> Entries =
@@ -30,7 +33,7 @@ internal sealed class ResourceKind(string name, ResourceType type)
         Own("TerminatingGateway", "terminatinggateways"),
     ];
 
-    public static readonly IReadOnlyList<ResourceKind> Routes = [GrpcRoute, HttpRoute];
+    public static readonly IReadOnlyList<ResourceKind> Routes = [GrpcRoute, HttpRoute, TcpRoute, TlsRoute];
 
     public static readonly IReadOnlyList<ResourceKind> All = [.. Entries, .. Routes];
 
@@ -40,6 +43,9 @@ internal sealed class ResourceKind(string name, ResourceType type)
 
     /// <summary>Null for a route.</summary>
     public string? EntryKind { get; } = KubernetesResources.EntryKind(name);
+
+    /// <summary>Whether it is a route for connections, which only Gateways take.</summary>
+    public bool RoutesConnections => this == TlsRoute || this == TcpRoute;
 
     private static ResourceKind Own(string name, string plural) => new(name, new(Group, "v1alpha1", plural));
 }

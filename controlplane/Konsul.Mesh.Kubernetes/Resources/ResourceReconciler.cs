@@ -62,8 +62,9 @@ internal sealed class ResourceReconciler : IReconciler
         cache.Watch(RouteResolver.ReferenceGrants).Changed += (_, _) => Wake();
         cache.Services.Changed += (old, now) => OnService(((now ?? old).Namespace(), (now ?? old).Name()));
         cache.EndpointSlices.Changed += (old, now) => OnSlice((now ?? old)!, now is null);
-        gateways.Classes.Changed += (_, _) => Wake();
-        gateways.Gateways.Changed += (_, _) => Wake();
+        foreach (var source in new[] { gateways.Classes, gateways.Gateways, gateways.ListenerSets, gateways.TlsPolicies })
+            source.Changed += (_, _) => Wake();
+        gateways.RouteFilters.Changed += (_, _) => Wake();
         cache.Namespaces.Changed += (_, _) => Wake();
         cache.Services.Changed += OnGatewayObject;
         cache.ServiceAccounts.Changed += OnGatewayObject;
@@ -85,10 +86,12 @@ internal sealed class ResourceReconciler : IReconciler
         _statuses.Clear();
         var queue = _statusQueue = new WorkQueue<ResourceId>("Status update", _time, _log);
         var gateways = new GatewayReconciler(_cache, _gateways, _kubernetes, _config, _time, _log);
+        var policies = new TlsPolicyReporter(_gateways, _kubernetes, _time, _log);
         using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] tasks =
         [
-            ReconcileAsync(store, queue, gateways, term.Token),
+            ReconcileAsync(store, queue, gateways, policies, term.Token),
+            policies.RunAsync(term.Token),
             gateways.RunAsync(term.Token),
             queue.RunAsync(WriteStatusAsync, StatusWorkers, term.Token),
             .. ConfigEntryReader.Kinds.Select((kind, i) => WatchAsync(store, kind, indexes[i], term.Token)),
@@ -133,10 +136,11 @@ internal sealed class ResourceReconciler : IReconciler
     }
 
     private async Task ReconcileAsync(
-        EntryStore store, WorkQueue<ResourceId> queue, GatewayReconciler gateways, CancellationToken cancellationToken)
+        EntryStore store, WorkQueue<ResourceId> queue, GatewayReconciler gateways, TlsPolicyReporter policies,
+        CancellationToken cancellationToken)
     {
         using var objects = new ObjectWatches(_kubernetes, Wake, _time, _log);
-        var resolver = new GatewayResolver(_gateways, new RouteResolver(_cache), objects);
+        var resolver = new GatewayResolver(_cache, _gateways, objects);
         var planner = new EntryPlanner(_cache, store, _identities, _sidecars, resolver, _namespace);
         var rollouts = new RolloutDriver(new(_server), store, _namespace, item => Reported?.Invoke(item), Wake, _time);
         using var retry = _time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -155,6 +159,7 @@ internal sealed class ResourceReconciler : IReconciler
             _barrier.EndPass();
             StatusTranslator.CompleteGateways(plan, store);
             gateways.Submit(plan.Gateways, plan.Classes);
+            policies.Submit(plan.TlsPolicies);
             foreach (var status in StatusTranslator.Translate(plan, store))
             {
                 if (status.SameAs(_statuses.GetValueOrDefault(status.Resource.Id)))

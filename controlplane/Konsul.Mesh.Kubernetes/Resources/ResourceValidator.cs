@@ -37,7 +37,7 @@ internal sealed class ResourceValidator(string releaseNamespace, GatewayCache ga
     /// <summary>A Gateway's route is never refused: the Gateway API expects its problems in the status.</summary>
     private IEnumerable<string> WarningsOf(ParsedResource parsed) =>
         parsed.Entry is { } entry ? SettingWarnings.Of(entry).Select(w => $"{w}")
-        : parsed.GatewayParents.Any(p => gateways.IsOurs(gateways.Gateways.Get(p.Parent.Namespace, p.Parent.Name)))
+        : parsed.GatewayParents.Any(p => gateways.IsOurs(gateways.GatewayOf(p.Parent)))
             && (parsed.ForGateway().Problem ?? parsed.ForGateway().Route!.InvalidRule) is { } problem ? [problem.Message]
         : [];
 }

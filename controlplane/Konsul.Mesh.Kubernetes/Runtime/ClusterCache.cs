@@ -8,6 +8,7 @@ namespace Konsul.Mesh.Kubernetes.Runtime;
 internal sealed class ClusterCache
 {
     private readonly Dictionary<ResourceType, ResourceCache<CustomResource>> _custom = [];
+    private readonly HashSet<ResourceType> _skipped = [];
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>This cluster's name among those that share the servers; may be empty.</summary>
@@ -42,6 +43,9 @@ internal sealed class ClusterCache
     public ResourceCache<CustomResource> Watch(ResourceType type) =>
         _custom.TryGetValue(type, out var cache) ? cache : _custom[type] = new();
 
+    /// <summary>Keeps the cache of a custom type empty, without asking the API server. Call it before <see cref="RunAsync"/>.</summary>
+    public void Skip(ResourceType type) => _skipped.Add(type);
+
     public Task WhenSyncedAsync(CancellationToken cancellationToken) => _synced.Task.WaitAsync(cancellationToken);
 
     public async Task RunAsync(IKubernetes client, TimeProvider time, ILogger log, CancellationToken cancellationToken)
@@ -54,7 +58,7 @@ internal sealed class ClusterCache
             Start(new("", "v1", "namespaces"), Namespaces),
             Start(new("", "v1", "nodes"), Nodes),
             Start(new("", "v1", "serviceaccounts"), ServiceAccounts),
-            .. _custom.Select(custom => Start(custom.Key, custom.Value)),
+            .. _custom.Where(custom => !_skipped.Contains(custom.Key)).Select(custom => Start(custom.Key, custom.Value)),
         ];
         var running = Task.WhenAll(informers.Select(i => i.Running));
         if (await Task.WhenAny(Task.WhenAll(informers.Select(i => i.Synced)), running) != running)

@@ -36,6 +36,12 @@ internal readonly record struct Conditions(long? Generation, JsonNode? Old, Date
         };
     }
 
+    /// <summary>The reason and the message of a condition that is false; null if it is not.</summary>
+    public static Problem? Failure(JsonNode? holder, string type) =>
+        (holder?["conditions"] as JsonArray)?.FirstOrDefault(c => $"{c?["type"]}" == type && $"{c?["status"]}" == "False") is { } failed
+            ? new($"{failed["reason"]}", $"{failed["message"]}")
+            : null;
+
     /// <summary>Writes the status, unless the resource has changed since it was cached.</summary>
     public static async Task WriteAsync(
         IKubernetes client, ResourceType type, CustomResource resource, JsonObject status, CancellationToken cancellationToken)

@@ -21,6 +21,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         : $"metadata.name={type.Name}{(type.Namespace is null ? "" : $",metadata.namespace={type.Namespace}")}";
     private string? _version;
     private bool _isMissing;
+    private bool _hasListed;
 
     /// <summary>Completes after the first list. A type that is not installed counts as empty.</summary>
     public Task Synced => _synced.Task;
@@ -34,6 +35,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
             {
                 _version ??= await ListIfInstalledAsync(cancellationToken);
                 _isMissing = _version is null;
+                _hasListed |= !_isMissing;
                 _synced.TrySetResult();
                 if (_isMissing)
                     delay = MissingTypeInterval;
@@ -77,6 +79,12 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
             if (!_isMissing && await IsInstalledAsync(cancellationToken))
                 throw;
             cache.Replace([]);
+            return null;
+        }
+        catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.Forbidden && type.IsOptional && !_hasListed)
+        {
+            if (!_isMissing)
+                log.LogWarning("The controller may not list {Type}, so they have no effect. Add them to its ClusterRole.", type);
             return null;
         }
     }

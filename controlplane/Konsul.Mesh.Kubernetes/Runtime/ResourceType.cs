@@ -12,6 +12,9 @@ internal sealed record ResourceType(string Group, string Version, string Plural)
     /// <summary>Restricts an informer that has no <see cref="Name"/> to the objects that match.</summary>
     public string? FieldSelector { get; init; }
 
+    /// <summary>Whether it counts as empty if it may not be listed, as with roles that were written for an earlier version.</summary>
+    public bool IsOptional { get; init; }
+
     /// <summary>Whether it comes from a CustomResourceDefinition, which may not be installed.</summary>
     public bool IsCustom => Group is not ("" or "apps" or "discovery.k8s.io");
 

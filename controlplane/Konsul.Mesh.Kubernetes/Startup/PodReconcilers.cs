@@ -47,6 +47,7 @@ internal static class PodReconcilers
                 Cilium = new CiliumChecker(client, cache, () => injector.Current),
                 Cni = new CniChecker(cache.Pods, () => injector.Current),
                 UncapturedPods = new UncapturedPodChecker(cache, () => injector.Current),
+                Gateways = new GatewayChecker(gateways),
                 UserIds = new UserIdChecker(cache, settings.Namespace),
                 RefusedPods = new RefusedPodChecker(cache.Pods, settings.Namespace, meshed.Contains),
             },

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Headers;
@@ -18,15 +16,19 @@ public sealed partial class RouteParser
     public const string Group = "gateway.networking.k8s.io";
 
     private const int MaxWeight = 1_000_000;
-    private const string Incompatible = "IncompatibleFilters";
 
     private readonly bool _grpc;
     private readonly string _namespace;
+    private readonly FilterParser _filters;
 
     /// <summary>One router route per field, so that an error from the config entry rules can be traced to its field.</summary>
     private readonly List<(string Field, ServiceRoute Route)> _probes = [];
 
-    private RouteParser(bool grpc, string ns) => (_grpc, _namespace) = (grpc, ns);
+    private RouteParser(bool grpc, string ns, bool isForGateway = false)
+    {
+        (_grpc, _namespace) = (grpc, ns);
+        _filters = new FilterParser(grpc, ns, isForGateway, (field, route) => _probes.Add((field.Path, route)));
+    }
 
     /// <exception cref="SpecException">Names the first field that is invalid or not supported.</exception>
     public static RouteSpec Parse(bool grpc, string ns, JsonObject? spec) => new RouteParser(grpc, ns).Parse(spec);
@@ -38,9 +40,8 @@ public sealed partial class RouteParser
     /// <exception cref="SpecException">No rule is valid, or the error is outside the rules.</exception>
     public static RouteSpec ParseForGateway(bool grpc, string ns, JsonObject? json)
     {
-        var (parser, spec) = (new RouteParser(grpc, ns), SpecOf(json));
-        var hostnames = spec["hostnames"].Items
-            .Select(host => HostPatterns.IsValid(host.Required) ? host.Required : throw host.Error("must be a host name")).ToList();
+        var (parser, spec) = (new RouteParser(grpc, ns, isForGateway: true), SpecOf(json));
+        var hostnames = HostnamesOf(spec);
         var (rules, errors, hasValid) = (new List<Rule>(), new List<SpecException>(), false);
         foreach (var rule in parser.RulesOf(spec))
         {
@@ -72,6 +73,21 @@ public sealed partial class RouteParser
         }
     }
 
+    /// <summary>Reads a TLSRoute or a TCPRoute.</summary>
+    /// <exception cref="SpecException">Names the first field that is invalid or not supported.</exception>
+    public static RouteSpec ParseForConnections(string ns, JsonObject? json)
+    {
+        var (parser, spec) = (new RouteParser(grpc: false, ns), SpecOf(json));
+        if (spec["rules"].Items is not [var rule])
+            throw spec["rules"].Error("must have exactly one rule, because a connection has nothing to match");
+        foreach (var backend in rule.Only("name", "backendRefs")["backendRefs"].Items)
+            backend.Only("group", "kind", "namespace", "name", "port", "weight");
+        return new RouteSpec(false, [], [parser.ParseRule(rule)]) { Hostnames = HostnamesOf(spec), RoutesConnections = true };
+    }
+
+    private static List<string> HostnamesOf(SpecNode spec) => spec["hostnames"].Items
+        .Select(host => HostPatterns.IsValid(host.Required) ? host.Required : throw host.Error("must be a host name")).ToList();
+
     private static SpecNode SpecOf(JsonObject? json) =>
         new SpecNode(json, "spec").Only("parentRefs", "hostnames", "rules", "useDefaultGateways");
 
@@ -101,14 +117,15 @@ public sealed partial class RouteParser
         string[] common = ["name", "matches", "filters", "backendRefs"];
         rule.Only(_grpc ? common : [.. common, "timeouts", "retry"]);
         var matches = ParseMatches(rule);
-        var filters = ParseFilters(rule["filters"], matches);
+        var filters = _filters.Parse(rule["filters"], matches);
         var backends = new List<Backend>();
         foreach (var node in rule["backendRefs"].Items)
         {
             if (filters.Redirect is not null)
-                throw new SpecException(node.Path, "cannot be combined with a RequestRedirect filter", Incompatible);
+                throw new SpecException(node.Path, "cannot be combined with a RequestRedirect filter", FilterParser.Incompatible);
             node.Only("group", "kind", "namespace", "name", "port", "weight", "filters");
-            var backend = new Backend(ParseReference(node), node["weight"].Number(0, MaxWeight) ?? 1, ParseFilters(node["filters"], null));
+            var weight = node["weight"].Number(0, MaxWeight) ?? 1;
+            var backend = new Backend(Reference.Parse(node, _namespace), weight, _filters.Parse(node["filters"], null));
             var same = backends.FindIndex(b => b.Target with { Field = node.Path } == backend.Target);
             if (same < 0)
                 backends.Add(backend);
@@ -126,13 +143,6 @@ public sealed partial class RouteParser
         .. rule["matches"].Items.DefaultIfEmpty(new(null, $"{rule.Path}.matches"))
             .Select(m => _grpc ? ParseGrpcMatch(m) : ParseHttpMatch(m)),
     ];
-
-    private Reference ParseReference(SpecNode node)
-    {
-        var isService = node["group"].Text is null or "" or "core" && node["kind"].Text is null or "Service";
-        var port = node["port"].Number(1, 65535) ?? (isService ? throw node["port"].Error("is required for a Service") : 0);
-        return new Reference(node.Path, isService, node["namespace"].Text ?? _namespace, node["name"].Required, port);
-    }
 
     private static ServiceRouteDestination ParsePolicy(SpecNode rule)
     {
@@ -207,124 +217,6 @@ public sealed partial class RouteParser
             item.Only("type", "name", "value")["type"].OneOf("Exact", "RegularExpression") == "Exact"
                 ? (item, item["name"].Required, item["value"].Required, "")
                 : (item, item["name"].Required, "", item["value"].Required));
-
-    /// <param name="matches">The rule's matches; null for the filters of a backend.</param>
-    private Filters ParseFilters(SpecNode list, List<RouteSpec.Match>? matches)
-    {
-        string[] headers = ["RequestHeaderModifier", "ResponseHeaderModifier"];
-        string[] supported = matches is null ? headers
-            : _grpc ? [.. headers, "RequestMirror"]
-            : [.. headers, "RequestMirror", "RequestRedirect", "URLRewrite", "CORS"];
-        var (filters, seen) = (new Filters(), new HashSet<string>());
-        foreach (var item in list.Items)
-        {
-            _ = item["type"].Required;
-            var type = item["type"].OneOf(supported);
-            if (!seen.Add(type))
-                throw new SpecException(item.Path, $"only one {type} filter is supported", Incompatible);
-            if (seen.Contains("RequestRedirect")
-                && seen.FirstOrDefault(t => t is "URLRewrite" or "RequestMirror") is { } other)
-                throw new SpecException(item.Path, $"RequestRedirect cannot be combined with {other}", Incompatible);
-            var name = JsonNamingPolicy.CamelCase.ConvertName(type);
-            var config = item.Only("type", name)[name] is { IsSet: true } set ? set : throw item[name].Error("is required");
-            filters = type switch
-            {
-                "RequestHeaderModifier" => filters with { RequestHeaders = ParseModifiers(config) },
-                "ResponseHeaderModifier" => filters with { ResponseHeaders = ParseModifiers(config) },
-                "CORS" => filters with { Cors = ParseCors(config) },
-                "RequestMirror" => ParseMirror(config, filters),
-                "RequestRedirect" => ParseRedirect(config, ParsePath(config["path"], filters, matches!)),
-                _ => ParseRewrite(config, filters, matches!),
-            };
-        }
-
-        return filters.Host is null ? filters : filters with
-        {
-            RequestHeaders = HeaderModifiers.Join(
-                filters.RequestHeaders, new() { Set = new HeaderModifiers().Set.Add("Host", filters.Host) }),
-        };
-    }
-
-    private HeaderModifiers ParseModifiers(SpecNode node)
-    {
-        node.Only("set", "add", "remove");
-        var remove = node["remove"].Items.Select(name => name.Required);
-        var edits = new HeaderModifiers { Set = Map(node["set"]), Add = Map(node["add"]), Remove = [.. remove] };
-        _probes.Add((node.Path, new() { Destination = new() { RequestHeaders = edits } }));
-        return edits;
-
-        static ImmutableSortedDictionary<string, string> Map(SpecNode list) => list.Items
-            .DistinctBy(header => header.Only("name", "value")["name"].Required, StringComparer.OrdinalIgnoreCase)
-            .ToImmutableSortedDictionary(header => header["name"].Required, header => header["value"].Text ?? "");
-    }
-
-    private CorsPolicy ParseCors(SpecNode node)
-    {
-        node.Only("allowOrigins", "allowMethods", "allowHeaders", "exposeHeaders", "allowCredentials", "maxAge");
-        var cors = new CorsPolicy
-        {
-            AllowOrigins = [.. node["allowOrigins"].Items.Select(origin => origin.Required)],
-            AllowMethods = [.. node["allowMethods"].Items.Select(method => method.Required)],
-            AllowHeaders = [.. node["allowHeaders"].Items.Select(name => name.Required)],
-            ExposeHeaders = [.. node["exposeHeaders"].Items.Select(name => name.Required)],
-            AllowCredentials = node["allowCredentials"].IsTrue,
-            MaxAge = node["maxAge"].Number(1, int.MaxValue) ?? 0,
-        };
-        _probes.Add((node.Path, new() { Cors = cors }));
-        return cors;
-    }
-
-    private Filters ParseMirror(SpecNode node, Filters filters)
-    {
-        var fraction = node.Only("backendRef", "percent", "fraction")["fraction"].Only("numerator", "denominator");
-        if (fraction.IsSet && node["percent"].IsSet)
-            throw node.Error("only one of percent and fraction may be set");
-        var denominator = fraction["denominator"].Number(1, int.MaxValue) ?? 100;
-        return filters with
-        {
-            Mirror = ParseReference(node["backendRef"].Only("group", "kind", "namespace", "name", "port")),
-            MirrorPercent = fraction.IsSet
-                ? 100.0 * (fraction["numerator"].Number(0, denominator) ?? throw fraction["numerator"].Error("is required")) / denominator
-                : node["percent"].Number(0, 100),
-        };
-    }
-
-    private Filters ParseRedirect(SpecNode node, Filters filters)
-    {
-        node.Only("scheme", "hostname", "port", "path", "statusCode");
-        var redirect = new ServiceRouteRedirect
-        {
-            Scheme = node["scheme"].Text ?? "",
-            Host = node["hostname"].Text ?? "",
-            Port = node["port"].Number(1, 65535) ?? 0,
-            StatusCode = node["statusCode"].Number(300, 399) ?? 302,
-        };
-        _probes.Add((node.Path, new() { Redirect = redirect with { Path = "/" } }));
-        return filters with { Redirect = redirect };
-    }
-
-    private static Filters ParseRewrite(SpecNode node, Filters filters, List<RouteSpec.Match> matches)
-    {
-        var host = node.Only("hostname", "path")["hostname"].Text;
-        if (host is not null && !Names.IsHostName(host))
-            throw node["hostname"].Error("must be a host name");
-        return ParsePath(node["path"], filters with { Host = host }, matches);
-    }
-
-    private static Filters ParsePath(SpecNode path, Filters filters, List<RouteSpec.Match> matches)
-    {
-        if (!path.IsSet)
-            return filters;
-        _ = path["type"].Required;
-        var isFull = path["type"].OneOf("ReplaceFullPath", "ReplacePrefixMatch") == "ReplaceFullPath";
-        var name = isFull ? "replaceFullPath" : "replacePrefixMatch";
-        var value = path.Only("type", name)[name].Text ?? throw path[name].Error("is required");
-        if (value is [not '/', ..] || value.Any(c => char.IsControl(c) || c is ' ' or '?' or '#'))
-            throw path[name].Error($"\"{DisplayText.Of(value)}\" is not an absolute path");
-        return isFull ? filters with { FullPath = value.Length > 0 ? value : "/" }
-            : matches.TrueForAll(m => m.Http.PathPrefix.Length > 0) ? filters with { Prefix = value.TrimEnd('/') }
-            : throw path["type"].Error("ReplacePrefixMatch requires PathPrefix matches");
-    }
 
     private ServiceRouteHttpMatch Probe(SpecNode field, ServiceRouteHttpMatch match)
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model.Text;
 
@@ -62,6 +63,11 @@ public readonly record struct SpecNode(JsonNode? Json, string Path)
     public int? Number(int min, int max) => Json is null ? null
         : Value<int>("an integer") is var number && number >= min && number <= max ? number
         : throw Error($"must be between {min} and {max}");
+
+    /// <summary>A number of bytes.</summary>
+    public long? Size() => Json is null ? null
+        : long.TryParse(Json.ToJsonString(), NumberStyles.None, CultureInfo.InvariantCulture, out var size) ? size
+        : throw Error("must be a number of bytes");
 
     /// <summary>Zero if the field is absent.</summary>
     public TimeSpan Duration() => Text is not { } text ? TimeSpan.Zero

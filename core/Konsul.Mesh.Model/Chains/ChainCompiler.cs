@@ -97,8 +97,8 @@ public sealed class ChainCompiler
             }
 
             var service = OwnOr(router.Name, route.Destination?.Service);
-            var mirror = route.Mirror is { } copy ? Next(copy.Service, copy.ServiceSubset).Key : "";
-            routes.Add(new ChainRoute(route, Next(service, route.Destination?.ServiceSubset ?? "").Key, mirror));
+            ImmutableArray<string> mirrors = [.. route.AllMirrors().Select(copy => Next(copy.Service, copy.ServiceSubset).Key)];
+            routes.Add(new ChainRoute(route, Next(service, route.Destination?.ServiceSubset ?? "").Key) { MirrorNodes = mirrors });
         }
 
         var rest = new ServiceRoute

@@ -38,7 +38,7 @@ internal sealed class ChainGraph
     /// <summary>A key is empty where a route responds itself or has no mirror.</summary>
     private static IEnumerable<string> Successors(ChainNode node) => node switch
     {
-        RouterNode router => router.Routes.SelectMany(route => new[] { route.NextNode, route.MirrorNode }),
+        RouterNode router => router.Routes.SelectMany(route => route.MirrorNodes.Prepend(route.NextNode)),
         SplitterNode splitter => splitter.Splits.Select(split => split.NextNode),
         _ => [],
     };

@@ -19,4 +19,7 @@ public sealed record AttachedListeners : ConfigEntry, IAttachedEntry
 
     /// <summary>Lists the ports and host names to which routes attach.</summary>
     public ImmutableArray<GatewayListener> Listeners { get; init => field = value.IsDefault ? [] : value; } = [];
+
+    /// <summary>Names a PEM file on the gateway with a chain and its key, which it presents to the backends that have <c>TLS</c>.</summary>
+    public string BackendCertFile { get; init => field = value ?? ""; } = "";
 }

@@ -34,10 +34,9 @@ public sealed record AttachedRoute : ConfigEntry, IAttachedEntry
     /// <field default="required"/>
     public ImmutableArray<AttachedRule> Rules { get; init => field = value.IsDefault ? [] : value; } = [];
 
-    /// <summary>Says how the gateway calls the instances that have no sidecar. It requires <c>Listeners</c>.</summary>
+    /// <summary>Says how the gateway calls the apps. It requires <c>Listeners</c>.</summary>
     public ImmutableArray<RouteBackend> Backends { get; init => field = value.IsDefault ? [] : value; } = [];
 
-    /// <summary>The services that requests or their copies go to.</summary>
-    public IEnumerable<string> Services() =>
-        Rules.SelectMany(r => r.Splits.Select(s => s.Service).Append(r.Route?.Mirror?.Service)).OfType<string>().Distinct();
+    /// <summary>The services that requests, their copies or their checks go to.</summary>
+    public IEnumerable<string> Services() => Rules.SelectMany(rule => rule.Services()).Distinct();
 }

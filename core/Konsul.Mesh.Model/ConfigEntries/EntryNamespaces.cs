@@ -33,6 +33,7 @@ public static class EntryNamespaces
         [typeof(UpstreamSettings)] = Name,
         [typeof(FailoverTarget)] = Service,
         [typeof(ParentReference)] = Service,
+        [typeof(RouteAuthorizer)] = Service,
         [typeof(RouteBackend)] = Service,
         [typeof(ResolverFailover)] = Service,
         [typeof(ResolverRedirect)] = Service,
@@ -79,7 +80,7 @@ public static class EntryNamespaces
     /// <summary>The services and wildcards that an entry names besides itself. An omitted one is null or empty.</summary>
     public static IEnumerable<string?> References(ConfigEntry entry) => entry switch
     {
-        ServiceRouter router => router.Routes.SelectMany(r => new[] { r.Destination?.Service, r.Mirror?.Service }),
+        ServiceRouter router => router.Routes.SelectMany(r => r.AllMirrors().Select(m => m.Service).Prepend(r.Destination?.Service)),
         AttachedRoute route => route.Services().Append(route.Parent?.Service),
         AttachedListeners listeners => [listeners.Parent?.Service],
         ServiceSplitter splitter => splitter.Splits.Select(s => s.Service),
@@ -87,7 +88,8 @@ public static class EntryNamespaces
             resolver.Failover.Values.SelectMany(f => f.Targets.Select(t => t.Service).Append(f.Service)).Append(resolver.Redirect?.Service),
         ServiceDefaults { UpstreamConfig: { } upstreams } => upstreams.Overrides.Append(upstreams.Defaults).Select(u => u?.Name),
         ServiceIntentions intentions => intentions.Sources.Select(s => s.Name),
-        IngressGateway gateway => gateway.Listeners.SelectMany(l => l.Services).Select(s => s.Name),
+        IngressGateway gateway =>
+            gateway.Listeners.SelectMany(l => l.Services).Select(s => s.Name).Concat(gateway.Authorizers().Select(a => a.Service)),
         TerminatingGateway gateway => gateway.Services.Select(s => s.Name),
         ExportedServices exports => exports.Services.Select(s => s.Name),
         _ => [],

@@ -46,7 +46,10 @@ internal static class EntryPatterns
     private static IEnumerable<(string, string)> OfRequest(string path, string? pathRegex, ImmutableArray<HeaderMatch> headers) =>
         IfSet($"{path}.PathRegex", pathRegex).Concat(Each($"{path}.Header", headers, (at, header) => IfSet($"{at}.Regex", header.Regex)));
 
-    private static IEnumerable<(string, string)> OfRoute(string path, ServiceRoute? route) => route?.Match?.Http is not { } match
+    private static IEnumerable<(string, string)> OfRoute(string path, ServiceRoute? route) => OfMatch(path, route?.Match?.Http)
+        .Concat(IfSet($"{path}.Destination.RegexRewrite.Pattern", route?.Destination?.RegexRewrite?.Pattern));
+
+    private static IEnumerable<(string, string)> OfMatch(string path, ServiceRouteHttpMatch? match) => match is null
         ? []
         : OfRequest($"{path}.Match.HTTP", match.PathRegex, match.Header)
             .Concat(Each($"{path}.Match.HTTP.QueryParam", match.QueryParam, (at, query) => IfSet($"{at}.Regex", query.Regex)));

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 
 namespace Konsul.Mesh.Model.ConfigEntries;
 
@@ -74,4 +75,17 @@ public sealed record ExternalCheck
     }.OfType<HeaderNameList>();
 
     internal IEnumerable<(string Path, string Pattern)> Patterns => Lists.SelectMany(list => list.Patterns);
+
+    /// <summary>The check of a single route. It always passes on the cookies with which an authorizer renews a session.</summary>
+    public static ExternalCheck Of(RouteAuthorizer authorizer) => new()
+    {
+        Service = authorizer.Service,
+        IsGrpc = authorizer.Protocol == "grpc",
+        Timeout = authorizer.Timeout > TimeSpan.Zero ? authorizer.Timeout : TimeSpan.FromSeconds(5),
+        PathPrefix = authorizer.PathPrefix,
+        MaxRequestBytes = authorizer.MaxBodyBytes,
+        AllowedHeaders = new(authorizer.AllowedHeaders),
+        AllowedUpstreamHeaders = authorizer.AllowedResponseHeaders.IsEmpty ? null : new(authorizer.AllowedResponseHeaders),
+        AllowedClientHeadersOnSuccess = new(["Set-Cookie"]),
+    };
 }

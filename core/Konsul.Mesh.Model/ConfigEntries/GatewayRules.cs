@@ -18,6 +18,9 @@ internal static class GatewayRules
             var (at, listener) = ($"Listeners[{i}]", gateway.Listeners[i]);
             Rule.Port($"{at}.Port", listener.Port, required: true);
             Rule.Require(ports.Add(listener.Port), $"{at}.Port", $"port {listener.Port} declared on two listeners");
+            Rule.Require(
+                listener.Tls?.ClientCaFile is null or "" || gateway.TlsOf(listener) is not null, $"{at}.TLS.ClientCAFile",
+                $"{at}.TLS.ClientCAFile requires TLS.Enabled");
             Listener(at, listener with { Protocol = ProtocolOf(at, listener) });
         }
 
@@ -97,6 +100,10 @@ internal static class GatewayRules
                 (service.Tls?.CertFile.Length > 0) == (service.Tls?.KeyFile.Length > 0), $"{path}.TLS",
                 $"{path}.TLS: CertFile and KeyFile must be set together");
             IntentionRules.Jwt($"{path}.JWT", service.Jwt);
+            EdgeRules.Policy($"{path}.Edge", service.Edge);
+            Rule.Require(
+                http || service.Edge?.Authorizer is null, $"{path}.Edge.Authorizer",
+                $"{path}: external authorization is not supported on a tcp listener (port {listener.Port})");
             Rule.Modifiers($"{path}.RequestHeaders", service.RequestHeaders);
             Rule.Modifiers($"{path}.ResponseHeaders", service.ResponseHeaders);
             DefaultsRules.HealthCheck($"{path}.PassiveHealthCheck", service.PassiveHealthCheck);

@@ -27,6 +27,10 @@ public sealed class HeaderNameList
         }
     }
 
+    /// <summary>A list of exact names.</summary>
+    internal HeaderNameList(IEnumerable<string> names) =>
+        _plain.AddRange(names.Select(name => TextMatcher.Of(name.Replace('_', '-'), ignoreCase: true)));
+
     internal List<(string Path, string Pattern)> Patterns { get; } = [];
 
     public bool Matches(string name)

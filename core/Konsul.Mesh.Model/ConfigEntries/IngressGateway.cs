@@ -24,16 +24,22 @@ public sealed record IngressGateway : ConfigEntry
     /// <summary>The JWT providers referenced; may contain duplicates.</summary>
     public IEnumerable<string> TokenProviders() => Listeners.SelectMany(l => l.Services.Select(s => s.Jwt).Append(l.Jwt)).SelectMany(j => j?.Providers ?? []).Select(p => p.Name);
 
+    public IEnumerable<RouteAuthorizer> Authorizers() =>
+        Listeners.SelectMany(listener => listener.Services).Select(service => service.Edge?.Authorizer).OfType<RouteAuthorizer>();
+
     /// <summary>A listener's effective TLS settings, falling back to the gateway's. Null for plaintext.</summary>
     public GatewayTls? TlsOf(IngressListener listener)
     {
         var (own, all) = (listener.Tls ?? new GatewayTls(), Tls ?? new GatewayTls());
         var certificate = own.CertFile.Length > 0 ? own : all;
+        var clients = own.ClientCaFile.Length > 0 ? own : all;
         return !own.Enabled && !all.Enabled ? null : new GatewayTls
         {
             Enabled = true,
             CertFile = certificate.CertFile,
             KeyFile = certificate.KeyFile,
+            ClientCaFile = clients.ClientCaFile,
+            AllowUnverifiedClients = clients.AllowUnverifiedClients,
             TlsMinVersion = own.TlsMinVersion.Length > 0 ? own.TlsMinVersion : all.TlsMinVersion,
             TlsMaxVersion = own.TlsMaxVersion.Length > 0 ? own.TlsMaxVersion : all.TlsMaxVersion,
             CipherSuites = own.CipherSuites.IsEmpty ? all.CipherSuites : own.CipherSuites,

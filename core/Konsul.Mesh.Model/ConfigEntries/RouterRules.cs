@@ -6,6 +6,7 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 internal static class RouterRules
 {
     public const int MaxRoutes = 1000;
+    private const int MaxMirrors = 16;
     private const int MaxMirrored = 10_000;
 
     /// <summary>Kept in a proxy's memory: 16 MiB.</summary>
@@ -56,13 +57,13 @@ internal static class RouterRules
 
         if (route.Mirror is { } mirror)
         {
-            Rule.Reference($"{at}.Mirror.Service", mirror.Service);
-            Rule.Percent($"{at}.Mirror.Percent", mirror.Percent ?? 100);
-            Rule.Require(
-                mirror.MaxRequests is >= 0 and <= MaxMirrored, $"{at}.Mirror.MaxRequests", $"{at}.Mirror.MaxRequests must be between 0 and {MaxMirrored}");
-            Rule.Require(
-                mirror.MaxBodyBytes is >= 0 and <= MaxMirroredBody, $"{at}.Mirror.MaxBodyBytes", $"{at}.Mirror.MaxBodyBytes must be between 0 and {MaxMirroredBody}");
-            Rule.Require(answers == 0, $"{at}.Mirror", $"{at}.Mirror cannot be combined with Redirect or Response");
+            Mirror($"{at}.Mirror", mirror, isForwarded: answers == 0);
+        }
+
+        Rule.Require(route.AllMirrors().Length <= MaxMirrors, $"{at}.Mirrors", $"{at} has more than {MaxMirrors} mirrors");
+        foreach (var (i, further) in route.Mirrors.Index())
+        {
+            Mirror($"{at}.Mirrors[{i}]", further, isForwarded: answers == 0);
         }
 
         if (route.Cors is { } cors)
@@ -75,6 +76,44 @@ internal static class RouterRules
             Fault($"{at}.Fault", fault);
         }
     }
+
+    private static void Mirror(string at, ServiceRouteMirror mirror, bool isForwarded)
+    {
+        Rule.Reference($"{at}.Service", mirror.Service);
+        Rule.Percent($"{at}.Percent", mirror.Percent ?? 100);
+        Rule.Require(
+            mirror.MaxRequests is >= 0 and <= MaxMirrored, $"{at}.MaxRequests", $"{at}.MaxRequests must be between 0 and {MaxMirrored}");
+        Rule.Require(
+            mirror.MaxBodyBytes is >= 0 and <= MaxMirroredBody,
+            $"{at}.MaxBodyBytes", $"{at}.MaxBodyBytes must be between 0 and {MaxMirroredBody}");
+        Rule.Require(isForwarded, at, $"{at} cannot be combined with Redirect or Response");
+    }
+
+    private static void Rewrite(string at, RegexRewrite rewrite)
+    {
+        var (pattern, substitution) = ($"{at}.Pattern", $"{at}.Substitution");
+        Rule.Require(rewrite.Pattern.Length > 0, pattern, $"{pattern} is required");
+        Rule.Pattern(pattern, rewrite.Pattern);
+        var notRe2 = SafeRegex.WhyNotRe2(rewrite.Pattern);
+        Rule.Require(notRe2 is null, pattern, $"{pattern} {notRe2}");
+
+        var isPath = rewrite.Substitution is ['/' or '$', ..] and { Length: <= SafeRegex.MaxLength } && IsEscapedPath(rewrite.Substitution);
+        Rule.Require(isPath, substitution, $"{substitution} must be an escaped absolute path without a query, such as /$1");
+        var isMisspelled = HasForeignReference(rewrite);
+        Rule.Require(!isMisspelled, substitution, $"{substitution} must refer to groups as $1 to $9, and not as \\1, ${{1}} or by name");
+        var unknown = new RegexRewriter(rewrite.Pattern, rewrite.Substitution).UnknownGroup;
+        Rule.Require(unknown is null, substitution, $"{substitution} refers to {unknown}, but the pattern has no such group");
+    }
+
+    /// <summary>A dollar sign before a word that names no group is text, as in OData's /$metadata.</summary>
+    private static bool HasForeignReference(RegexRewrite rewrite)
+    {
+        var words = rewrite.Substitution.Split('$').Skip(1).Select(rest => string.Concat(rest.TakeWhile(char.IsAsciiLetterOrDigit)));
+        return rewrite.Substitution.Contains('\\') || rewrite.Substitution.Contains("${", StringComparison.Ordinal)
+            || words.Any(word => rewrite.Pattern.Contains($"<{word}>", StringComparison.Ordinal));
+    }
+
+    private static bool IsEscapedPath(string text) => text.All(c => c is > ' ' and <= '~' and not ('?' or '#'));
 
     private static void Match(string at, ServiceRouteHttpMatch match)
     {
@@ -106,8 +145,15 @@ internal static class RouterRules
         {
             Rule.Require(destination.PrefixRewrite.Length == 0, at, $"{at} should only contain one of PrefixRewrite or PathRewrite");
             Rule.Require(
-                first == '/' && path.All(c => c is > ' ' and <= '~' and not ('?' or '#')), $"{at}.PathRewrite",
+                first == '/' && IsEscapedPath(path), $"{at}.PathRewrite",
                 $"{at}.PathRewrite must be an escaped absolute path without a query");
+        }
+
+        if (destination.RegexRewrite is { } rewrite)
+        {
+            var isAlone = destination is { PrefixRewrite: "", PathRewrite: "" };
+            Rule.Require(isAlone, at, $"{at} should only contain one of PrefixRewrite, PathRewrite or RegexRewrite");
+            Rewrite($"{at}.RegexRewrite", rewrite);
         }
 
         foreach (var condition in destination.RetryOn)

@@ -6,4 +6,5 @@ public static class PlatformCheck
     public const string Webhooks = "kubernetes-webhooks";
     public const string Admission = "kubernetes-admission";
     public const string Network = "kubernetes-network";
+    public const string Gateways = "kubernetes-gateways";
 }

@@ -37,6 +37,9 @@ public sealed record Cluster
     /// <summary>Connection settings for an external service without sidecars; unset otherwise.</summary>
     public OutsideRules? Outside { get; init; }
 
+    /// <summary>TLS from a gateway to the app itself, whether or not that has a sidecar; null for none.</summary>
+    public OutsideRules? BackendTls { get; init; }
+
     /// <summary>On a terminating gateway, the hosts that callers may ask for. Such a cluster has no endpoints.</summary>
     public DestinationModel? Destination { get; init; }
 

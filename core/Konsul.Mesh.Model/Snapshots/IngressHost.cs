@@ -19,4 +19,6 @@ public sealed record IngressHost(string Host, string Cluster)
 
     /// <summary>The permission that requests must match; null allows all.</summary>
     public IntentionPermission? Permission { get; init; }
+
+    public EdgePolicy? Edge { get; init; }
 }

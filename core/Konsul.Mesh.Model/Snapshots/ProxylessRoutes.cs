@@ -21,6 +21,7 @@ public static class ProxylessRoutes
         { Response: not null } => "Response",
         { Redirect: not null } => "Redirect",
         { PathRewrite: not "" } => "PathRewrite",
+        { RegexRewrite: not null } => "RegexRewrite",
         { PrefixRewrite: not "" } => "PrefixRewrite",
         _ => rule.Shares.Any(share => share.RequestHeaders is { Remove.IsEmpty: false }) ? "RequestHeaders.Remove" : null,
     };
@@ -88,7 +89,7 @@ public static class ProxylessRoutes
             (rule.Retry.PerTryTimeout.Ticks > 0, "PerTryTimeout"),
             (rule.Retry.HedgeDelay.Ticks > 0, "HedgeDelay"),
             (rule.IdleTimeout.Ticks > 0, "IdleTimeout"),
-            (rule.Mirror is not null, "Mirror"),
+            (!rule.Mirrors.IsEmpty, "Mirror"),
             (rule.Fault is not null, "Fault"),
             (rule.Cors is not null, "CORS"),
             (rule.Shares.DistinctBy(share => share.RequestTimeout).Count() > 1, "the shorter RequestTimeout of a split"),

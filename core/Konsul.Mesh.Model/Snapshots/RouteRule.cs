@@ -20,7 +20,7 @@ public sealed record RouteRule
 
     public RetryPolicy Retry { get; init; } = RetryPolicy.Default;
 
-    public RouteMirror? Mirror { get; init; }
+    public ImmutableArray<RouteMirror> Mirrors { get; init; } = [];
 
     public ServiceRouteRedirect? Redirect { get; init; }
 
@@ -31,7 +31,15 @@ public sealed record RouteRule
     /// <summary>Takes the place of the whole path; empty for none.</summary>
     public string PathRewrite { get; init; } = "";
 
+    public RegexRewrite? RegexRewrite { get; init; }
+
     public CorsPolicy? Cors { get; init; }
+
+    /// <summary>On a gateway's attached routes only.</summary>
+    public EdgePolicy? Edge { get; init; }
+
+    /// <summary>Whether one of its clusters has <see cref="Cluster.BackendTls"/>.</summary>
+    public bool OriginatesTls { get; init; }
 
     /// <inheritdoc cref="AttachedRule.Precedence"/>
     public long Precedence { get; init; }
@@ -39,4 +47,7 @@ public sealed record RouteRule
     /// <summary>Whether it needs <see cref="Versioning.ProxyFeatures.ExtendedRoutes"/>.</summary>
     public bool IsExtended() =>
         this is { Cors: not null } or { PathRewrite: not "" } or { Redirect.ResponseHeaders: not null } or { Retry.Backoff.Ticks: > 0 };
+
+    /// <summary>Whether a proxy without <see cref="Versioning.ProxyFeatures.Edge"/> must fail its requests.</summary>
+    public bool RequiresEdge() => OriginatesTls || RegexRewrite is not null || Edge?.RestrictsAccess() == true;
 }

@@ -12,5 +12,5 @@ public sealed record RouteTable(string Cluster, ImmutableArray<RouteRule> Rules)
 
     /// <summary>Every cluster that must be known before the table can be used, some more than once.</summary>
     public IEnumerable<string> Clusters => (Attachment is null ? [Cluster] : Enumerable.Empty<string>())
-        .Concat(Rules.SelectMany(r => r.Shares.Select(s => s.Cluster).Concat(r.Mirror is { } mirror ? [mirror.Cluster] : [])));
+        .Concat(Rules.SelectMany(r => r.Shares.Select(s => s.Cluster).Concat(r.Mirrors.Select(mirror => mirror.Cluster))));
 }

@@ -16,6 +16,9 @@ public static class ServerFeatures
 
     public const string DatacenterFailover = "datacenter_failover";
 
+    /// <summary>TLS and TCP listeners, client certificates, TLS to backends, edge policies, regex rewrites and several mirrors.</summary>
+    public const string Edge = "edge";
+
     /// <summary>Destinations outside the mesh, by host name or address.</summary>
     public const string Egress = "egress";
 
@@ -64,7 +67,7 @@ public static class ServerFeatures
     public static ImmutableArray<string> Current { get; } =
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
-            .AddRange(CaIssuer, ConfigSets, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
+            .AddRange(CaIssuer, ConfigSets, Edge, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
             .Order(StringComparer.Ordinal),
     ];
 }

@@ -32,6 +32,12 @@ internal static class ExternalCheckWarnings
             foreach (var (i, _) in gateway.Listeners.Index().Where(l => l.Item.Protocol == "tcp"))
                 yield return new($"Listeners[{i}]", $"stays closed: {NoTcp}");
         }
+
+        if (entry is AttachedListeners { Parent: { } parent } attached && ExternalChecks.OfIngress(entries, parent.Service).Count > 0)
+        {
+            foreach (var (i, _) in attached.Listeners.Index().Where(l => !l.Item.IsHttp()))
+                yield return new($"Listeners[{i}]", $"stays closed: {NoTcp}");
+        }
     }
 
     private static string? MeshWide(ExternalCheck check, IConfigEntrySet entries) =>
@@ -46,6 +52,8 @@ internal static class ExternalCheckWarnings
     {
         if (entries.Find(IngressGateway.KindWord, service) is { } gateway)
             return HasTcpListener(gateway) ? $"closes the gateway's tcp listeners: {NoTcp}" : null;
+        if (entries.OfKind(AttachedListeners.KindWord).Cast<AttachedListeners>().Any(a => a.Parent?.Service == service && Relays(a)))
+            return $"closes the gateway's tls and tcp listeners: {NoTcp}";
         if (entries.Find(TerminatingGateway.KindWord, service) is not null)
             return "has no effect: a terminating gateway runs only the checks of proxy-defaults";
         var linked = entries.OfKind(TerminatingGateway.KindWord).Cast<TerminatingGateway>().SelectMany(g => g.Services);
@@ -53,6 +61,8 @@ internal static class ExternalCheckWarnings
             ? "denies every request through a terminating gateway, which runs only the checks of proxy-defaults"
             : entries.DeclaredProtocolOf(service) == "tcp" ? $"refuses every connection, because the protocol is tcp: {NoTcp}" : null;
     }
+
+    private static bool Relays(AttachedListeners attached) => !attached.Listeners.All(listener => listener.IsHttp());
 
     private static bool HasTcpListener(ConfigEntry gateway) => ((IngressGateway)gateway).Listeners.Any(l => l.Protocol == "tcp");
 }

@@ -77,6 +77,8 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
         (HeaderMatch { Present: true }, "IgnoreCase") => "Present compares no value",
         (ServiceRouteDestination { RequestTimeout.Ticks: > 0 } route, "PerTryTimeout" or "HedgeDelay" or "RetryBackoff")
             when (TimeSpan)s.Value > route.RequestTimeout => "RequestTimeout is shorter",
+        (GatewayTls { ClientCaFile: "" } or GatewayListener { ClientCaFile: "" }, "AllowUnverifiedClients") => "ClientCAFile is not set",
+        (RouteAuthorizer { Protocol: "grpc" }, "PathPrefix" or "AllowedHeaders") => "Protocol is grpc",
         (CorsPolicy { AllowOrigins.IsEmpty: true }, _) => "AllowOrigins is not set",
         (CorsPolicy { AllowCredentials: true, ExposeHeaders: ["*"] }, "ExposeHeaders") => "browsers ignore * with AllowCredentials",
         (RateLimitRule { Mode: "sliding-log" }, "Burst") => "Mode is sliding-log",
@@ -94,7 +96,8 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
     {
         (ServiceDefaults, "LocalRequestTimeoutMs" or "RateLimits") or (ServiceResolver, "RequestTimeout")
             or (LinkedService, "DisableAutoHostRewrite") or (IngressService, "RequestHeaders" or "ResponseHeaders")
-            or (PassiveHealthCheck, "MaxGatewayFailures")
+            or (PassiveHealthCheck, "MaxGatewayFailures") or (EdgePolicy, "MaxRequestBytes" or "Compress")
+            or (AttachedRule { Route: not { Response: not null } and not { Fault: not null } }, "Route")
             or (ConnectionLimits or IngressService or IngressServiceDefaults,
                 "MaxPendingRequests" or "MaxConcurrentRequests" or "AdaptiveConcurrency")
             when Speaks(s, "tcp") => "it applies to requests, but the protocol is tcp",
@@ -147,6 +150,7 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
     private IEnumerable<string> ProtocolsOf(Setting s) => entry switch
     {
         IngressGateway gateway => Listeners(gateway, s).Select(l => l.Protocol),
+        AttachedRoute route => ListenersOf(route).Select(listener => listener.IsHttp() ? "" : "tcp"),
         RateLimit or ServiceDefaults when entries.Find(IngressGateway.KindWord, entry.Name) is IngressGateway gateway =>
             gateway.Listeners.Select(l => l.Protocol),
         ServiceDefaults defaults when s.Within<UpstreamSettings>() is { } upstream =>
@@ -157,6 +161,13 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
         ],
         _ => [Declared(s.Within<LinkedService>()?.Name ?? entry.Name)],
     };
+
+    private IEnumerable<GatewayListener> ListenersOf(AttachedRoute route) =>
+        from attached in entries.OfKind(AttachedListeners.KindWord).Cast<AttachedListeners>()
+        where attached.Parent == route.Parent
+        from listener in attached.Listeners
+        where route.Listeners.Contains(listener.Name)
+        select listener;
 
     private string Declared(string service) => service is "" or [.., '*'] ? "" : entries.DeclaredProtocolOf(service) ?? "";
 

@@ -35,9 +35,8 @@ public static class ClusterMapping
         ManualAddresses = { cluster.ManualAddresses.Select(a => a.ToString()) },
         ManualPorts = { cluster.ManualPorts.Select(p => p.ToString()) },
         UnmeshedPods = cluster.UnmeshedPods is { } pods ? ToWire(pods) : null,
-        Outside = cluster.Outside is { } outside
-            ? new V1.OutsideRules { CaFile = outside.CaFile, CertFile = outside.CertFile, KeyFile = outside.KeyFile, Sni = outside.Sni, KeepHost = outside.KeepHost }
-            : null,
+        Outside = ToWire(cluster.Outside),
+        BackendTls = ToWire(cluster.BackendTls),
     };
 
     /// <summary>Returns an error, or null with <paramref name="cluster"/> set.</summary>
@@ -94,13 +93,36 @@ public static class ClusterMapping
             ManualAddresses = wire.ManualAddresses.Count == 0 ? [] : [.. wire.ManualAddresses.Select(a => IPAddress.TryParse(a, out var manual) ? manual : IPAddress.None)],
             ManualPorts = ports,
             UnmeshedPods = wire.UnmeshedPods is { } pods ? Read(fields, name, pods) : null,
-            Outside = wire.Outside is { } outside
-                ? new OutsideRules { CaFile = outside.CaFile, CertFile = outside.CertFile, KeyFile = outside.KeyFile, Sni = outside.Sni, KeepHost = outside.KeepHost }
-                : null,
+            Outside = Read(wire.Outside),
+            BackendTls = Read(wire.BackendTls),
         };
         cluster = fields.Good ? read : null;
         return fields.Error;
     }
+
+    private static V1.OutsideRules? ToWire(OutsideRules? rules) => rules is null ? null : new()
+    {
+        CaFile = rules.CaFile,
+        CertFile = rules.CertFile,
+        KeyFile = rules.KeyFile,
+        Sni = rules.Sni,
+        KeepHost = rules.KeepHost,
+        CaPem = rules.CaPem,
+        SystemRoots = rules.UsesSystemRoots,
+        SubjectAltNames = { rules.SubjectAltNames.Split(' ', StringSplitOptions.RemoveEmptyEntries) },
+    };
+
+    private static OutsideRules? Read(V1.OutsideRules? wire) => wire is null ? null : new()
+    {
+        CaFile = wire.CaFile,
+        CertFile = wire.CertFile,
+        KeyFile = wire.KeyFile,
+        Sni = wire.Sni,
+        KeepHost = wire.KeepHost,
+        CaPem = wire.CaPem,
+        UsesSystemRoots = wire.SystemRoots,
+        SubjectAltNames = string.Join(' ', wire.SubjectAltNames),
+    };
 
     private static V1.UnmeshedPods ToWire(UnmeshedPods pods) => new()
     {

@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Wire.V1;
 
@@ -10,13 +9,12 @@ public static class ExternalCheckMapping
     public static Intentions Guard(Intentions wire, IReadOnlyList<ExternalCheck> checks) =>
         checks.Count == 0 ? wire : new() { Checked = wire, Checks = { checks.Select(ToWire) } };
 
-    /// <summary>Drops the TCP ports, which cannot be checked.</summary>
     internal static Listener.Types.Gateway Guard(this Listener.Types.Gateway wire, IReadOnlyList<ExternalCheck> checks)
     {
         if (checks.Count > 0)
         {
             wire.Checks.AddRange(checks.Select(ToWire));
-            wire.CheckedIngress.AddRange(wire.Ingress.Where(p => p.Protocol != ProtocolMapping.ToWire(ServiceProtocol.Tcp)));
+            wire.CheckedIngress.AddRange(wire.Ingress);
             wire.Ingress.Clear();
             wire.Ingress.AddRange(wire.CheckedIngress.Select(p => new IngressPort { Port = p.Port, Protocol = p.Protocol, Tls = p.Tls }));
         }

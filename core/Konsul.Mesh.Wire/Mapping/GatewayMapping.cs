@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.V1;
@@ -13,14 +14,20 @@ public static class GatewayMapping
 
     private const int MaxHosts = 100_000;
 
-    public static Listener ToWire(Gateway gateway, string service) => new()
+    public static Listener ToWire(Gateway gateway, string service) => ToWire(gateway, service, ServedPorts(gateway));
+
+    private static ImmutableArray<IngressPort> ServedPorts(Gateway gateway) =>
+        gateway.Checks.Count == 0 ? gateway.Ingress : [.. gateway.Ingress.Select(EdgePorts.OnlyRequests).OfType<IngressPort>()];
+
+    private static Listener ToWire(Gateway gateway, string service, ImmutableArray<IngressPort> ports) => new()
     {
         Address = gateway.Address,
         Port = (uint)gateway.Port,
         Gateway = new Listener.Types.Gateway
         {
             Service = service,
-            Ingress = { gateway.Ingress.Select(ToWire) },
+            Ingress = { ports.Select(EdgePorts.ForOlderProxies).OfType<IngressPort>().Select(ToWire) },
+            EdgeIngress = { ports.Where(port => !ReferenceEquals(EdgePorts.ForOlderProxies(port), port)).Select(ToWire) },
             Names = { gateway.Names },
             Outside = { gateway.Outside },
             PassesOn = gateway.PassesOn,
@@ -34,8 +41,10 @@ public static class GatewayMapping
     internal static Gateway Read(ResourceFields fields, Listener wire, RequestNormalization? normalization)
     {
         var checks = ExternalCheckMapping.Unguard(wire.Gateway);
+        var replaced = wire.Gateway.EdgeIngress.Select(port => port.Port).ToHashSet();
+        var ports = wire.Gateway.Ingress.Where(port => !replaced.Contains(port.Port)).Concat(wire.Gateway.EdgeIngress).ToList();
         fields.Service("gateway.service", wire.Gateway.Service);
-        if (wire.Gateway.Ingress.Count > MaxPorts || wire.Gateway.Ingress.Sum(p => p.Hosts.Count + p.GuardedHosts.Count) > MaxHosts)
+        if (ports.Count > MaxPorts || ports.Sum(p => p.Hosts.Count + p.GuardedHosts.Count) > MaxHosts)
         {
             fields.Fail("gateway.ingress", $"has more than {MaxPorts} ports or {MaxHosts} hosts");
         }
@@ -44,7 +53,7 @@ public static class GatewayMapping
         {
             Address = fields.Text("address", wire.Address),
             Port = fields.Number("port", wire.Port, 0, 65535),
-            Ingress = [.. wire.Gateway.Ingress.Select(p => Read(fields, p))],
+            Ingress = [.. ports.Select(p => Read(fields, p))],
             Outside = [.. wire.Gateway.Outside.Select(c => fields.Text("gateway.outside", c))],
             PassesOn = wire.Gateway.PassesOn,
             Normalization = normalization,
@@ -68,11 +77,34 @@ public static class GatewayMapping
                 MinVersion = tls.TlsMinVersion,
                 MaxVersion = tls.TlsMaxVersion,
                 CipherSuites = { tls.CipherSuites },
+                ClientCaFile = tls.ClientCaFile,
+                AllowUnverifiedClients = tls.AllowUnverifiedClients,
             }
             : null,
         Hosts = { port.Hosts.Where(h => h.Permission is null).Select(ToWire) },
         GuardedHosts = { port.Hosts.Where(h => h.Permission is not null).Select(ToWire) },
-        Listeners = { port.Listeners.Select(l => new NamedListener { Name = l.Name, Hostname = l.Hostname, CertFiles = { l.CertFiles } }) },
+        Listeners = { port.Listeners.Select(ToWire) },
+    };
+
+    private static NamedListener ToWire(GatewayListener listener) => new()
+    {
+        Name = listener.Name,
+        Hostname = listener.Hostname,
+        CertFiles = { listener.CertFiles },
+        Protocol = listener.Protocol,
+        ClientCaFile = listener.ClientCaFile,
+        AllowUnverifiedClients = listener.AllowUnverifiedClients,
+    };
+
+    private static GatewayListener Read(NamedListener wire, int port) => new()
+    {
+        Name = wire.Name,
+        Port = port,
+        Hostname = wire.Hostname,
+        CertFiles = [.. wire.CertFiles],
+        Protocol = wire.Protocol,
+        ClientCaFile = wire.ClientCaFile,
+        AllowUnverifiedClients = wire.AllowUnverifiedClients,
     };
 
     private static V1.IngressHost ToWire(IngressHost host) => new()
@@ -84,6 +116,7 @@ public static class GatewayMapping
         RequestHeaders = RouteActionMapping.ToWire(host.RequestHeaders),
         ResponseHeaders = RouteActionMapping.ToWire(host.ResponseHeaders),
         Permission = host.Permission is { } permission ? PermissionMapping.ToWire(permission) : null,
+        Edge = EdgeMapping.ToWire(host.Edge),
     };
 
     private static IngressPort Read(ResourceFields fields, V1.IngressPort wire)
@@ -111,11 +144,7 @@ public static class GatewayMapping
             .. wire.Hosts.Concat(wire.GuardedHosts).Select(h => Read(fields, at, h)),
         ])
         {
-            Listeners = wire.Listeners.Count == 0 ? [] :
-            [
-                .. wire.Listeners.Select(l =>
-                    new GatewayListener { Name = l.Name, Port = (int)wire.Port, Hostname = l.Hostname, CertFiles = [.. l.CertFiles] }),
-            ],
+            Listeners = wire.Listeners.Count == 0 ? [] : [.. wire.Listeners.Select(listener => Read(listener, (int)wire.Port))],
         };
     }
 
@@ -133,6 +162,7 @@ public static class GatewayMapping
             RequestHeaders = RouteActionMapping.Read(fields, $"{at}: request_headers", wire.RequestHeaders),
             ResponseHeaders = RouteActionMapping.Read(fields, $"{at}: response_headers", wire.ResponseHeaders),
             Permission = wire.Permission is { } permission ? PermissionMapping.ToModel(permission) : null,
+            Edge = EdgeMapping.Read(fields, $"{at}: edge", wire.Edge),
         };
     }
 
@@ -151,6 +181,8 @@ public static class GatewayMapping
             TlsMinVersion = wire.MinVersion,
             TlsMaxVersion = wire.MaxVersion,
             CipherSuites = [.. wire.CipherSuites],
+            ClientCaFile = wire.ClientCaFile,
+            AllowUnverifiedClients = wire.AllowUnverifiedClients,
         };
     }
 }

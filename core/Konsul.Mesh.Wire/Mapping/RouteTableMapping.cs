@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Wire.V1;
+using RegexRewrite = Konsul.Mesh.Model.ConfigEntries.Parts.RegexRewrite;
 using RouteMirror = Konsul.Mesh.Model.Snapshots.RouteMirror;
 using RouteRule = Konsul.Mesh.Model.Snapshots.RouteRule;
 using RouteShare = Konsul.Mesh.Model.Snapshots.RouteShare;
@@ -17,9 +19,14 @@ public static class RouteTableMapping
     /// <summary>The chain compiler's bound for nested splitters.</summary>
     private const int MaxShares = 1000;
 
-    public static V1.RouteTable ToWire(RouteTable table) => new()
+    public static V1.RouteTable ToWire(RouteTable table) => ToWire(table, ToWire);
+
+    /// <summary>Without the stand-ins that older proxies get for some rules.</summary>
+    public static V1.RouteTable ForDisplay(RouteTable table) => ToWire(table, ToUnguardedWire);
+
+    private static V1.RouteTable ToWire(RouteTable table, Func<RouteRule, V1.RouteRule> mapRule) => new()
     {
-        Rules = { table.Rules.Select(ToWire) },
+        Rules = { table.Rules.Select(mapRule) },
         Attachment = table.Attachment is { } to
             ? new() { Listeners = { to.Listeners }, Hostnames = { to.Hostnames }, Order = to.Order }
             : null,
@@ -44,7 +51,7 @@ public static class RouteTableMapping
         var rules = ImmutableArray.CreateBuilder<RouteRule>(wire.Rules.Count);
         for (var i = 0; i < wire.Rules.Count && fields.Good; i++)
         {
-            rules.Add(Read(fields, $"rules[{i}]", wire.Rules[i]));
+            rules.Add(Read(fields, $"rules[{i}]", wire.Rules[i].Guarded ?? wire.Rules[i]));
         }
 
         var attachment = wire.Attachment is { } to ? new RouteAttachment([.. to.Listeners], [.. to.Hostnames], to.Order) : null;
@@ -52,10 +59,25 @@ public static class RouteTableMapping
         return fields.Error;
     }
 
+    /// <summary>An older proxy must not forward what it cannot restrict, rewrite or encrypt. Its rule responds with 503.</summary>
     private static V1.RouteRule ToWire(RouteRule rule)
+    {
+        var wire = ToUnguardedWire(rule);
+        return !rule.RequiresEdge() ? wire : new V1.RouteRule
+        {
+            Match = wire.Match,
+            Precedence = wire.Precedence,
+            Response = new RouteResponse { Status = 503, Body = "the proxy must be upgraded to serve this route\n" },
+            Guarded = wire,
+        };
+    }
+
+    private static V1.RouteRule ToUnguardedWire(RouteRule rule)
     {
         var wire = new V1.RouteRule { Match = RouteMatchMapping.ToWire(rule.Match), Fault = RouteActionMapping.ToWire(rule.Fault) };
         (wire.Cors, wire.Precedence) = (RouteActionMapping.ToWire(rule.Cors), rule.Precedence);
+        wire.Edge = EdgeMapping.ToWire(rule.Edge);
+        wire.OriginatesTls = rule.OriginatesTls;
         if (rule.Redirect is { } redirect)
         {
             wire.Redirect = RouteActionMapping.ToWire(redirect);
@@ -73,7 +95,9 @@ public static class RouteTableMapping
                 PathRewrite = rule.PathRewrite,
                 IdleTimeoutMs = Milliseconds(rule.IdleTimeout),
                 Retry = ToWire(rule.Retry),
-                Mirror = ToWire(rule.Mirror),
+                Mirror = rule.Mirrors.Select(ToWire).FirstOrDefault(),
+                FurtherMirrors = { rule.Mirrors.Skip(1).Select(ToWire) },
+                RegexRewrite = rule.RegexRewrite is { } regex ? new() { Pattern = regex.Pattern, Substitution = regex.Substitution } : null,
             };
         }
 
@@ -90,7 +114,7 @@ public static class RouteTableMapping
     };
 
     /// <summary>Defaults are left out, so that a proxy of another version uses its own.</summary>
-    private static V1.RouteMirror? ToWire(RouteMirror? mirror) => mirror is null ? null : new V1.RouteMirror
+    private static V1.RouteMirror ToWire(RouteMirror mirror) => new()
     {
         Cluster = mirror.Cluster,
         Percent = mirror.Percent,
@@ -99,8 +123,8 @@ public static class RouteTableMapping
         TimeoutMs = mirror.Timeout == RouteMirror.DefaultTimeout ? 0 : Milliseconds(mirror.Timeout),
     };
 
-    private static RouteMirror? Read(ResourceFields fields, string at, V1.RouteMirror? wire) => wire is null ? null
-        : new RouteMirror(fields.Text($"{at}.mirror.cluster", wire.Cluster), fields.Percent($"{at}.mirror.percent", wire.Percent))
+    private static RouteMirror Read(ResourceFields fields, string at, V1.RouteMirror wire) =>
+        new(fields.Text($"{at}.mirror.cluster", wire.Cluster), fields.Percent($"{at}.mirror.percent", wire.Percent))
         {
             MaxRequests = wire.MaxRequests == 0 ? RouteMirror.DefaultMaxRequests : fields.Number($"{at}.mirror.max_requests", wire.MaxRequests, 1, 10_000),
             MaxBodyBytes = wire.MaxBodyBytes == 0 ? RouteMirror.DefaultMaxBodyBytes : fields.Number($"{at}.mirror.max_body_bytes", wire.MaxBodyBytes, 1, 16 * 1024 * 1024),
@@ -125,6 +149,8 @@ public static class RouteTableMapping
             Fault = RouteActionMapping.Read(fields, $"{at}.fault", wire.Fault),
             Cors = RouteActionMapping.Read(fields, $"{at}.cors", wire.Cors),
             Precedence = wire.Precedence,
+            Edge = EdgeMapping.Read(fields, $"{at}.edge", wire.Edge),
+            OriginatesTls = wire.OriginatesTls,
         };
         switch (wire.ActionCase)
         {
@@ -140,12 +166,35 @@ public static class RouteTableMapping
                     PathRewrite = fields.Path($"{at}.path_rewrite", wire.Forward.PathRewrite),
                     IdleTimeout = fields.Milliseconds($"{at}.idle_timeout_ms", wire.Forward.IdleTimeoutMs, least: 0),
                     Retry = Read(fields, at, wire.Forward.Retry),
-                    Mirror = Read(fields, at, wire.Forward.Mirror),
+                    Mirrors = wire.Forward.Mirror is { } first
+                        ? [.. wire.Forward.FurtherMirrors.Prepend(first).Select(mirror => Read(fields, at, mirror))]
+                        : [],
+                    RegexRewrite = Read(fields, $"{at}.regex_rewrite", wire.Forward.RegexRewrite),
                 };
             default:
                 fields.Fail(at, "has no action");
                 return rule;
         }
+    }
+
+    private static RegexRewrite? Read(ResourceFields fields, string at, V1.RegexRewrite? wire)
+    {
+        if (wire is null)
+        {
+            return null;
+        }
+
+        if ((SafeRegex.Check(wire.Pattern) ?? SafeRegex.WhyNotRe2(wire.Pattern)) is { } invalid)
+        {
+            fields.Fail($"{at}.pattern", invalid);
+        }
+
+        if (wire.Substitution.AsSpan().ContainsAnyExceptInRange('!', '~'))
+        {
+            fields.Fail($"{at}.substitution", "must be visible ASCII");
+        }
+
+        return new RegexRewrite { Pattern = wire.Pattern, Substitution = wire.Substitution };
     }
 
     private static ImmutableArray<RouteShare> ReadShares(ResourceFields fields, string at, IReadOnlyCollection<V1.RouteShare> wire)

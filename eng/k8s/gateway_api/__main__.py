@@ -7,7 +7,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from fnmatch import fnmatchcase
 
-from . import backends, filters, gateways, installation, matching, mesh, operations, references
+from . import backends, edge, filters, gateways, installation, matching, mesh, operations, references
 from .case import Case
 from .kube import Failure
 
@@ -15,7 +15,7 @@ Step = Case | Callable[[], None]
 # Lanes run side by side, so they share no Gateway's routes and no resource names.
 LANES: list[list[Step]] = [
     [*matching.CASES, *filters.CASES, *references.CASES, *gateways.CASES],
-    [mesh.basic, *mesh.CASES, backends.gains_sidecar_under_load, backends.real_grpc, backends.websocket],
+    [mesh.basic, *mesh.CASES, backends.gains_sidecar_under_load, backends.real_grpc, backends.websocket, edge.route_filters],
     [operations.certificates, operations.parameters, operations.large_configuration, operations.deletion],
 ]
 results: list[bool] = []

@@ -104,8 +104,7 @@ CASES = [
     Case("httproute-request-mirror", [edited("/mirror-and-modify-headers", V1, {})], then=lambda _: mirrored({"/mirror": 100})),
     Case("httproute-request-percentage-mirror", [edited("/percent-mirror-and-modify-headers", V1, {})],
          then=lambda _: mirrored({"/percent-mirror": 20, "/percent-mirror-fraction": 50})),
-    Case("httproute-request-multiple-mirrors", [Call("/multi-mirror", 404)],
-         {"*": {"Accepted": "IncompatibleFilters", "Accepted.message": "*spec.rules?0?.filters*", "ResolvedRefs": "*"}}),
+    Case("httproute-request-multiple-mirrors", [Call("/multi-mirror", V1)], then=lambda _: mirrored({"/multi-mirror": 100})),
     Case("httproute-timeout-request", [
         Call("/request-timeout", V1), Call("/request-timeout/slow", 504), Call("/disable-request-timeout/slow", V1)]),
     Case("httproute-timeout-backend-request", [

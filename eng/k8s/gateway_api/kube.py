@@ -18,6 +18,7 @@ VERSIONS = {
     "Deployment": "apps/v1",
     "EndpointSlice": "discovery.k8s.io/v1",
     "PodDisruptionBudget": "policy/v1",
+    "RouteFilter": "konsul.io/v1alpha1",
     "ServiceIntentions": "konsul.io/v1alpha1",
 }
 PLURALS = {"GatewayClass": "gatewayclasses", "ServiceIntentions": "serviceintentions", "StorageClass": "storageclasses"}

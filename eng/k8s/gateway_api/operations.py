@@ -54,6 +54,7 @@ def certificates() -> None:
                 settles(edge)
             snapshot_lacks(second[1])
         expect(containers("acme") == before, "a certificate restarted the gateway")
+        eventually(lambda: expect(b"Listener https is closed" in server_api("mesh/check?ns=*"), "check misses the closed listener"))
 
 
 def snapshot_lacks(key: str) -> None:
@@ -70,6 +71,7 @@ def parameters() -> None:
 
     edge = gateway("tuned", infrastructure={"parametersRef": {"group": "", "kind": "ConfigMap", "name": "tuned"}})
     service, label = resource("Service", INFRA, "tuned-konsul"), f"{kube.GROUP}/gateway-name=tuned"
+    deployment = resource("Deployment", INFRA, "tuned-konsul")
     with applied(settings(service="{type: LoadBalancer}"), edge, route("tuned", rule(V2), parent="tuned")):
         settles(edge, {"Programmed": "AddressNotAssigned"})
         kube.patch(service, status={"loadBalancer": {"ingress": [{"hostname": "balancer.test"}]}})
@@ -90,6 +92,9 @@ def parameters() -> None:
         settles(edge)
         expect(kube.get(service)["spec"]["ports"][0]["nodePort"] == 30080, "the node port is not set")
         hold("tuned", Call("/", V2, {"X-Forwarded-Proto": "https"}, sent={"x-forwarded-proto": "https"}))
+        kube.apply(settings(replicas="auto"))
+        eventually(lambda: expect("--trusted-hops" not in str(kube.get(deployment)["spec"]), "the parameters have not been applied"))
+        expect(kube.get(deployment)["spec"]["replicas"] == 2, "auto has changed the number of pods")
 
 
 def large_configuration() -> None:

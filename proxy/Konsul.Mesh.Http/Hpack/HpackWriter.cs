@@ -45,8 +45,8 @@ public sealed class HpackWriter
         WriteText(value);
     }
 
-    /// <summary>Encodes a request head in text form, with the scheme http and Host as the authority.</summary>
-    internal void WriteRequest(ReadOnlySpan<byte> head)
+    /// <summary>Encodes a request head in text form, with Host as the authority.</summary>
+    internal void WriteRequest(ReadOnlySpan<byte> head, bool isHttps = false)
     {
         var line = ReadLine(ref head);
         var method = line[..line.IndexOf((byte)' ')];
@@ -59,7 +59,7 @@ public sealed class HpackWriter
             WriteLiteral(HpackStaticTable.Get, method);
         }
 
-        WriteKnown(HpackStaticTable.Http);
+        WriteKnown(isHttps ? HpackStaticTable.Https : HpackStaticTable.Http);
         WriteLiteral(HpackStaticTable.Path, line[(method.Length + 1)..^" HTTP/1.1".Length]);
         for (var rest = head; !(line = ReadLine(ref rest)).IsEmpty;)
         {

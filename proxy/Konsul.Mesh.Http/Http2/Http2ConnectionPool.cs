@@ -36,7 +36,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
     /// <summary>How long a connection takes new requests; infinite by default.</summary>
     public TimeSpan Lifetime { get; init; } = Timeout.InfiniteTimeSpan;
 
-    /// <summary>Sends request messages with the scheme https whatever their URI. Kestrel, for one, requires that over TLS.</summary>
+    /// <summary>Sends all requests with the scheme https. Kestrel, for one, requires that over TLS.</summary>
     public bool IsHttps { get; init; }
 
     /// <summary>The connections of the current event loop, or of the current core outside of a loop.</summary>
@@ -66,7 +66,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         }
 
         var block = HpackWriter.Begin();
-        block.WriteRequest(headText);
+        block.WriteRequest(headText, IsHttps);
         var stream = new Http2ClientStream(MethodOf(headText), hasRequestBody: !endStream)
         {
             Interim = keepsInterim ? [] : null,

@@ -41,6 +41,9 @@ internal sealed class TcpSession
     /// <summary>Names one host of a Destination to the endpoints of <see cref="Cluster"/>.</summary>
     public string? UpstreamSni { get; init; }
 
+    /// <summary>Whether the client's own TLS passes through.</summary>
+    public bool IsEncrypted { get; init; }
+
     public EndpointState? Endpoint { get; set; }
 
     /// <summary>Set when the upstream peer did not confirm the connection, so that a reset may be an intention's denial.</summary>

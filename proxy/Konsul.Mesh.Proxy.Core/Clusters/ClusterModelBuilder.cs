@@ -136,7 +136,7 @@ internal sealed class ClusterModelBuilder(Place own, ulong proxy, RoundRobinCoun
     private static (int Head, int Tail) SameEnds(ClusterModel old, Cluster config, ImmutableArray<Endpoint> chosen)
     {
         if (old.Config.Sni != config.Sni || old.Config.Identity != config.Identity || old.Config.ConnectTimeout != config.ConnectTimeout
-            || old.Config.Outside != config.Outside)
+            || old.Config.Outside != config.Outside || old.Config.BackendTls != config.BackendTls)
         {
             return (0, 0);
         }

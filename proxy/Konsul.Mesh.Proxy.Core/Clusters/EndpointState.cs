@@ -158,7 +158,7 @@ internal sealed class EndpointState(
     public async Task<Stream> DialAsync(
         PeerCredentials credentials, SslApplicationProtocol protocol, CancellationToken cancellation, SslApplicationProtocol? preferred =
         null,
-        bool sendsFirst = false, string? sni = null)
+        bool sendsFirst = false, string? sni = null, bool isEncrypted = false)
     {
         var start = time.GetTimestamp();
         if (Reachability.IsAbandoned)
@@ -171,6 +171,7 @@ internal sealed class EndpointState(
         try
         {
             var named = sni is null ? target : target with { Sni = sni };
+            named = isEncrypted ? named.WithoutOrigination() : named;
             var stream = await dialer.DialAsync(named, credentials, protocol, preferred, cancellation, sendsFirst);
             if (protocol == SslApplicationProtocol.Http2 && stream is PeerStream relay && relay.Protocol == TlsRules.KonsulTcp)
             {

@@ -52,7 +52,9 @@ internal static class HealthProbe
 
     /// <summary>A peer without the health check protocol is tested by a handshake for this one.</summary>
     public static SslApplicationProtocol FallbackOf(Cluster cluster) =>
-        cluster.Protocol == ServiceProtocol.Tcp || cluster.Outside is not null ? TlsRules.KonsulTcp : SslApplicationProtocol.Http2;
+        cluster is { Protocol: not ServiceProtocol.Tcp, Outside: null, BackendTls: null }
+            ? SslApplicationProtocol.Http2
+            : TlsRules.KonsulTcp;
 
     /// <summary>A HealthCheckRequest: field 1 is the service.</summary>
     private static HttpRequestMessage Grpc(string service)

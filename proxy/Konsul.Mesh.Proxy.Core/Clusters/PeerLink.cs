@@ -64,7 +64,7 @@ internal sealed class PeerLink
             {
                 IdleTimeout = options.PeerIdleTimeout,
                 Lifetime = lifetime,
-                IsHttps = endpoint.Target.Outside is { CaFile.Length: > 0 },
+                IsHttps = endpoint.Target.Outside?.UsesTls() == true,
             };
             return (handler, _links is null ? Counted(handler) : new HttpMessageInvoker(handler));
         });
@@ -129,6 +129,9 @@ internal sealed class PeerLink
 
     /// <summary>Whether a request that goes straight to an app, and not to its sidecar, must be HTTP/2.</summary>
     public bool AppNeedsHttp2(bool isGrpc) => NeedsHttp2(isGrpc, isFromHttp2: false);
+
+    /// <summary>For a request that the proxy makes itself, whether the endpoint is a sidecar or an app.</summary>
+    public HttpMessageInvoker InvokerFor(bool isGrpc) => _links is null && !AppNeedsHttp2(isGrpc) ? Http1 : Streams;
 
     /// <summary>Counts a request as pending if the endpoint has no open connection.</summary>
     /// <returns>The circuit breaker on which to end the wait; null if the request is not counted.</returns>

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Net;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
@@ -179,6 +181,18 @@ public sealed record ProxyEngineOptions
 
     /// <summary>The number of proxies in front whose X-Forwarded-Client-Cert elements are kept. Default 0.</summary>
     public int CertificateHops { get; init; }
+
+    /// <summary>The load balancers whose connections to an ingress gateway start with the PROXY protocol. Default none.</summary>
+    public ImmutableArray<IPNetwork> ProxyProtocolFrom { get; init; } = [];
+
+    /// <summary>Whether an ingress gateway sends X-Forwarded-Host and X-Forwarded-Port. Default false.</summary>
+    public bool ForwardsHost { get; init; }
+
+    /// <summary>An ingress gateway's limit on request bodies, where a route sets none. Zero for no limit, the default.</summary>
+    public long MaxRequestBytes { get; init; }
+
+    /// <summary>Whether an ingress gateway compresses responses, where a route does not say. Default false.</summary>
+    public bool CompressesResponses { get; init; }
 
     /// <summary>The store for shared rate limits and sessions. Null for none, the default.</summary>
     public RedisOptions? Redis { get; init; }

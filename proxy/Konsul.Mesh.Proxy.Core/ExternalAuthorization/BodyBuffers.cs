@@ -44,6 +44,10 @@ internal sealed class BodyBuffers(BufferBudget budget, TimeProvider time)
             reserved = 0;
             return (buffer.AsMemory(0, length), null);
         }
+        catch (BadHttpRequestException e) when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
+        {
+            return (default, LocalReply.BodyTooLarge);
+        }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             var status = timeout.IsCancellationRequested ? StatusCodes.Status408RequestTimeout : StatusCodes.Status400BadRequest;

@@ -71,8 +71,9 @@ internal sealed class CheckCall(ProxyRequest original, CheckMessage message, boo
         try
         {
             using var response = await (app is null && Attempts.Hedge is { } hedge
-                ? hedge.SendAsync((link, token) => link.Streams.SendAsync(Create(), token), static r => (int)r.StatusCode, limit.Token)
-                : (app ?? Attempts.Link.Streams).SendAsync(Create(), limit.Token));
+                ? hedge.SendAsync(
+                    (link, token) => link.InvokerFor(isGrpc).SendAsync(Create(), token), static r => (int)r.StatusCode, limit.Token)
+                : (app ?? Attempts.Link.InvokerFor(isGrpc)).SendAsync(Create(), limit.Token));
             var (status, fields) = ((int)response.StatusCode, ParsedResponse.FieldsOf(response));
             var grpcStatus = RetryRules.GrpcStatusOf(fields);
             hasResponse = true;

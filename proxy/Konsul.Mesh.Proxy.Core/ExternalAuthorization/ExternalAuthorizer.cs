@@ -18,13 +18,10 @@ namespace Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 internal sealed class ExternalAuthorizer(
     CheckSender sender, BodyBuffers bodies, IdentityState identity, AuthorizationMetrics metrics, TimeProvider time, ILogger log)
 {
-    /// <summary>Envoy's default for a cluster's max_requests.</summary>
-    private const int MaxConcurrentChecks = 1024;
-
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
 
+    private readonly CheckSlots _slots = new();
     private volatile IReadOnlyList<ExternalCheck>? _ingressChecks;
-    private int _running;
     private long _loggedAt;
 
     /// <summary>Null for none.</summary>
@@ -111,10 +108,11 @@ internal sealed class ExternalAuthorizer(
         var isPartial = check.MaxRequestBytes == 0 || body.IsEmpty ? null : body.Length > check.MaxRequestBytes ? "true" : "false";
         HeaderRules.Set(new FieldListEditor(headers.Fields), CheckedHeaders.PartialBody, isPartial);
         body = body[..Math.Min(body.Length, check.MaxRequestBytes)];
+        if (!_slots.TryEnter(check.Target))
+            return CheckResult.Unavailable($"more than {CheckSlots.PerAuthorizer} checks are in progress");
+
         try
         {
-            if (Interlocked.Increment(ref _running) > MaxConcurrentChecks)
-                return CheckResult.Unavailable($"more than {MaxConcurrentChecks} checks are in progress");
             var message = check.IsGrpc
                 ? GrpcCheck.Encode(check, request, headers.Fields, body, external?.Model.Config.Identity ?? identity.Current?.Identity.Id)
                 : HttpCheck.Encode(check, request, headers.Fields, body);
@@ -131,7 +129,7 @@ internal sealed class ExternalAuthorizer(
         }
         finally
         {
-            Interlocked.Decrement(ref _running);
+            _slots.Leave(check.Target);
         }
     }
 

@@ -45,6 +45,7 @@ internal sealed class GatewayModule : IDisposable
         var ofPorts = ports.SelectMany(port => port.Ingress?.Secrets ?? []).ToList();
         var ofServices = (snapshot.Gateway?.Outside ?? [])
             .Select(name => snapshot.Clusters.GetValueOrDefault(name)?.Outside)
+            .Concat(BackendsWithClientCertificate(snapshot).Select(cluster => cluster.BackendTls))
             .OfType<OutsideRules>()
             .SelectMany(tls => new[] { (tls.CertFile, tls.KeyFile), (tls.CaFile, "") });
         Files.Keep(ofPorts, ofServices);
@@ -70,6 +71,9 @@ internal sealed class GatewayModule : IDisposable
         Cache?.Dispose();
     }
 
+    private static IEnumerable<Cluster> BackendsWithClientCertificate(ProxySnapshot snapshot) =>
+        snapshot.Gateway is null ? [] : snapshot.Clusters.Values.Where(cluster => cluster.BackendTls is { CertFile: not "" });
+
     private static SettingError? FileError(string service, string setting, Func<IFileSecret> load)
     {
         try
@@ -84,6 +88,12 @@ internal sealed class GatewayModule : IDisposable
 
     private IEnumerable<SettingError?> FindServiceFileErrors(ProxySnapshot snapshot)
     {
+        foreach (var backend in BackendsWithClientCertificate(snapshot))
+        {
+            var file = backend.BackendTls!.CertFile;
+            yield return FileError(backend.Service, $"the BackendCertFile {file}", () => Files.Certificate(file, file));
+        }
+
         foreach (var name in snapshot.Gateway?.Outside ?? [])
         {
             var cluster = snapshot.Clusters[name];

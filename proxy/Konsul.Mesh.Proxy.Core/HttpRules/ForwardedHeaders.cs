@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Konsul.Mesh.Model.Chains;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
@@ -16,7 +17,12 @@ internal static class ForwardedHeaders
     public const string Host = "X-Forwarded-Host";
     public const string Port = "X-Forwarded-Port";
 
-    private static readonly string[] Others = ["Forwarded", "X-Real-IP", Host, Port];
+    /// <summary>RFC 9440.</summary>
+    public const string ClientCert = "Client-Cert";
+
+    public const string ClientCertChain = "Client-Cert-Chain";
+
+    private static readonly string[] Others = ["Forwarded", "X-Real-IP", Host, Port, ClientCert, ClientCertChain];
 
     /// <summary>Takes the remote address from X-Forwarded-For, if the request passed through all trusted proxies.</summary>
     public static void UseTrustedAddress(HttpContext http, int trustedHops) =>
@@ -69,6 +75,26 @@ internal static class ForwardedHeaders
         else
         {
             headers.RemoveLookalikes(Proto);
+        }
+    }
+
+    /// <summary>Adds the host and port that the client asked for, unless a trusted proxy has. Call it after <see cref="Apply"/>.</summary>
+    public static void AddHost(IHeaderEditor headers)
+    {
+        if (headers.Header("Host") is not [{ Length: > 0 } host])
+        {
+            return;
+        }
+
+        if (headers.Header(Host).Count == 0)
+        {
+            headers.Append(Host, host);
+        }
+
+        if (headers.Header(Port).Count == 0)
+        {
+            var port = HostName.PortOf(headers.Header(Host), isTls: SchemeOf(headers.Header(Proto)) == "https");
+            headers.Append(Port, port.ToString(CultureInfo.InvariantCulture));
         }
     }
 

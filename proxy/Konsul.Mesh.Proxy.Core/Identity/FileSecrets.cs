@@ -27,12 +27,14 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
 
     /// <summary>Trusted CA certificates.</summary>
     /// <exception cref="Exception">See <see cref="IsUnusable"/>.</exception>
-    public FileSecret<X509Certificate2Collection> Roots(string path) => Get<X509Certificate2Collection>((path, ""), () => new([path], texts =>
-    {
-        X509Certificate2Collection all = [];
-        all.ImportFromPem(texts[0]);
-        return all.Count > 0 ? all : throw new CryptographicException($"{path} contains no certificate.");
-    }));
+    /// <param name="mayWait">Unusable files are no error, and are loaded once they are valid.</param>
+    public FileSecret<X509Certificate2Collection> Roots(string path, bool mayWait = false) =>
+        Get<X509Certificate2Collection>((path, ""), () => new([path], texts =>
+        {
+            X509Certificate2Collection all = [];
+            all.ImportFromPem(texts[0]);
+            return all.Count > 0 ? all : throw new CryptographicException($"{path} contains no certificate.");
+        }), mayWait);
 
     public IReadOnlyList<string> Errors()
     {

@@ -10,6 +10,7 @@ using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Routing;
+using GatewayTls = Konsul.Mesh.Model.ConfigEntries.Parts.GatewayTls;
 
 namespace Konsul.Mesh.Proxy.Core.Management;
 
@@ -41,6 +42,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
         }
 
         _virtualHosts.Use(snapshot, clusters);
+        var verifiesClients = snapshot.Gateway?.Ingress.Any(VerifiesClients) == true;
         foreach (var port in snapshot.Gateway?.Ingress ?? [])
         {
             if (port.Hosts.FirstOrDefault(h => !clusters.ContainsKey(h.Cluster)) is { } lost)
@@ -51,10 +53,11 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
             try
             {
                 var isTcp = port.Protocol == ServiceProtocol.Tcp;
+                var ingress = port.Listeners.IsEmpty ? Compile(port, clusters) : _virtualHosts.Compile(port);
                 models.Add((port.Port, new ListenerModel(NameOf(port), snapshot.Service, port.Protocol, null, isTcp ? clusters[port.Hosts[0].Cluster] : null)
                 {
                     Normalizer = PathNormalizer.Of(snapshot.Gateway!.Normalization),
-                    Ingress = port.Listeners.IsEmpty ? Compile(port, clusters) : _virtualHosts.Compile(port),
+                    Ingress = verifiesClients ? ingress with { GatewayVerifiesClients = true } : ingress,
                 }));
             }
             catch (NotSupportedException e)
@@ -65,6 +68,9 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
 
         return (models, null);
     }
+
+    private static bool VerifiesClients(IngressPort port) =>
+        port.Tls is { ClientCaFile: not "" } || port.Listeners.Any(listener => listener.ClientCaFile.Length > 0);
 
     /// <exception cref="NotSupportedException">The port's TLS settings are unsupported or cannot be loaded.</exception>
     private IngressModel Compile(IngressPort port, ImmutableDictionary<string, RoutedCluster> clusters)
@@ -80,6 +86,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
                     port.Tls is null ? null : Certificate(host.CertFile, host.KeyFile))
                 {
                     Permissions = host.Permission is { } permission ? RequestPermissions.Of(permission) : null,
+                    Edge = EdgeModel.Of(host.Edge),
                 };
                 byCluster.Add(host.Cluster, service);
             }
@@ -88,11 +95,17 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
         }
 
         var (path, key) = port.Tls is { CertFile.Length: > 0 } own ? (own.CertFile, own.KeyFile) : (options.CertificateFile, options.KeyFile);
-        return new IngressModel(new HostTable<IngressService>(byHost), port.Tls is null ? null : IngressTls.Of(port.Tls, Certificate(path, key)))
+        var tls = port.Tls is null ? null : IngressTls.Of(port.Tls, Certificate(path, key)) with { Clients = Clients(port.Tls) };
+        return new IngressModel(new HostTable<IngressService>(byHost), tls)
         {
             Certificates = [.. byHost.Where(h => h.Value.Certificate is not null).Select(h => (h.Key, h.Value.Certificate!))],
         };
     }
+
+    /// <summary>A file that cannot be loaded closes the port. Rejecting the snapshot would leave it open to every client.</summary>
+    private ClientValidation? Clients(GatewayTls tls) => tls.ClientCaFile.Length == 0
+        ? null
+        : new(tls.ClientCaFile, files.Roots(tls.ClientCaFile, mayWait: true), tls.AllowUnverifiedClients);
 
     private FileSecret<SslStreamCertificateContext>? Certificate(string path, string key)
     {

@@ -61,7 +61,7 @@ internal static class RouteTableCompiler
     /// <param name="own">Direct responses are reported under this cluster.</param>
     public static RuleModel[] Compile(RouteTable table, RoutedCluster own, ImmutableDictionary<string, RoutedCluster> clusters) =>
     [
-        .. table.Rules.Select(rule => new RuleModel(new RouteMatcher(rule.Match), Shares(own, rule, clusters))
+        .. table.Rules.Select(rule => new RuleModel(new RouteMatcher(rule.Match), Shares(own, rule, clusters), EdgeModel.Of(rule.Edge))
         {
             Cors = rule.Cors is { } cors ? new CorsStep(cors) : null,
         }),
@@ -77,7 +77,8 @@ internal static class RouteTableCompiler
         }
 
         var shares = new (int, RequestPlan)[rule.Shares.Length];
-        MirrorStep[]? mirrors = rule.Mirror is { } copy ? [new MirrorStep(clusters[copy.Cluster], copy)] : null;
+        var mirrors = rule.Mirrors.IsEmpty ? null : rule.Mirrors.Select(copy => new MirrorStep(clusters[copy.Cluster], copy)).ToArray();
+        var rewrite = RewriteStep.Of(rule);
         var upTo = 0;
         for (var i = 0; i < shares.Length; i++)
         {
@@ -86,8 +87,7 @@ internal static class RouteTableCompiler
             var steps = new RouteSteps
             {
                 Fault = fault,
-                Rewrite = rule.PathRewrite.Length > 0 ? new RewriteStep(rule.Match, rule.PathRewrite) { IsWhole = true }
-                    : rule.PrefixRewrite.Length > 0 ? new RewriteStep(rule.Match, rule.PrefixRewrite) : null,
+                Rewrite = rewrite,
                 RequestHeaders = HeaderStep.Of(share.RequestHeaders),
                 ResponseHeaders = HeaderStep.Of(share.ResponseHeaders),
                 Mirrors = mirrors,

@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Routing;
+using GatewayListener = Konsul.Mesh.Model.ConfigEntries.Parts.GatewayListener;
 
 namespace Konsul.Mesh.Proxy.Core.Management;
 
@@ -46,8 +47,7 @@ internal sealed class VirtualHostCompiler(FileSecrets files)
         var (any, own) = (port.Hosts[0], _clusters[port.Hosts[0].Cluster]);
         _unmatched = _snapshot.RouteTables.GetValueOrDefault(any.Cluster) ?? _unmatched ?? throw Missing($"route table {any.Cluster}");
         var unmatched = new RouteTableModel(RulesOf(_unmatched, own));
-        var listeners = port.Listeners.DistinctBy(l => l.Hostname).ToDictionary(l => l.Hostname, l => new GatewayListenerModel(
-            l.Name, port.Port, l.Hostname, [.. l.CertFiles.Select(path => files.Certificate(path, path, mayWait: true))]));
+        var listeners = port.Listeners.DistinctBy(l => l.Hostname).ToDictionary(l => l.Hostname, Compile);
         var services = new Dictionary<string, IngressService>(StringComparer.Ordinal);
         foreach (var host in VirtualHost.Of(port, _snapshot.RouteTables.Values))
             ServiceOf(host);
@@ -66,6 +66,16 @@ internal sealed class VirtualHostCompiler(FileSecrets files)
                     host.Fallback is { } wider ? ServiceOf(wider).Routes : unmatched),
             };
     }
+
+    private GatewayListenerModel Compile(GatewayListener listener) =>
+        new(listener.Name, listener.Port, listener.Hostname, [.. listener.CertFiles.Select(p => files.Certificate(p, p, mayWait: true))])
+        {
+            IsHttp = listener.IsHttp(),
+            RoutesByServerName = listener.Protocol == "tls",
+            Clients = listener.ClientCaFile is { Length: > 0 } roots
+                ? new(roots, files.Roots(roots, mayWait: true), listener.AllowUnverifiedClients)
+                : null,
+        };
 
     private RuleModel[] RulesOf(RouteTable table, RoutedCluster own)
     {

@@ -12,6 +12,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -174,7 +175,7 @@ internal sealed class OutboundHandler(
         using var entry = listener.Model.Ingress is null ? relays.Enter(client) : relays.EnterUnchecked(client);
 
         // Rate limits apply to ingress clients, but not to the local app.
-        var from = client.RemoteEndPoint;
+        var from = client.ClientEndPoint;
         var caller = listener.Model.Ingress is null ? null
             : new ConnectionState(listener, from, isHttp: false, () => OpenTcpConnections.Abort(client)) { Pending = pending };
         var routed = cluster.Routes?.Connection() ?? cluster;
@@ -250,7 +251,7 @@ internal sealed class OutboundHandler(
         var state = CreateState(connection.Abort);
         return Clients.TrackAsync(state, http.ServeAsync(connection, state, isHttp2, listener.Model.Exposed.IsEmpty ? pipeline : null));
 
-        ConnectionState CreateState(Action abort) => new(listener, client.RemoteEndPoint, isHttp: true, abort)
+        ConnectionState CreateState(Action abort) => new(listener, client.ClientEndPoint, isHttp: true, abort)
         {
             Pending = pending,
             Destination = destination,
@@ -258,6 +259,7 @@ internal sealed class OutboundHandler(
             InProcess = InProcessTarget.Of(client),
             IsEgress = isEgress,
             ServerName = stream is SslStream tls ? HostSpelling.ToAscii(tls.TargetHostName) : null,
+            VerifiedClient = (stream as IngressTlsStream)?.Client,
         };
     }
 

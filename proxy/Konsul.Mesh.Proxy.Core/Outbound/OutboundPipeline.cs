@@ -54,7 +54,8 @@ internal sealed class OutboundPipeline(
     public override PooledTask<LocalReply?> RunAsync(ProxyRequest request) => RunAsync(request, filter: null);
 
     /// <param name="filter">Null sends the request as it is.</param>
-    public PooledTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter)
+    /// <param name="matched">The rule whose policy has admitted the request; null to match one now.</param>
+    public PooledTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter, RuleModel? matched = null)
     {
         if (request.Connection.InProcess is not null && request.Header(InProcessDialer.RepeatHeader).Count > 0)
         {
@@ -74,7 +75,7 @@ internal sealed class OutboundPipeline(
             return request.Cluster is null ? new(EgressRequests.Misdirected) : sender.SendAsync(request, _defaultPolicy);
         }
 
-        var rule = request.Destination.Routes?.Match(request);
+        var rule = matched ?? request.Destination.Routes?.Match(request);
         if (ApplyCors(request, rule) is { } preflight)
         {
             return new(preflight);
@@ -140,7 +141,12 @@ internal sealed class OutboundPipeline(
 
         if (steps.Rewrite is { } rewrite)
         {
-            request.RewriteTarget(rewrite.Apply(request.Target.Text));
+            if (rewrite.Apply(request.Target.Text) is not { } target)
+            {
+                return new LocalReply(StatusCodes.Status400BadRequest, ResponseFlag.DPE, "the path cannot be rewritten safely");
+            }
+
+            request.RewriteTarget(target);
         }
 
         steps.RequestHeaders?.Apply(request.EditHeaders(), request);

@@ -77,7 +77,6 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
     {
         var copy = new HttpRequestMessage(HttpMethod.Parse(context.Method), RequestTarget.OriginOf(PeerLink.PeerPrefix))
         {
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Content = body is null ? null : new ReadOnlyMemoryContent(body.Kept),
         };
         var fields = HeaderCopier.CopyRequest(context.RequestHeaders, copy);
@@ -141,9 +140,7 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         try
         {
             var isToPeer = endpoint.Target.Outside is null;
-            var isHttp1 = !isToPeer && !link.AppNeedsHttp2(isGrpc);
-            copy.Version = isHttp1 ? HttpVersion.Version11 : HttpVersion.Version20;
-            using var response = await (isHttp1 ? link.Http1 : link.Streams).SendAsync(copy, cancellation);
+            using var response = await link.InvokerFor(isGrpc).SendAsync(copy, cancellation);
             if (isToPeer && ParsedResponse.FieldsOf(response).ValueOf(HeaderRules.ResponseFlags) is { } flags)
             {
                 throw new HttpRequestException($"its sidecar replied with the flag {flags}");

@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Requests;
@@ -88,6 +89,9 @@ internal sealed class ConnectionState
 
     /// <summary>The X-Forwarded-Client-Cert value for the app, in Envoy's format.</summary>
     public string? ClientCertificateHeader { get; init; }
+
+    /// <summary>Null unless an ingress listener has verified the client's certificate.</summary>
+    public VerifiedClient? VerifiedClient { get; init; }
 
     /// <summary>Null before the first decision, and always on outbound connections. Read on every request.</summary>
     public IntentionDecision? Decision => _decision;

@@ -12,6 +12,11 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
 
     public bool HasCors { get; } = fallback is { HasCors: true } || Array.Exists(rules, static r => r.Cors is not null);
 
+    public bool HasEdge { get; } = fallback is { HasEdge: true } || Array.Exists(rules, static r => r.Edge is not null);
+
+    /// <summary>The rule for the connections of a Gateway's TLS or TCP listener. They have nothing to match, so the first wins.</summary>
+    public RuleModel First => rules.Length > 0 ? rules[0] : fallback!.First;
+
     /// <summary>The clusters that requests are forwarded to.</summary>
     public IEnumerable<ClusterState> Targets => rules.SelectMany(rule => rule.Targets);
 
@@ -24,6 +29,7 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
     /// <summary>Routes a TCP connection by the last rule's split.</summary>
     public ClusterState Connection() => rules[^1].Next().Cluster;
 
-    private RuleModel Find(IRoutedRequest request, bool areHeadersFinal) =>
+    /// <inheritdoc cref="RuleIndex.Find"/>
+    public RuleModel Find(IRoutedRequest request, bool areHeadersFinal) =>
         _index.Find(request, areHeadersFinal) ?? fallback?.Find(request, areHeadersFinal) ?? rules[^1];
 }

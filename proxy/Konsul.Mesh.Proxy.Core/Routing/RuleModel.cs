@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 
 /// <summary>One rule, compiled.</summary>
 /// <param name="shares">The destinations with cumulative weights. The last one covers the remainder.</param>
-internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Plan)[] shares)
+internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Plan)[] shares, EdgeModel? edge = null)
 {
     private readonly WeylSequence _split = new(WeylSequence.Split);
 
@@ -13,7 +13,13 @@ internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Pla
 
     public CorsStep? Cors { get; init; }
 
-    public bool IsFast { get; } = Array.TrueForAll(shares, static s => s.Plan.IsFast);
+    public EdgeModel? Edge => edge;
+
+    /// <summary>Whether the fast path supports every request that it takes.</summary>
+    public bool IsFast { get; } = edge is not { IsAlwaysFast: false } && Array.TrueForAll(shares, static s => s.Plan.IsFast);
+
+    /// <summary>The same, apart from <see cref="Edge"/>.</summary>
+    public bool HasFastPlans { get; } = Array.TrueForAll(shares, static s => s.Plan.IsFast);
 
     public IEnumerable<ClusterState> Targets => shares.Where(s => s.Plan.Steps?.Response is null).Select(s => s.Plan.Cluster);
 

@@ -28,7 +28,7 @@ internal static class ConfigDump
             snapshot.Routes.Values.Concat(discovery.Configuration.UnloadedRoutes).OrderBy(r => r.Host, StringComparer.Ordinal)
                 .Select(r => new JsonObject { ["host"] = r.Host, ["cluster"] = r.Cluster }),
             new JsonObject(tables.OrderBy(t => t.Cluster, StringComparer.Ordinal).Select(t => KeyValuePair.Create(
-                t.Cluster, Redacted(JsonNode.Parse(JsonFormatter.Default.Format(RouteTableMapping.ToWire(t))))))),
+                t.Cluster, Redacted(JsonNode.Parse(JsonFormatter.Default.Format(RouteTableMapping.ForDisplay(t))))))),
             clusters.Select(c => Of(c.Cluster, snapshot)),
             clusters.SelectMany(c => c.Endpoints.Select(endpoint => Of(c.Cluster.Name, endpoint))),
             discovery.Intentions?.Intentions.Select(Of) ?? [],
@@ -67,6 +67,15 @@ internal static class ConfigDump
                 ["certFile"] = outside.CertFile,
                 ["sni"] = outside.Sni,
                 ["keepHost"] = outside.KeepHost,
+            }
+            : null,
+        ["backendTls"] = c.BackendTls is { } backend
+            ? new JsonObject
+            {
+                ["sni"] = backend.Sni,
+                ["systemRoots"] = backend.UsesSystemRoots,
+                ["subjectAltNames"] = backend.SubjectAltNames,
+                ["certFile"] = backend.CertFile,
             }
             : null,
         ["failover"] = new JsonArray([.. c.Failover.Select(f => (JsonNode)f)]),
@@ -147,6 +156,7 @@ internal static class ConfigDump
             ? new JsonObject
             {
                 ["certFile"] = tls.CertFile,
+                ["clientCaFile"] = tls.ClientCaFile,
                 ["minVersion"] = tls.TlsMinVersion,
                 ["maxVersion"] = tls.TlsMaxVersion,
                 ["cipherSuites"] = new JsonArray([.. tls.CipherSuites.Select(s => (JsonNode)s)]),
@@ -156,6 +166,8 @@ internal static class ConfigDump
         {
             ["name"] = l.Name,
             ["hostname"] = l.Hostname,
+            ["protocol"] = l.IsHttp() ? "http" : l.Protocol,
+            ["clientCaFile"] = l.ClientCaFile,
             ["certFiles"] = new JsonArray([.. l.CertFiles.Select(path => (JsonNode)path)]),
         })),
         ["hosts"] = new JsonObject(port.Hosts.Select(h => KeyValuePair.Create(h.Host, (JsonNode?)h.Cluster))),

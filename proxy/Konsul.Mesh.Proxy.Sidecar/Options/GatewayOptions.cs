@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Options;
@@ -17,7 +19,10 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
 
     /// <summary>The options that only ingress gateways accept.</summary>
     private static readonly string[] OfIngress =
-        ["cert-file", "key-file", "trusted-hops", "forward-client-cert", "session-ttl", "response-cache-mib"];
+    [
+        "cert-file", "key-file", "trusted-hops", "forward-client-cert", "session-ttl", "response-cache-mib", "proxy-protocol-from",
+        "forwarded-host", "max-request-bytes", "compress",
+    ];
 
     /// <summary>Empty: none.</summary>
     public string CertificateFile { get; private init; } = "";
@@ -29,6 +34,15 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
 
     /// <summary>Zero: there is no response cache.</summary>
     public long ResponseCacheBytes { get; private init; }
+
+    public ImmutableArray<IPNetwork> ProxyProtocolFrom { get; private init; } = [];
+
+    public bool ForwardsHost { get; private init; }
+
+    /// <summary>Zero: there is no limit.</summary>
+    public long MaxRequestBytes { get; private init; }
+
+    public bool CompressesResponses { get; private init; }
 
     /// <summary>Where other datacenters reach a mesh gateway; null for its own address. Port 0 means its own port.</summary>
     public HostPort? Wan { get; private init; }
@@ -86,6 +100,10 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
             KeyFile = values.Text("key-file"),
             SessionLifetime = values.Duration("session-ttl"),
             ResponseCacheBytes = (long)values.Integer("response-cache-mib") << 20,
+            ProxyProtocolFrom = [.. values.List("proxy-protocol-from").Select(AddressRanges.Parse)],
+            ForwardsHost = values.Flag("forwarded-host"),
+            MaxRequestBytes = values.Integer("max-request-bytes"),
+            CompressesResponses = values.Flag("compress"),
             Wan = values.TextOrNull("wan-address") is { } wan ? ReadWan(wan, kind) : null,
         };
         var (name, id, address) = SidecarOptions.ReadNames(values);

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Platforms;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 
@@ -156,6 +157,14 @@ internal static class ProxySchema
             OptionSpec.Text("key-file", "Ingress: PEM private key for --cert-file") with { Placeholder = "FILE" },
             OptionSpec.Duration("session-ttl", "Ingress: idle lifetime of client sessions stored in --redis; 0s disables sessions", "0s"),
             OptionSpec.Integer("response-cache-mib", "Ingress: size of the in-memory response cache, in MiB; 0 disables it", 0),
+            OptionSpec.List("proxy-protocol-from", "Ingress: load balancers whose connections start with the PROXY protocol") with
+            {
+                Placeholder = "CIDR,…",
+                Check = AddressRanges.Check,
+            },
+            OptionSpec.Flag("forwarded-host", "Ingress: send X-Forwarded-Host and X-Forwarded-Port to apps"),
+            OptionSpec.Integer("max-request-bytes", "Ingress: size limit of request bodies, unless a route sets its own; 0 for none", 0),
+            OptionSpec.Flag("compress", "Ingress: compress text responses with gzip, unless a route says otherwise"),
             HealthAddress,
             TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),
             ForwardClientCertificate)

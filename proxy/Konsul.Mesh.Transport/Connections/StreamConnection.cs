@@ -69,7 +69,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         ConnectionId = id;
         ConnectionClosed = _closed.Token;
         _carrier = carrier;
-        RemoteEndPoint = DualStack.Unmap(carrier.RemoteEndPoint);
+        RemoteEndPoint = DualStack.Unmap(carrier.ClientEndPoint);
         var onLoop = socket as LoopStream;
         if (onLoop is not null)
         {

@@ -31,6 +31,9 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
 
     public abstract EndPoint? RemoteEndPoint { get; }
 
+    /// <summary>The remote end, unless that is a load balancer that has named its own client.</summary>
+    public EndPoint? ClientEndPoint { get => field ?? RemoteEndPoint; set; }
+
     /// <exception cref="IOException">The connection is broken.</exception>
     public bool IsDataAvailable => Peek(stackalloc byte[1]) > 0;
 

@@ -123,17 +123,18 @@ public sealed partial class ChartTests
     }
 
     [Fact]
-    public async Task EveryDefinition_IsWatched_AndValidatedUnlessItIsTheCluster()
+    public async Task EveryDefinition_IsWatched_AndValidatedIfItIsAConfigEntry()
     {
-        var chart = await Chart.RenderAsync();
+        var chart = await Chart.RenderAsync("gatewayAPI.enabled=true");
 
         var defined = Directory.GetFiles(Path.Combine(Chart.Folder, "definitions"))
             .Select(Path.GetFileNameWithoutExtension).Order().ToList();
-        var watched = chart["ClusterRole/konsul-controller"]["rules"]!.AsArray().First(r => (string?)r!["apiGroups"]![0] == "konsul.io")!;
+        var watched = chart["ClusterRole/konsul-controller"]["rules"]!.AsArray()
+            .Where(rule => (string?)rule!["apiGroups"]![0] == "konsul.io" && Strings(rule["verbs"]).Contains("watch"));
         var validated = chart["ValidatingWebhookConfiguration/konsul-validator"]["webhooks"]![0]!["rules"]![0]!;
 
-        Assert.Equal(defined, Strings(watched["resources"]).Order());
-        Assert.Equal(defined, Strings(validated["resources"]).Append("konsulclusters").Order());
+        Assert.Equal(defined, watched.SelectMany(rule => Strings(rule!["resources"])).Order());
+        Assert.Equal(defined, Strings(validated["resources"]).Concat(["konsulclusters", "routefilters"]).Order());
     }
 
     [Theory]

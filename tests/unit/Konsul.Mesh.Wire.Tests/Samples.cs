@@ -77,7 +77,11 @@ internal static class Samples
                 PrefixRewrite = "/b",
                 IdleTimeout = TimeSpan.FromMinutes(1),
                 Retry = new RetryPolicy { NumRetries = 3, On = ["5xx"], OnStatusCodes = [429], HedgeDelay = TimeSpan.FromMilliseconds(50), PerTryTimeout = TimeSpan.FromSeconds(2) },
-                Mirror = new RouteMirror(away, 0.5) { MaxRequests = 7, MaxBodyBytes = 9, Timeout = TimeSpan.FromSeconds(1) },
+                Mirrors =
+                [
+                    new RouteMirror(away, 0.5) { MaxRequests = 7, MaxBodyBytes = 9, Timeout = TimeSpan.FromSeconds(1) },
+                    new RouteMirror(away, 100),
+                ],
                 Fault = new ServiceRouteFault { DelayPercent = 1, Delay = TimeSpan.FromMilliseconds(5), AbortPercent = 2.5, AbortStatus = 503 },
             },
             new RouteRule { Redirect = new ServiceRouteRedirect { Host = "h", Port = 81, Path = "/p", StatusCode = 301 } },

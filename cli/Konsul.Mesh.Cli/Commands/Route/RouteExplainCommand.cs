@@ -147,6 +147,12 @@ internal static class RouteExplainCommand
             words.Add($"path {whole}");
         }
 
+        if (route?.Destination?.RegexRewrite is { } regex)
+        {
+            var path = new RegexRewriter(regex.Pattern, regex.Substitution).Apply(request.Path);
+            words.Add(path is null ? "but refuses this path" : $"path {path}");
+        }
+
         if (route?.Cors is not null)
         {
             words.Add("CORS");
@@ -172,7 +178,7 @@ internal static class RouteExplainCommand
             words.Add($"timeout {DurationText.Format(timeout)}");
         }
 
-        if (route?.Mirror is { } mirror)
+        foreach (var mirror in route?.AllMirrors() ?? [])
         {
             words.Add(string.Create(CultureInfo.InvariantCulture, $"mirrors {mirror.Percent ?? 100}% to {mirror.Service}"));
         }

@@ -57,7 +57,13 @@ internal static class DiscoveryChainResponse
                     w.WritePropertyName("Definition");
                     ConfigEntryWriter.WriteReferringPart(w, route.Definition, service);
                     w.WriteString("NextNode", route.NextNode);
-                    w.WriteNonEmpty("MirrorNode", route.MirrorNode);
+                    w.WriteNonEmpty("MirrorNode", route.MirrorNodes.FirstOrDefault(""));
+                    if (route.MirrorNodes.Length > 1)
+                    {
+                        w.WritePropertyName("MirrorNodes");
+                        w.WriteList(route.MirrorNodes, (list, mirror) => list.WriteStringValue(mirror));
+                    }
+
                     w.WriteEndObject();
                 });
                 break;

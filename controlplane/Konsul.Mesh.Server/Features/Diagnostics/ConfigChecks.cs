@@ -35,6 +35,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
             .Concat(SettingWarnings.Of(entry, facts.View.Config).Select(w => Finding.Warning($"{w}.", "Correct or remove the setting.")))
             .Concat(entry is ServiceDefaults ? new EgressFindings(facts).Entry(entry.Name) : [])
             .Concat(new ExternalCheckFindings(facts).Of(entry))
+            .Concat(new ExternalCheckFindings(facts).OfRoutes(entry.Name, (entry as IngressGateway)?.Authorizers() ?? []))
             .Append(Failing(entry))
             .Append(entry is RateLimit ? NotAnIdentity(entry.Name) : null)
         where finding is not null

@@ -115,6 +115,7 @@ internal sealed class DiagnosticsEndpoints(
         yield return Reported(PlatformCheck.Webhooks, "The API server reaches the webhooks");
         yield return Reported(PlatformCheck.Admission, "The platform admits the mesh's pods");
         yield return Reported(PlatformCheck.Network, "The pod network lets sidecars see Service addresses");
+        yield return Reported(PlatformCheck.Gateways, "Every listener of a Gateway serves");
 
         CheckResult Reported(string id, string description) => new("kubernetes", id, description, run(() => platforms.Reported(id)));
     }

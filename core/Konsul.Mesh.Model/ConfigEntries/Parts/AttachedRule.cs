@@ -18,4 +18,14 @@ public sealed record AttachedRule
     /// Lists the services that get the requests, without subsets. It is empty exactly when the rule has a redirect or a direct response.
     /// </summary>
     public ImmutableArray<ServiceSplit> Splits { get; init => field = value.IsDefault ? [] : value; } = [];
+
+    /// <summary>Restricts who may send the requests, limits their size and compresses their responses, on a gateway only.</summary>
+    public EdgePolicy? Edge { get; init; }
+
+    public IEnumerable<string> Services()
+    {
+        var mirrors = Route?.AllMirrors().Select(mirror => mirror.Service) ?? [];
+        var forwarded = Splits.Select(split => split.Service).Concat(mirrors);
+        return Edge?.Authorizer is { } authorizer ? forwarded.Append(authorizer.Service) : forwarded;
+    }
 }

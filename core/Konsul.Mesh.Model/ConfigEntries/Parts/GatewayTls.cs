@@ -34,4 +34,13 @@ public sealed record GatewayTls
     /// <summary>Names the file with the certificate's key. Set it together with <c>CertFile</c>.</summary>
     /// <field mark="extension"/>
     public string KeyFile { get; init => field = value ?? ""; } = "";
+
+    /// <summary>Names a PEM file on the gateway with root certificates. Clients must present a certificate that chains to one.</summary>
+    /// <field mark="extension"/>
+    [JsonPropertyName("ClientCAFile")]
+    public string ClientCaFile { get; init => field = value ?? ""; } = "";
+
+    /// <summary>Also admits the clients without a valid certificate. The app can tell them by the missing <c>Client-Cert</c>.</summary>
+    /// <field mark="extension"/>
+    public bool AllowUnverifiedClients { get; init; }
 }

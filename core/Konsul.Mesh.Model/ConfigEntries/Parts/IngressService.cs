@@ -48,4 +48,8 @@ public sealed record IngressService
     /// <summary>Tunes outlier detection for the service's instances.</summary>
     /// <field default="from `Defaults`"/>
     public PassiveHealthCheck? PassiveHealthCheck { get; init; }
+
+    /// <summary>Restricts who may call the service, limits the size of requests and compresses responses.</summary>
+    /// <field mark="extension"/>
+    public EdgePolicy? Edge { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 
 namespace Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -42,4 +43,10 @@ public sealed record ServiceRoute
     /// <field mark="extension"/>
     [JsonPropertyName("CORS")]
     public CorsPolicy? Cors { get; init; }
+
+    /// <summary>Lists further mirrors, each of which gets a copy of its own. A route may have 16 in all.</summary>
+    /// <field mark="extension"/>
+    public ImmutableArray<ServiceRouteMirror> Mirrors { get; init => field = value.IsDefault ? [] : value; } = [];
+
+    public ImmutableArray<ServiceRouteMirror> AllMirrors() => Mirror is null ? Mirrors : Mirrors.Insert(0, Mirror);
 }

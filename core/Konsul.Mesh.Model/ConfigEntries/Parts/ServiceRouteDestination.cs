@@ -68,4 +68,8 @@ public sealed record ServiceRouteDestination
     /// <summary>Makes a retry wait at least this long, and at most ten times as long.</summary>
     /// <field mark="extension" default="up to 25 ms, doubling to 250 ms"/>
     public TimeSpan RetryBackoff { get; init; }
+
+    /// <summary>Rewrites the path by a regular expression. It cannot be combined with another rewrite.</summary>
+    /// <field mark="extension"/>
+    public RegexRewrite? RegexRewrite { get; init; }
 }

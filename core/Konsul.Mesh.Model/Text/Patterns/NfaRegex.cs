@@ -35,6 +35,9 @@ public sealed class NfaRegex
 
     public int States => _program.Length;
 
+    /// <summary>Including the whole match; 0 if compiled without captures.</summary>
+    public int GroupCount => _groups.Length;
+
     /// <summary>Distinct literal characters and character classes.</summary>
     public int Classes => _classes.Length;
 

@@ -45,6 +45,8 @@ spec:
                     cipherSuites: {type: array, items: {type: string}}
                     certFile: {type: string}
                     keyFile: {type: string}
+                    clientCAFile: {type: string}
+                    allowUnverifiedClients: {type: boolean}
                 listeners:
                   description: The ports and the services behind them.
                   type: array
@@ -112,6 +114,24 @@ spec:
                                 maxGatewayFailures: {type: integer}
                                 failurePercent: {type: integer}
                                 minSuccessPercent: {type: integer}
+                            edge:
+                              type: object
+                              properties:
+                                allowedSources: {type: array, items: {type: string}}
+                                maxRequestBytes: {type: integer}
+                                compress: {type: boolean}
+                                authorizer:
+                                  type: object
+                                  properties:
+                                    service: {type: string}
+                                    protocol: {type: string}
+                                    pathPrefix: {type: string}
+                                    allowedHeaders: {type: array, items: {type: string}}
+                                    allowedResponseHeaders: {type: array, items: {type: string}}
+                                    maxBodyBytes: {type: integer}
+                                    timeout: {type: string}
+                                    namespace: {type: string}
+                                    partition: {type: string}
                             namespace: {type: string}
                             partition: {type: string}
                       tls:
@@ -128,6 +148,8 @@ spec:
                           cipherSuites: {type: array, items: {type: string}}
                           certFile: {type: string}
                           keyFile: {type: string}
+                          clientCAFile: {type: string}
+                          allowUnverifiedClients: {type: boolean}
                       jwt:
                         type: object
                         properties:

@@ -104,6 +104,11 @@ spec:
                               remove: {type: array, items: {type: string}}
                           pathRewrite: {type: string}
                           retryBackoff: {type: string}
+                          regexRewrite:
+                            type: object
+                            properties:
+                              pattern: {type: string}
+                              substitution: {type: string}
                           namespace: {type: string}
                           partition: {type: string}
                       redirect:
@@ -154,6 +159,19 @@ spec:
                           exposeHeaders: {type: array, items: {type: string}}
                           allowCredentials: {type: boolean}
                           maxAge: {type: integer}
+                      mirrors:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            service: {type: string}
+                            serviceSubset: {type: string}
+                            percent: {type: number}
+                            maxRequests: {type: integer}
+                            maxBodyBytes: {type: integer}
+                            timeout: {type: string}
+                            namespace: {type: string}
+                            partition: {type: string}
             status:
               type: object
               properties:

@@ -49,6 +49,11 @@ internal sealed class MeshDialer(
         PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, SslApplicationProtocol? preferred,
         CancellationToken cancellation, bool sendsFirst = false)
     {
+        if (target.IsTunneled)
+        {
+            return await TunnelAsync(target, credentials, protocol, cancellation);
+        }
+
         if (target.Gateways.Length == 0)
         {
             return await ConnectAsync(target, credentials, protocol, preferred, sendsFirst, null, cancellation);
@@ -79,11 +84,32 @@ internal sealed class MeshDialer(
         }
     }
 
+    /// <summary>Opens a TCP connection through the app's sidecar, which applies its intentions, and runs the app's TLS inside it.</summary>
+    private async Task<Stream> TunnelAsync(
+        PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, CancellationToken cancellation)
+    {
+        var sidecar = target with { Outside = null, IsTunneled = false };
+        var tunnel = await DialAsync(sidecar, credentials, TlsRules.KonsulTcp, preferred: null, cancellation);
+        using var limit = new CancellationTokenSource(target.ConnectTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        try
+        {
+            await ConnectReply.ReceiveAsync(tunnel, time, either.Token);
+            return target.Outside!.UsesTls() ? await outside!.SecureAsync(tunnel, sockets.Budget, target, protocol, either.Token) : tunnel;
+        }
+        catch (Exception e) when (e is DialException or OperationCanceledException)
+        {
+            await tunnel.DisposeAsync();
+            cancellation.ThrowIfCancellationRequested();
+            throw e as DialException ?? new DialException(Explain(e, target, validator: null, timedOut: true), e);
+        }
+    }
+
     private async ValueTask<Stream> ConnectAsync(
         PeerTarget target, PeerCredentials credentials, SslApplicationProtocol protocol, SslApplicationProtocol? preferred, bool sendsFirst,
         GatewayState? gateway, CancellationToken cancellation)
     {
-        var isPlaintext = target.Outside is { CaFile.Length: 0 };
+        var isPlaintext = target.Outside?.UsesTls() == false;
         using var limit = new CancellationTokenSource(target.ConnectTimeout, isPlaintext ? time.OnCurrentLoop() : time);
         using var linked = cancellation.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation) : null;
         var either = linked ?? limit;
@@ -118,7 +144,7 @@ internal sealed class MeshDialer(
 
             if (target.Outside is not null)
             {
-                return await outside!.SecureAsync(plain, target, protocol, either.Token);
+                return await outside!.SecureAsync(plain, plain.Budget, target, protocol, either.Token);
             }
 
             var bundle = target.Peering.Length > 0 ? credentials.Peerings.BundleOf(target.Peering) : credentials.Bundle;

@@ -21,6 +21,12 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
     /// <inheritdoc cref="Cluster.Peer"/>
     public string Peering { get; init; } = "";
 
+    /// <summary>Whether the proxy speaks to the app by <see cref="Outside"/>, but through a TCP connection to its sidecar.</summary>
+    public bool IsTunneled { get; init; }
+
+    /// <summary>For a connection whose bytes are TLS already.</summary>
+    public PeerTarget WithoutOrigination() => Outside is null ? this : this with { Outside = Plaintext };
+
     /// <summary>The peer must prove one of these.</summary>
     public SpiffeId[] Accepted => Identities.Length == 0 ? [Identity] :
     [
@@ -34,8 +40,9 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
             : cluster.Sni,
         cluster.Identity,
         cluster.ConnectTimeout,
-        endpoint.IsPlaintext ? Plaintext : cluster.Outside)
+        cluster.BackendTls ?? (endpoint.IsPlaintext ? Plaintext : cluster.Outside))
     {
+        IsTunneled = cluster.BackendTls is not null && !endpoint.IsPlaintext,
         Identities = endpoint.Identities,
         Gateways = endpoint.Gateways,
         Peering = cluster.Peer,

@@ -1,28 +1,34 @@
 using System.Net;
 using System.Net.Security;
+using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Identity;
-using Konsul.Mesh.Transport.Sockets;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 
 /// <summary>
-/// TLS origination to an external service. Its certificate must chain to the configured CA and list the expected name as a SAN; the common
-/// name and the system trust store are ignored.
+/// TLS origination to an external service or a gateway's backend. Its certificate must chain to the configured CA and list the expected
+/// name as a SAN. The common name is ignored, and so is the system trust store unless the rules ask for it.
 /// </summary>
 internal sealed class TlsOrigination(FileSecrets files)
 {
+    private static readonly ConditionalWeakTable<OutsideRules, X509Certificate2Collection> InlineRoots = [];
+
     /// <exception cref="DialException">The service's certificate is invalid, or it does not speak TLS.</exception>
     public async Task<Stream> SecureAsync(
-        SocketStream plain, PeerTarget target, SslApplicationProtocol protocol, CancellationToken cancellation)
+        Stream plain, BufferBudget budget, PeerTarget target, SslApplicationProtocol protocol, CancellationToken cancellation)
     {
         var rules = target.Outside!;
         var name = rules.Sni.Length > 0 ? rules.Sni : target.Host;
+        string[] names = rules.SubjectAltNames.Length > 0 ? rules.SubjectAltNames.Split(' ') : [name];
         var refusal = "";
-        var tls = new TlsStream(plain, plain.Budget);
+        var tls = new TlsStream(plain, budget);
         try
         {
             await tls.AuthenticateAsClientAsync(
@@ -33,9 +39,9 @@ internal sealed class TlsOrigination(FileSecrets files)
                     EnabledSslProtocols = TlsVersions.Available,
                     ApplicationProtocols = protocol == TlsRules.KonsulTcp ? null : [protocol],
                     CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-                    CertificateChainPolicy = Policy(files.Roots(rules.CaFile).Current),
+                    CertificateChainPolicy = PolicyOf(rules),
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                        (refusal = Validate(certificate as X509Certificate2, chain, errors, name)).Length == 0,
+                        (refusal = Validate(certificate as X509Certificate2, chain, errors, names)).Length == 0,
                 },
                 cancellation);
             return protocol != SslApplicationProtocol.Http2 || tls.NegotiatedApplicationProtocol == protocol
@@ -58,20 +64,22 @@ internal sealed class TlsOrigination(FileSecrets files)
         }
     }
 
-    private static X509ChainPolicy Policy(X509Certificate2Collection roots)
+    private X509ChainPolicy PolicyOf(OutsideRules rules) => rules switch
     {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            DisableCertificateDownloads = true,
-            RevocationMode = X509RevocationMode.NoCheck,
-        };
-        policy.CustomTrustStore.AddRange(roots);
-        return policy;
+        { UsesSystemRoots: true } => ChainPolicies.Trusting(roots: null),
+        { CaPem: not "" } => ChainPolicies.Trusting(InlineRoots.GetValue(rules, ReadInlineRoots)),
+        _ => ChainPolicies.Trusting(files.Roots(rules.CaFile).Current),
+    };
+
+    private static X509Certificate2Collection ReadInlineRoots(OutsideRules rules)
+    {
+        X509Certificate2Collection roots = [];
+        roots.ImportFromPem(rules.CaPem);
+        return roots;
     }
 
     /// <returns>The reason for rejection; empty for a valid certificate.</returns>
-    private static string Validate(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string name)
+    private static string Validate(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string[] names)
     {
         if (certificate is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
         {
@@ -86,8 +94,27 @@ internal sealed class TlsOrigination(FileSecrets files)
                 : "the server certificate is not signed by the configured CA";
         }
 
-        return certificate.MatchesHostname(name, allowWildcards: !IPAddress.TryParse(name, out _), allowCommonName: false)
+        return Array.Exists(names, name => HasName(certificate, name))
             ? ""
-            : $"the server certificate is not valid for {name}";
+            : $"the server certificate is not valid for {string.Join(" or ", names)}";
+    }
+
+    /// <param name="name">An address, a URI, a host name, or a wildcard that stands for one label.</param>
+    private static bool HasName(X509Certificate2 certificate, string name)
+    {
+        var isAddress = IPAddress.TryParse(name, out _);
+        var extension = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().FirstOrDefault();
+        if (!isAddress && name.Contains(':'))
+        {
+            return extension is not null && SubjectAlternativeNames.TryReadUris(extension.RawData, out var uris) && uris.Contains(name);
+        }
+
+        if (name.StartsWith("*.", StringComparison.Ordinal))
+        {
+            var domains = (extension?.EnumerateDnsNames() ?? []).Select(own => own[Math.Max(0, own.IndexOf('.'))..]);
+            return domains.Contains(name[1..], StringComparer.OrdinalIgnoreCase);
+        }
+
+        return certificate.MatchesHostname(name, allowWildcards: !isAddress, allowCommonName: false);
     }
 }

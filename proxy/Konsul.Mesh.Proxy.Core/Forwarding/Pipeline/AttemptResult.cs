@@ -66,6 +66,7 @@ internal readonly record struct AttemptResult(ForwarderError Error, Exception? C
 
     private LocalReply ToReply(string upstream, bool isTimedOut) => Error switch
     {
+        _ when Find<BadHttpRequestException>() is { StatusCode: StatusCodes.Status413PayloadTooLarge } => LocalReply.BodyTooLarge,
         _ when Find<BadHttpRequestException>() is { } bad => new(bad.StatusCode, ResponseFlag.DPE, "malformed request"),
         ForwarderError.RequestBodyClient => new(StatusCodes.Status400BadRequest, ResponseFlag.DPE, "malformed request body"),
         _ when Find<DialException>() is { } dial => dial.IsOverflow

@@ -24,6 +24,12 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
 
     public static LocalReply NoRoute { get; } = new(StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host");
 
+    public static LocalReply BodyTooLarge { get; } =
+        new(StatusCodes.Status413PayloadTooLarge, ResponseFlag.DPE, "the request body is too large")
+        {
+            GrpcCode = GrpcStatus.ResourceExhausted,
+        };
+
     public IReadOnlyList<HeaderField> Headers { get; init; } = [];
 
     /// <summary>Replaces the reason, except for gRPC. Only then may <see cref="Headers"/> describe the content.</summary>

@@ -19,7 +19,7 @@ internal sealed class RelayEnd(Stream stream)
     private volatile Exception? _writeError;
     private volatile bool _isWriting;
 
-    public SocketStream? Connection => (_carrier is TlsStream tls ? tls.Transport : _carrier) as SocketStream;
+    public SocketStream? Connection => SocketOf(_carrier);
 
     public bool CanHalfClose => _carrier is SslStream or MuxStream or SocketStream;
 
@@ -134,6 +134,9 @@ internal sealed class RelayEnd(Stream stream)
         (_carrier as MuxStream)?.Reset();
         Connection?.Reset();
     }
+
+    /// <summary>A backend's own TLS may run inside the mesh's.</summary>
+    private static SocketStream? SocketOf(Stream stream) => stream is TlsStream tls ? SocketOf(tls.Transport) : stream as SocketStream;
 
     private static Stream CarrierOf(Stream stream) => stream switch
     {

@@ -30,10 +30,11 @@ internal sealed class TcpProxy(
     /// <param name="replyTo">The client, if it is a peer that waits for a <see cref="ConnectReply"/>.</param>
     /// <param name="sni">Replaces the cluster's own, on a dedicated connection.</param>
     /// <param name="successor">Gives another cluster to try, or null, if this one has no endpoint.</param>
+    /// <param name="isEncrypted">Whether the client's own TLS passes through, so that the backend needs no other.</param>
     public async Task RelayAsync(
         ListenerState listener, ClusterState cluster, Stream client, EndPoint? from, ConnectionState? caller = null,
         ReadOnlyMemory<byte> read = default, HttpSniffer? sniffer = null, EndpointState? pinned = null, Stream? replyTo = null,
-        string? serverName = null, string? sni = null, Func<ClusterState?>? successor = null)
+        string? serverName = null, string? sni = null, Func<ClusterState?>? successor = null, bool isEncrypted = false)
     {
         var traffic = new TcpSession(reporter, cluster.Traffic, listener, from)
         {
@@ -41,6 +42,7 @@ internal sealed class TcpProxy(
             Cluster = cluster,
             ServerName = serverName,
             UpstreamSni = sni,
+            IsEncrypted = isEncrypted,
         };
         traffic.Flag = ResponseFlag.RL;
         try
@@ -76,9 +78,9 @@ internal sealed class TcpProxy(
     }
 
     /// <summary>Writes the access log line of a connection that has no destination.</summary>
-    public void LogUnroutable(ListenerState listener, EndPoint? from, string serverName) => reporter.Write(
-        reporter.CreateEntry(listener, from, TimeSpan.Zero, ResponseFlag.NR) with { ServerName = serverName },
-        edge: null, CallResult.Error);
+    public void LogUnroutable(ListenerState listener, EndPoint? from, string serverName, bool isDenied = false) => reporter.Write(
+        reporter.CreateEntry(listener, from, TimeSpan.Zero, isDenied ? ResponseFlag.INT : ResponseFlag.NR) with { ServerName = serverName },
+        edge: null, isDenied ? CallResult.Denied : CallResult.Error);
 
     /// <summary>Opens a connection to any endpoint and closes it.</summary>
     public async Task<bool> CanConnectAsync(ClusterState cluster)
@@ -184,7 +186,8 @@ internal sealed class TcpProxy(
             {
                 var stream = endpoint.Target.Outside is null
                     ? await ConnectAsync(endpoint, credentials, client, traffic)
-                    : await endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sendsFirst: sendsFirst);
+                    : await endpoint.DialAsync(
+                        credentials, TlsRules.KonsulTcp, default, sendsFirst: sendsFirst, isEncrypted: traffic?.IsEncrypted == true);
                 var now = time.GetTimestamp();
                 if (stream is not MuxStream)
                 {

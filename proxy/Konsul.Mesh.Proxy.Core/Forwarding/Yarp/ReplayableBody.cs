@@ -35,6 +35,9 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
     /// <summary>Bytes read from the client, without framing. Replays do not count.</summary>
     public long Count { get; private set; }
 
+    /// <summary>A read that would take <see cref="Count"/> above this fails.</summary>
+    public long MaxBytes { get; set; }
+
     /// <summary>Where the present attempt writes the body, if reads have to wait for it.</summary>
     public WriteBehindStream? Output { get; set; }
 
@@ -55,6 +58,7 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
     {
         _replay.Restart();
         (_ended, _position, Count, HasFailed) = (false, 0, 0, false);
+        MaxBytes = long.MaxValue;
         var canHaveBody = http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
         if (!canHaveBody && http.Request.Headers.Trailer.Count > 0 && HttpProtocol.IsHttp2(http.Request.Protocol))
         {
@@ -71,7 +75,7 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
     }
 
     /// <summary>After a 101, reads what follows the request on its connection.</summary>
-    public void ContinueWith(PipeReader connection) => (_body, _ended, Output) = (connection, false, null);
+    public void ContinueWith(PipeReader connection) => (_body, _ended, Output, MaxBytes) = (connection, false, null, long.MaxValue);
 
     /// <summary>Puts back everything that was read before the first attempt, and disposes it once it has been read again.</summary>
     public void Unread(MemoryStream bytes)
@@ -225,6 +229,12 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
         var taken = result.Buffer.Slice(0, count);
         taken.CopyTo(buffer);
         _body!.AdvanceTo(taken.End);
+        if (count > MaxBytes - Count)
+        {
+            HasFailed = true;
+            throw new BadHttpRequestException("The request body is too large.", StatusCodes.Status413PayloadTooLarge);
+        }
+
         return Keep(buffer, count);
     }
 

@@ -85,6 +85,20 @@ internal sealed class RequestContext : ProxyRequest
     /// </summary>
     public Func<HttpContent, HttpContent>? OnResponse { get; set; }
 
+    /// <summary>Null unless the response may be compressed.</summary>
+    public ResponseCompressor? Compressor { get; set; }
+
+    /// <summary>The body that <see cref="Compressor"/> has made. The request ends its claim, whatever becomes of the response.</summary>
+    public GzipContent? Compressed
+    {
+        get;
+        set
+        {
+            field?.Dispose();
+            field = value;
+        }
+    }
+
     /// <summary>Whether the upstream's response came to its end, body and trailers.</summary>
     public bool IsResponseComplete { get; private set; }
 
@@ -145,6 +159,7 @@ internal sealed class RequestContext : ProxyRequest
         End(Http.Response.StatusCode, grpcStatus, Body.Count, BytesSent, Services.Time.GetTimestamp());
         Tunnel?.Dispose();
         Tunnel = null;
+        (Compressor, Compressed) = (null, null);
         Connection.RequestEnded(isCanceled: !IsResponseComplete && Http.RequestAborted.IsCancellationRequested);
         if (Body.IsReceived)
         {

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Authentication;
+using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -11,12 +12,16 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
-using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 
-/// <summary>Terminates TLS for ingress connections where configured, then handles them like outbound connections.</summary>
-internal sealed class IngressHandler(OutboundHandler outbound, IdentityState identity, ProxyEngineOptions options, TimeProvider time)
+/// <summary>
+/// Accepts the connections from outside the mesh. It reads a load balancer's header and terminates TLS where that is configured. Then it
+/// hands a connection to the router of TLS and TCP listeners, or handles it like an outbound one.
+/// </summary>
+internal sealed class IngressHandler(
+    OutboundHandler outbound, ConnectionRouter router, TrustedBalancers balancers, IdentityState identity, ProxyEngineOptions options,
+    TimeProvider time)
     : IConnectionHandler, IDisposable
 {
     private readonly HandshakeLimiter _handshakes = new(options, time);
@@ -28,21 +33,34 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
     {
         // TCP_USER_TIMEOUT would also reset a client that pauses reading.
         SocketTuning.DetectVanishedPeer(client, ackTimeout: TimeSpan.Zero);
-        if (listener.Model is not { Ingress: { Tls: not null } ingress } model)
+        if (balancers.Include(client))
+        {
+            await balancers.ReadClientAsync(client);
+        }
+
+        var model = listener.Model;
+        if (model.Ingress is { HasRelays: true } withRelays)
+        {
+            var (service, serverName) = await router.FindAsync(withRelays, client);
+            if (service is not { Listener.IsHttp: true })
+            {
+                await RelayAsync(listener, withRelays, service, client, pending, serverName);
+                return;
+            }
+        }
+        else if (!model.IsHttp && model.Ingress?.Find(authority: null) is { } only && ConnectionRouter.Denies(only, client))
+        {
+            router.Refuse(listener, only, client, serverName: "");
+            return;
+        }
+
+        if (model.Ingress is not { Tls: not null } ingress)
         {
             await outbound.HandleAsync(listener, client, pending);
             return;
         }
 
-        if (options.Buffers.IsLimited)
-        {
-            // A client that sends nothing reserves nothing.
-            using var timeout = new CancellationTokenSource(options.HandshakeTimeout, time);
-            _ = await client.ReadAsync(Memory<byte>.Empty, timeout.Token);
-            await _backpressure.BeginHandshakeAsync(pending.WhenDisposed());
-        }
-
-        await using var tls = await HandshakeAsync(ingress, model.IsHttp, client);
+        await using var tls = await HandshakeAsync(ingress, model.IsHttp, client, pending);
         var protocol = !model.IsHttp ? DetectedProtocol.Unknown
             : tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2 ? DetectedProtocol.Http2 : DetectedProtocol.Http1;
         await LoopAffinity.Enter(client);
@@ -55,25 +73,62 @@ internal sealed class IngressHandler(OutboundHandler outbound, IdentityState ide
         _backpressure.Dispose();
     }
 
-    private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client)
+    private async Task RelayAsync(
+        ListenerState listener, IngressModel port, IngressService? service, SocketStream client, PendingConnections.Entry pending,
+        string serverName)
     {
+        if (ConnectionRouter.Pick(service, client) is not { } cluster)
+        {
+            router.Refuse(listener, service, client, serverName);
+        }
+        else if (service!.Listener!.Certificates.Length == 0)
+        {
+            await LoopAffinity.Enter(client);
+            await router.RelayAsync(listener, client, client, cluster, pending, serverName, service.Listener.RoutesByServerName);
+        }
+        else
+        {
+            await using var tls = await HandshakeAsync(port, isHttp: false, client, pending);
+            await LoopAffinity.Enter(client);
+            await router.RelayAsync(listener, client, tls, cluster, pending, serverName, isEncrypted: false);
+        }
+    }
+
+    private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client, PendingConnections.Entry pending)
+    {
+        if (options.Buffers.IsLimited)
+        {
+            // A client that sends nothing reserves nothing.
+            using var timeout = new CancellationTokenSource(options.HandshakeTimeout, time);
+            _ = await client.ReadAsync(Memory<byte>.Empty, timeout.Token);
+            await _backpressure.BeginHandshakeAsync(pending.WhenDisposed());
+        }
+
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
         using var place = await _handshakes.AcquireAsync(client, limit.Token);
         var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
-        var tls = new TlsStream(client, client.Budget) { Throttle = options.Buffers.IsLimited ? _backpressure.ThrottleAsync : null };
+        var tls = new IngressTlsStream(client) { Throttle = options.Buffers.IsLimited ? _backpressure.ThrottleAsync : null };
         try
         {
-            await tls.AuthenticateAsServerAsync(
-                (_, hello, _, _) => ValueTask.FromResult(
-                    ingress.Tls!.Options(own.Identity.Handshake, ingress.CertificateOf(HostSpelling.ToAscii(hello.ServerName)), isHttp)),
-                null,
-                limit.Token);
+            await tls.AuthenticateAsServerAsync((_, hello, _, _) => ValueTask.FromResult(OptionsFor(hello)), null, limit.Token);
             return tls;
         }
         catch
         {
             await tls.DisposeAsync();
             throw;
+        }
+
+        SslServerAuthenticationOptions OptionsFor(SslClientHelloInfo hello)
+        {
+            var serverName = HostSpelling.ToAscii(hello.ServerName);
+            var server = ingress.Tls!.Options(own.Identity.Handshake, ingress.CertificateOf(serverName), isHttp);
+            if (ingress.GatewayVerifiesClients)
+            {
+                ingress.ClientsOf(ingress.Hosts.Find(HostName.Of(serverName)))?.Configure(server, verified => tls.Client = verified);
+            }
+
+            return server;
         }
     }
 }

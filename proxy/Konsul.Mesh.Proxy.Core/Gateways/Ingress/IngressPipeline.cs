@@ -1,5 +1,4 @@
 using System.Net;
-using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Gateways.Caching;
@@ -9,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
@@ -21,6 +21,17 @@ internal sealed class IngressPipeline(
     ExternalAuthorizer authorizer)
     : RequestPipeline(services)
 {
+    private static readonly LocalReply Misdirected =
+        new(StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)");
+
+    private static readonly LocalReply Unverified =
+        new(StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "this host needs a new connection with a client certificate")
+        {
+            ClosesConnection = true,
+        };
+
+    private readonly EdgeStage _edge = new(services.Options);
+
     public override RequestDestination Resolve(ProxyRequest request)
     {
         var service = request.Connection.Listener.Model.Ingress?.Find(request.Header("Host"));
@@ -38,7 +49,8 @@ internal sealed class IngressPipeline(
             || ExternalAuthorizer.NeedsGeneralPath(authorizer.IngressChecks)
             || ResponseCache.NeedsGeneralPath(cache, request, service)
             || service is { RequestHeaders.IsVerbatim: false } or { ResponseHeaders.IsVerbatim: false }
-            || request.Destination.Routes?.IsFast(request, areHeadersFinal: false) is false;
+            || ((_edge.HasDefaults || service.Edge is not null) && _edge.NeedsGeneralPath(service.Edge, request))
+            || (request.Destination.Routes is { } routes && !IsFast(routes, request));
         return isNeeded ? FallbackReason.Route : null;
     }
 
@@ -52,8 +64,14 @@ internal sealed class IngressPipeline(
 
         if (IsMisdirected(request, service, port))
         {
-            return new(Reject(request, new LocalReply(
-                StatusCodes.Status421MisdirectedRequest, ResponseFlag.NR, "the request host does not match the TLS server name (SNI)")));
+            return new(Reject(request, Misdirected));
+        }
+
+        var clients = port.GatewayVerifiesClients ? port.ClientsOf(service) : null;
+        var verified = clients?.HasVerified(request.Connection.VerifiedClient) == true ? request.Connection.VerifiedClient : null;
+        if (clients is { AllowsUnverified: false } && verified is null)
+        {
+            return new(Reject(request, Unverified));
         }
 
         // A preflight request has no credentials, and a script can read a rejection only with the CORS headers.
@@ -66,67 +84,115 @@ internal sealed class IngressPipeline(
 
         if (service.Permissions is { } permissions && !request.Authorize(permissions))
         {
-            request.Cluster = ReportedCluster(request, service);
-            return new(Reject(request, LocalReply.Denied(request, "access denied")));
+            return new(Refuse(request, service, LocalReply.Denied(request, "access denied")));
         }
 
         var client = (connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
         ForwardedHeaders.Apply(request.EditHeaders(), client, port.Tls is not null, Services.Options.TrustedHops);
+        if (Services.Options.ForwardsHost)
+        {
+            ForwardedHeaders.AddHost(request.EditHeaders());
+        }
+
+        if (port.GatewayVerifiesClients)
+        {
+            // Here not even a trusted proxy may name a certificate.
+            HeaderRules.Set(request.EditHeaders(), ForwardedHeaders.ClientCert, verified?.Header);
+            HeaderRules.Set(request.EditHeaders(), ForwardedHeaders.ClientCertChain, null);
+        }
+
+        var rule = RuleWithEdge(request);
+        var edge = rule?.Edge ?? service.Edge;
+        if ((edge is not null || _edge.HasDefaults) && _edge.Apply(edge, request) is { } refused)
+        {
+            return new(Refuse(request, service, refused));
+        }
+
         var limit = rateLimiter.TakeAsync(request);
         var isPassed = limit is { IsCompletedSuccessfully: true, Result: null };
-        return isPassed && sessions is null && cache is null && authorizer.IngressChecks is null
-            ? SendAsync(request, service, null)
-            : WaitAsync(request, service, limit);
+        return isPassed && sessions is null && cache is null && authorizer.IngressChecks is null && edge?.Checks is null
+            ? SendAsync(request, service, filter: null, rule)
+            : WaitAsync(request, service, rule, limit);
     }
 
     /// <summary>The stages that may wait. Other requests skip the method, which stays suspended until the response has ended.</summary>
-    private async PooledTask<LocalReply?> WaitAsync(ProxyRequest request, IngressService service, ValueTask<RateLimitDenial?> limit)
+    private async PooledTask<LocalReply?> WaitAsync(
+        ProxyRequest request, IngressService service, RuleModel? rule, ValueTask<RateLimitDenial?> limit)
     {
         if (await limit is { } limited)
         {
-            request.Cluster = ReportedCluster(request, service);
-            return Reject(request, LocalReply.RateLimited(limited));
+            return Refuse(request, service, LocalReply.RateLimited(limited));
         }
 
         // A checked response may depend on who asked, so it is not cached.
-        var checks = authorizer.IngressChecksFor(request);
-        var filter = checks is null ? cache?.FilterFor(request, service) : null;
+        var gatewayChecks = authorizer.IngressChecksFor(request);
+        var isChecked = gatewayChecks is not null || (rule?.Edge ?? service.Edge)?.Checks is not null;
+        var isPersonal = isChecked || request.Connection.VerifiedClient is not null;
+        var filter = isPersonal ? null : cache?.FilterFor(request, service);
         cache?.InvalidateAfter(request);
         if (sessions is not null)
         {
             await sessions.EnterAsync(request, isTls: request.ClientScheme == "https");
         }
 
-        if (checks is null)
+        if (gatewayChecks is not null && await authorizer.AuthorizeAsync(request, gatewayChecks) is { } refusedByGateway)
         {
-            return await SendAsync(request, service, filter);
+            return Refuse(request, service, refusedByGateway);
         }
 
-        if (await authorizer.AuthorizeAsync(request, checks) is { } refused)
+        // The session and the gateway's checks have edited headers, which may lead to another rule and its policy.
+        if (RuleWithEdge(request) is { } current && current != rule)
         {
-            request.Cluster = ReportedCluster(request, service);
-            return Reject(request, refused);
+            rule = current;
+            filter = null;
+            if (_edge.Apply(rule.Edge, request) is { } refusedByRule)
+            {
+                return Refuse(request, service, refusedByRule);
+            }
         }
 
-        return await ForwardAsync(request, service, null);
+        var ownChecks = (rule?.Edge ?? service.Edge)?.Checks;
+        if (ownChecks is not null && await authorizer.AuthorizeAsync(request, ownChecks) is { } refused)
+        {
+            return Refuse(request, service, refused);
+        }
+
+        return gatewayChecks is null && ownChecks is null
+            ? await SendAsync(request, service, filter, rule)
+            : await ForwardAsync(request, service, filter: null, rule);
     }
 
-    private PooledTask<LocalReply?> SendAsync(ProxyRequest request, IngressService service, SendFilter? filter)
+    private PooledTask<LocalReply?> SendAsync(ProxyRequest request, IngressService service, SendFilter? filter, RuleModel? rule)
     {
         RequestTokens.Apply(Services.Tokens, request.Tokens, request.EditHeaders());
-        return ForwardAsync(request, service, filter);
+        return ForwardAsync(request, service, filter, rule);
     }
 
-    private PooledTask<LocalReply?> ForwardAsync(ProxyRequest request, IngressService service, SendFilter? filter)
+    private PooledTask<LocalReply?> ForwardAsync(ProxyRequest request, IngressService service, SendFilter? filter, RuleModel? rule)
     {
         service.RequestHeaders?.Apply(request.EditHeaders(), request);
         AddResponseHeaders(request);
-        return outbound.RunAsync(request, filter);
+        return outbound.RunAsync(request, filter, rule);
     }
 
+    /// <summary>A rule that needs the general path only for its edge policy may not need it for this request.</summary>
+    private bool IsFast(RouteTableModel routes, ProxyRequest request) => routes.IsFast(request, areHeadersFinal: false)
+        || (routes.HasEdge && routes.Find(request, areHeadersFinal: false) is { HasFastPlans: true, Matcher.UsesHeaders: false } rule
+            && !_edge.NeedsGeneralPath(rule.Edge, request));
+
+    /// <summary>
+    /// Where rules have edge policies, the request is matched here and keeps that rule. Otherwise the headers that its authorizer sets
+    /// could lead it past another rule's policy.
+    /// </summary>
+    private static RuleModel? RuleWithEdge(ProxyRequest request) =>
+        request.Destination.Routes is { HasEdge: true } routes ? routes.Match(request) : null;
+
     /// <summary>A Gateway's rejection counts toward the backend that the request was for.</summary>
-    private static ClusterState ReportedCluster(ProxyRequest request, IngressService service) =>
-        service.Routes?.Match(request).Targets.FirstOrDefault() ?? service.Cluster;
+    private static LocalReply Refuse(ProxyRequest request, IngressService service, LocalReply reply)
+    {
+        request.Cluster = service.Routes?.Match(request).Targets.FirstOrDefault() ?? service.Cluster;
+        return Reject(request, reply);
+    }
 
     /// <summary>Whether the Host header leads somewhere else than the TLS server name (SNI) does.</summary>
     /// <remarks>

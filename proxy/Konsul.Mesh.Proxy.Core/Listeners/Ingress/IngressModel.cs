@@ -13,12 +13,32 @@ internal sealed record IngressModel(HostTable<IngressService> Hosts, IngressTls?
     public IReadOnlyList<(string Host, FileSecret<SslStreamCertificateContext> Certificate)> Certificates { get; init; } = [];
 
     /// <summary>Empty unless the port is a Gateway's.</summary>
-    public IReadOnlyList<GatewayListenerModel> Listeners { get; init; } = [];
+    public IReadOnlyList<GatewayListenerModel> Listeners
+    {
+        get;
+        init
+        {
+            field = value;
+            HasRelays = value.Any(listener => !listener.IsHttp);
+        }
+    } = [];
+
+    /// <summary>Whether one of the <see cref="Listeners"/> relays connections.</summary>
+    public bool HasRelays { get; private init; }
+
+    /// <summary>Whether any port of the gateway asks for client certificates, so that no client may supply their header.</summary>
+    public bool GatewayVerifiesClients { get; init; }
 
     /// <param name="authority">The Host header. Without a port, it has the scheme's.</param>
     /// <param name="name">Replaces the authority's host name.</param>
-    public IngressService? Find(string? authority, string? name = null) =>
-        Hosts.Find(HostName.Of(name ?? authority), HostName.PortOf(authority, Tls is not null));
+    public IngressService? Find(string? authority, string? name = null)
+    {
+        var service = Hosts.Find(HostName.Of(name ?? authority), HostName.PortOf(authority, Tls is not null));
+        return HasRelays && service is { Listener.IsHttp: false } ? null : service;
+    }
+
+    /// <returns>Null if the service's clients need no certificate.</returns>
+    public ClientValidation? ClientsOf(IngressService? service) => service?.Listener?.Clients ?? Tls?.Clients;
 
     /// <param name="name">The client's SNI, or empty.</param>
     public SslStreamCertificateContext? CertificateOf(string name) => Listeners.Count > 0
@@ -34,7 +54,9 @@ internal sealed record IngressModel(HostTable<IngressService> Hosts, IngressTls?
         : Certificates.Select(c => new ServedCertificate(listener, c.Host, c.Certificate.Current))
             .Append(new ServedCertificate(listener, "*", Tls.Certificate?.Current ?? own));
 
-    /// <summary>The distinct certificates loaded from files.</summary>
+    /// <summary>The distinct certificates and roots loaded from files.</summary>
     public IEnumerable<IFileSecret> Secrets => Certificates.Select(c => c.Certificate).Append(Tls?.Certificate)
-        .Concat(Listeners.SelectMany(l => l.Certificates)).OfType<IFileSecret>().Distinct();
+        .Concat(Listeners.SelectMany(l => l.Certificates)).OfType<IFileSecret>()
+        .Concat(Listeners.Select(l => l.Clients).Append(Tls?.Clients).OfType<ClientValidation>().Select(clients => clients.Roots))
+        .Distinct();
 }

@@ -18,4 +18,7 @@ internal sealed record IngressService(
 
     /// <summary>Replaces the cluster's routes.</summary>
     public RouteTableModel? Routes { get; init; }
+
+    /// <summary>A Gateway's rules have their own.</summary>
+    public EdgeModel? Edge { get; init; }
 }

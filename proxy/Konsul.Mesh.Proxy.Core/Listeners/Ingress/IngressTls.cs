@@ -7,7 +7,7 @@ using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 
-/// <summary>The TLS settings of an ingress port. Clients need no certificate.</summary>
+/// <summary>The TLS settings of an ingress port.</summary>
 /// <param name="Certificate">Null uses the gateway's mesh certificate.</param>
 internal sealed record IngressTls(FileSecret<SslStreamCertificateContext>? Certificate, SslProtocols Versions, CipherSuitesPolicy? Ciphers)
 {
@@ -15,6 +15,9 @@ internal sealed record IngressTls(FileSecret<SslStreamCertificateContext>? Certi
         [TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256];
 
     private static readonly List<SslApplicationProtocol> Http = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
+
+    /// <summary>Null if clients need no certificate.</summary>
+    public ClientValidation? Clients { get; init; }
 
     /// <exception cref="NotSupportedException">The settings are not supported.</exception>
     public static IngressTls Of(GatewayTls written, FileSecret<SslStreamCertificateContext>? certificate)

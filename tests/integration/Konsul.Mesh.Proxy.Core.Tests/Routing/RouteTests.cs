@@ -151,7 +151,7 @@ public sealed class RouteTests : IAsyncLifetime
         {
             copied.TrySetResult($"{c.Request.Method} {c.Request.Path} {await new StreamReader(c.Request.Body).ReadToEndAsync()}");
         });
-        await RouteAsync(Forward(Blue) with { Mirror = Copies });
+        await RouteAsync(Forward(Blue) with { Mirrors = [Copies] });
 
         using var answer = await _client.PostAsync("/x", new StringContent("hello"));
 
@@ -170,11 +170,11 @@ public sealed class RouteTests : IAsyncLifetime
             await open.Task;
         });
         var mirrors = _web.Metrics.Mirrors;
-        await RouteAsync(Forward(Blue) with { Mirror = Copies with { MaxBodyBytes = 4 } });
+        await RouteAsync(Forward(Blue) with { Mirrors = [Copies with { MaxBodyBytes = 4 }] });
         using var large = await _client.PostAsync("/", new StringContent("hello"));
         await Eventually.HoldsAsync("the large one is dropped", () => Task.FromResult(mirrors.Dropped("shadow.default.dc1").Value == 1));
 
-        await RouteAsync(Forward(Blue) with { Mirror = Copies with { MaxRequests = 2 } });
+        await RouteAsync(Forward(Blue) with { Mirrors = [Copies with { MaxRequests = 2 }] });
         for (var i = 0; i < 5; i++)
         {
             using var answer = await _client.PostAsync("/", new StringContent("hi"));
@@ -182,8 +182,9 @@ public sealed class RouteTests : IAsyncLifetime
         }
 
         await Eventually.HoldsAsync("two copies arrive", () => Task.FromResult(Volatile.Read(ref copies) == 2));
-        Assert.Equal((2, 4), (mirrors.Sent("shadow.default.dc1").Value, mirrors.Dropped("shadow.default.dc1").Value));
+        Assert.Equal(4, mirrors.Dropped("shadow.default.dc1").Value);
         open.SetResult();
+        await Eventually.HoldsAsync("both count as sent", () => Task.FromResult(mirrors.Sent("shadow.default.dc1").Value == 2));
     }
 
     [Fact]

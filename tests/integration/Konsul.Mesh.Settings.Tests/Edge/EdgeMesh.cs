@@ -1,4 +1,9 @@
 using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Threading.Channels;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Settings.Tests.Harness;
@@ -84,7 +89,9 @@ public abstract class EdgeMesh(Apps apps) : IClassFixture<Apps>, IAsyncLifetime
         string target = "/", HttpContent? body = null, bool isHttp2 = false, params string[] headers)
     {
         using var client = Client();
-        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, target)
+        var asWritten = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
+        var uri = new Uri($"http://127.0.0.1:{Mesh.Port("port")}{target}", asWritten);
+        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, uri)
         {
             Content = body,
             Version = isHttp2 ? HttpVersion.Version20 : HttpVersion.Version11,
@@ -100,6 +107,50 @@ public abstract class EdgeMesh(Apps apps) : IClassFixture<Apps>, IAsyncLifetime
         using var response = await SendAsync(target, headers: headers);
         return (int)response.StatusCode;
     }
+
+    private protected async Task<Stream> ConnectAsync()
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        await socket.ConnectAsync(IPAddress.Loopback, Mesh.Port("port"));
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    /// <summary>It accepts any certificate of the server.</summary>
+    private protected static async Task<SslStream> SecureAsync(Stream stream, string serverName, X509Certificate2? certificate = null)
+    {
+        var tls = new SslStream(stream);
+        await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+        {
+            TargetHost = serverName,
+            AllowTlsResume = false,
+            LocalCertificateSelectionCallback = certificate is null ? null : (_, _, _, _, _) => certificate,
+            RemoteCertificateValidationCallback = (_, presented, _, _) => presented is not null,
+        });
+        return tls;
+    }
+
+    /// <param name="connect">Opens the connection for one request.</param>
+    /// <param name="headers">Whole lines.</param>
+    /// <returns>The status, or 0 if the connection fails or ends without a response.</returns>
+    private protected static async Task<int> StatusOnAsync(Func<Task<Stream>> connect, string host = "shop.test", string headers = "")
+    {
+        try
+        {
+            await using var stream = await connect();
+            await stream.WriteAsync(Encoding.ASCII.GetBytes($"GET / HTTP/1.1\r\nHost: {host}\r\n{headers}\r\n"));
+            using var reader = new StreamReader(stream);
+            var line = await reader.ReadLineAsync().WaitAsync(Eventually.DefaultTimeout);
+            return line is null ? 0 : int.Parse(line.Split(' ')[1]);
+        }
+        catch (Exception e) when (e is IOException or SocketException or AuthenticationException)
+        {
+            return 0;
+        }
+    }
+
+    private protected Task<int> StatusOverTlsAsync(
+        string serverName, string? host = null, X509Certificate2? certificate = null, string headers = "") =>
+        StatusOnAsync(async () => await SecureAsync(await ConnectAsync(), serverName, certificate), host ?? serverName, headers);
 
     private protected Task MetricReachesAsync(string line) =>
         Eventually.HoldsAsync(line, async () => (await Mesh.MetricsAsync("web")).Contains(line, StringComparison.Ordinal));

@@ -40,7 +40,7 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
             Reply.Handshake? handshake = null;
             if (call.Tls is { } version)
             {
-                var tls = await SecureAsync(stream, version, timeout.Token);
+                var tls = await SecureAsync(stream, version, call.HasClientCertificate, timeout.Token);
                 handshake = new(tls.RemoteCertificate!.Subject, tls.SslProtocol, tls.NegotiatedCipherSuite);
                 stream = tls;
             }
@@ -114,7 +114,7 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
         return client.GetStream();
     }
 
-    private async Task<SslStream> SecureAsync(Stream stream, SslProtocols version, CancellationToken cancellation)
+    private async Task<SslStream> SecureAsync(Stream stream, SslProtocols version, bool hasCertificate, CancellationToken cancellation)
     {
         var tls = Hold(new SslStream(stream));
         await tls.AuthenticateAsClientAsync(
@@ -123,6 +123,7 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
                 TargetHost = Host,
                 AllowTlsResume = false,
                 EnabledSslProtocols = version,
+                LocalCertificateSelectionCallback = hasCertificate ? (_, _, _, _, _) => apps.Credentials.Site : null,
                 ApplicationProtocols = mesh.Protocol == "grpc" ? [SslApplicationProtocol.Http2] : null,
                 CertificateChainPolicy = new()
                 {
@@ -158,7 +159,7 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
         var response = Hold(await client.SendAsync(Hold(MessageOf(host, call)), cancellation));
         var body = call.StaysOpen ? "" : await response.Content.ReadAsStringAsync(cancellation);
 
-        var headers = response.Headers.NonValidated.ToImmutableSortedDictionary(
+        var headers = response.Headers.NonValidated.Concat(response.Content.Headers.NonValidated).ToImmutableSortedDictionary(
             header => header.Key.ToLowerInvariant(), header => header.Value.ToString(), StringComparer.Ordinal);
         var status = headers.TryGetValue("grpc-status", out var grpcStatus) ? HttpStatusOf(grpcStatus) : $"{(int)response.StatusCode}";
         return new(headers.GetValueOrDefault(Apps.InstanceHeader) ?? status) { Headers = headers, Body = body };

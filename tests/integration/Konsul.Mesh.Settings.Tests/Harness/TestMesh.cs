@@ -311,7 +311,7 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
             throw new ConfigEntryException("", result.Reason);
     }
 
-    [GeneratedRegex(@"\$(\w+)")]
+    [GeneratedRegex(@"\$([a-zA-Z]\w*)")]
     private static partial Regex Variable();
 
     private sealed class LinkedIdentities(Credentials credentials, string datacenter, CertFactory certs) : IExternalServiceIdentities

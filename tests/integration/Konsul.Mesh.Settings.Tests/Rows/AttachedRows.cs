@@ -33,7 +33,15 @@ internal static class AttachedRows
     [
         .. Within(FirstRoute + "...", Rules()),
         .. Within(FirstRoute + $"Rules: [{{{ToApi}}}]; ...", Attachment().Select(row => row.WithInstances(FirstApi, LightAlt))),
+        .. Within(FirstRoute + $"Rules: [{{{ToApi}}}]; attached-listeners g Listeners: [{{...}}]",
+            EdgeRows.ClientCertificates("CertFiles: [$bundleFile]")),
         .. Within(FirstRoute + $"Rules: [{{{ToAlt}}}], Backends: [{{...}}]", Backends(), notIn: AnyRemote | External),
+
+        // The third instance requires a client certificate.
+        Given(FirstRoute + $"Rules: [{{{ToApi}}}], Backends: [{{Service: api, TLS: {{Hostname: site.test, CACertificates: $ca}}}}]; "
+                + "service-defaults api Protocol: tcp; attached-listeners g !tested BackendCertFile: $bundleFile")
+            .NotIn(AnyRemote | External).WithAppsBehindTls().WithInstances(ThirdApi)
+            .Then(Call().Reaches(ThirdApi)),
     ];
 
     private static IEnumerable<Row> OfConsumer() =>
@@ -58,12 +66,14 @@ internal static class AttachedRows
         .. Within("Rules: [{Splits: [{Service: api, Weight: 100, ...}]}]", [.. HeaderEdits(), Warns("!tested ServiceSubset: light")]),
         .. Within($"Rules: [{{{ToApi}, Route: {{...}}}}]",
         [
-            Given("Mirror: {!tested Service: alt}").WithInstances(FirstApi, LightAlt)
-                .ThenEventually(Call().Reaches(FirstApi), WasVisited(LightAlt)),
-            Warns("Mirror: {Service: alt, !tested ServiceSubset: light}"),
+            .. RouterRows.AsEitherMirror(
+                Given("!tested Service: alt").WithInstances(FirstApi, LightAlt)
+                    .ThenEventually(Call().Reaches(FirstApi), WasVisited(LightAlt)),
+                Warns("Service: alt, !tested ServiceSubset: light")),
             Warns("!tested Destination.Service: alt"),
             Warns("!tested Destination.ServiceSubset: light"),
         ]),
+        .. Within($"Rules: [{{{ToApi}, ...}}]", EdgeRows.Policy()),
         Given("Rules: [{Splits: [{!tested Service: api, !tested Weight: 75}, {Service: alt, Weight: 25}]}]")
             .WithInstances(FirstApi, LightAlt)
             .Then(Calls(12).GetBetween(2, 4, ServedBy(LightAlt), otherwise: ServedBy(FirstApi))),
@@ -98,6 +108,8 @@ internal static class AttachedRows
         Given("attached-listeners g !tested Parent.Service: web, !tested Parent.Datacenter: dc1, "
                 + "Listeners: [{!tested CertFiles: [$bundleFile]}]")
             .Then(Call().OverTls().Reaches(FirstApi, SiteCertificate)),
+        Given("attached-listeners g Listeners: [{!tested Protocol: tcp}]; attached-route r Rules: [{Route.Match.HTTP.PathExact: /p}]")
+            .Then(Call("/q").Reaches(FirstApi)),
         Given("attached-listeners g Listeners: [{CertFiles: [$bundleFile]}, "
                 + "{Name: m, Port: $port, !tested Hostname: a.test, CertFiles: [/no]}]")
             .NotIn(Cell.Grpc)
@@ -113,5 +125,10 @@ internal static class AttachedRows
         Given("Service: alt, !tested Addresses: ['127.0.0.1:$lightAltGrpcPort']").NotIn(Http1).Then(Call().Reaches(LightAlt)),
         Given("Service: alt, !tested Http2: true, Addresses: ['127.0.0.1:$lightAltGrpcPort']").NotIn(Cell.Grpc)
             .Then(Call().Reaches(LightAlt)),
+        .. Within("Service: alt, Addresses: ['127.0.0.1:$lightAltHttpsPort'], TLS: {...}",
+        [
+            Given("!tested Hostname: site.test, !tested CACertificates: $ca").Then(Call().Reaches(LightAlt)),
+            Given("Hostname: other.test, CACertificates: $ca, !tested SubjectAltNames: [site.test]").Then(Call().Reaches(LightAlt)),
+        ], notIn: Cell.Grpc),
     ];
 }

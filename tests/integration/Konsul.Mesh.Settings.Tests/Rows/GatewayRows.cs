@@ -24,7 +24,7 @@ internal static class GatewayRows
             .. Within("Defaults: {...}", Upstream()),
             .. Within("Listeners: [{...}]", [.. Tls(), RequiresJwt(), .. Listener()]),
             .. Within("Listeners: [{Services: [{...}]}]",
-                [.. Upstream(), .. HeaderEdits(), RequiresJwt(), .. Within("TLS: {...}", NoTls())]),
+                [.. Upstream(), .. HeaderEdits(), .. EdgeRows.Policy(), RequiresJwt(), .. Within("TLS: {...}", NoTls())]),
             GivenHttp("Listeners: [{Services: [{!tested ResponseHeaders.Set.k: v}]}]; "
                     + "rate-limit web Limits: [{Name: n, Limit: 1, Window: 1h}]")
                 .Then(Call().Reaches(FirstApi), Call().Gets(Status(429), ResponseHeader("k", "v"))),
@@ -69,6 +69,7 @@ internal static class GatewayRows
             .Then(Call().OverTls().Reaches(FirstApi, MeshCertificate, TlsVersion(SslProtocols.Tls12), CipherSuite(Suite))),
         Warns("Enabled: true, !tested TLSMinVersion: TLSv1_0"),
         Warns($"!tested TLSMinVersion: TLSv1_2, !tested CipherSuites: [{Suite}]"),
+        .. EdgeRows.ClientCertificates("Enabled: true"),
         .. NoTls(),
     ]);
 

@@ -24,7 +24,7 @@ internal static class RouterRows
         .. Within(AltSubset + RoundRobin + "service-router api Routes: [{Match.HTTP.PathPrefix: /, Destination: {...}}]",
             [ToSubset(), .. Destination()]),
         .. Within(AltSubset + "service-router api Routes: [{Match.HTTP.PathPrefix: /, ...}]",
-            [.. Responses(), .. Actions(), MirrorsToSubset()]),
+            [.. Responses(), .. Actions(), .. AsEitherMirror(MirrorsToSubset())]),
         Warns("service-defaults alt Destination: {Addresses: [*.a.test], Port: 80}; "
             + "service-splitter api !tested Splits: [{Weight: 100, Service: alt}]"),
         Warns("service-router api Routes: [{}, {!tested Destination.Service: alt}]"),
@@ -55,6 +55,8 @@ internal static class RouterRows
         .. HeaderEdits(),
         GivenHttp("!tested PrefixRewrite: /new/").Then(Call("/p").Reaches(FirstApi, AppSeesTarget("/new/p"))),
         GivenHttp("!tested PathRewrite: /new").Then(Call("/p/q?k=v").Reaches(FirstApi, AppSeesTarget("/new?k=v"))),
+        GivenHttp("RegexRewrite: {!tested Pattern: '/p/(.*)', !tested Substitution: /new/$1}")
+            .Then(Call("/p/q?k=v").Reaches(FirstApi, AppSeesTarget("/new/q?k=v")), Call("/q").Reaches(FirstApi, AppSeesTarget("/q"))),
         GivenHttp("RetryOn: [5xx, unavailable], RequestTimeout: 1h, !tested RetryBackoff: 1m")
             .Then(Call().WithHeader("idempotency-key", "1").FailingAt(FirstApi).GivingUpSoon().Gets(NoReplyYet)),
         GivenHttp("RetryOn: [5xx, unavailable], RequestTimeout: 1m, !tested RetryBackoff: 1m")
@@ -95,18 +97,23 @@ internal static class RouterRows
         GivenHttp("Fault: {!tested AbortPercent: 50, !tested AbortStatus: 403}")
             .Then(Calls(8).GetBetween(3, 5, Status(403), otherwise: ServedBy(FirstApi))),
         GivenHttp("Fault: {!tested DelayPercent: 100, !tested Delay: 1m}").Then(Call().GivingUpSoon().Gets(NoReplyYet), NoAppWasVisited),
-        GivenHttp("Mirror: {Service: alt, !tested Percent: 6, !tested MaxRequests: 7, !tested MaxBodyBytes: 8, !tested Timeout: 9s}")
-            .ThenConfigures(
-                mesh => FirstRule(mesh).Mirror is { Percent: 6, MaxRequests: 7, MaxBodyBytes: 8, Timeout.Seconds: 9 },
-                because: "a copy that is dropped cannot be told from one that is late"),
+        .. AsEitherMirror(
+            GivenHttp("Service: alt, !tested Percent: 6, !tested MaxRequests: 7, !tested MaxBodyBytes: 8, !tested Timeout: 9s")
+                .ThenConfigures(
+                    mesh => FirstRule(mesh).Mirrors is [{ Percent: 6, MaxRequests: 7, MaxBodyBytes: 8, Timeout.Seconds: 9 }],
+                    because: "a copy that is dropped cannot be told from one that is late")),
     ];
+
+    /// <summary>A route has its mirrors in two fields.</summary>
+    public static IEnumerable<Row> AsEitherMirror(params Row[] rows) =>
+        [.. Within("Mirror: {...}", rows), .. Within("Mirrors: [{...}]", rows)];
 
     private static Row ToSubset() =>
         GivenHttp("!tested Service: alt, !tested ServiceSubset: light").WithInstances(FirstApi, HeavyAlt, LightAlt)
             .Then(Calls(4).AllReach(LightAlt));
 
     private static Row MirrorsToSubset() =>
-        GivenHttp("Mirror: {!tested Service: alt, !tested ServiceSubset: light}").WithInstances(FirstApi, HeavyAlt, LightAlt)
+        GivenHttp("!tested Service: alt, !tested ServiceSubset: light").WithInstances(FirstApi, HeavyAlt, LightAlt)
             .ThenEventually(Calls(4).AllReach(FirstApi), WasVisited(LightAlt, atLeast: 4), WasNotVisited(HeavyAlt));
 
     private static IEnumerable<Row> Cors()

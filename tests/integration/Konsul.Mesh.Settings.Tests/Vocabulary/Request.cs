@@ -32,6 +32,8 @@ internal sealed record Request
     /// <summary>Null for no TLS, and <see cref="SslProtocols.None"/> for any version.</summary>
     public SslProtocols? Tls { get; private init; }
 
+    public bool HasClientCertificate { get; private init; }
+
     public bool IsImpatient { get; private init; }
 
     public bool StaysOpen => Headers.Exists(header => header.Name == HoldHeader);
@@ -54,6 +56,9 @@ internal sealed record Request
     public Request ToSparePort() => this with { UsesSparePort = true };
 
     public Request OverTls(SslProtocols version = SslProtocols.None) => this with { Tls = version };
+
+    /// <summary>Over TLS, with the certificate of <c>$certFile</c>.</summary>
+    public Request WithClientCertificate() => OverTls() with { HasClientCertificate = true };
 
     /// <summary>The caller gives up after a moment, so that a row can show a long delay.</summary>
     public Request GivingUpSoon() => this with { IsImpatient = true };
@@ -88,6 +93,7 @@ internal sealed record Request
         [
             Count > 1 ? $"{Count} times" : null, Method, Target, .. Headers.Select(header => $"{header.Name}={header.Value}"),
             UsesSparePort ? "to the spare port" : null, Tls is null ? null : $"over TLS ({Tls})", IsImpatient ? "giving up soon" : null,
+            HasClientCertificate ? "with a client certificate" : null,
         ];
         return string.Join(' ', parts.OfType<string>());
     }

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using k8s.Models;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Gateways;
-using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Tests.Catalog;
 using Konsul.Mesh.Kubernetes.Tests.Resources;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -12,30 +11,12 @@ using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Gateways;
 
-public sealed class GatewayTests
+public sealed class GatewayTests : GatewayFixture
 {
-    private const string Http = "{name: http, protocol: HTTP, port: 80}";
     private const string Https = "{name: https, protocol: HTTPS, port: 443, tls: {certificateRefs: [{name: site, namespace: certs}]}}";
-    private const string ToApi = "backendRefs: [{name: api, port: 80}]";
-
-    private readonly ResourceHarness _mesh = new();
-
-    public GatewayTests()
-    {
-        _mesh.Apply("GatewayClass", "konsul", "{controllerName: konsul.io/mesh-controller}", ns: "");
-        _mesh.AddService("api");
-        Gateway(Http);
-    }
-
-    private GatewayState State => _mesh.Plan.Gateways[("prod", "edge")];
-
-    private IEnumerable<string> Served =>
-        _mesh.Server.OfKind(AttachedListeners.KindWord).Cast<AttachedListeners>().Single().Listeners.Select(l => l.Name);
-
-    private IEnumerable<AttachedRoute> Routes => _mesh.Server.OfKind(AttachedRoute.KindWord).Cast<AttachedRoute>();
 
     [Theory]
-    [InlineData("protocol: TCP, port: 81", "Accepted", "UnsupportedProtocol: spec.listeners[1].protocol")]
+    [InlineData("protocol: UDP, port: 81", "Accepted", "UnsupportedProtocol: spec.listeners[1].protocol")]
     [InlineData("protocol: HTTP, port: 19000", "Accepted", "PortUnavailable: spec.listeners[1].port")]
     [InlineData("protocol: HTTP, port: 81, allowedRoutes: {kinds: [{kind: TCPRoute}]}", "ResolvedRefs", "InvalidRouteKinds")]
     [InlineData("protocol: HTTPS, port: 81, tls: {certificateRefs: [{name: gone}]}", "ResolvedRefs", "InvalidCertificateRef")]
@@ -43,7 +24,7 @@ public sealed class GatewayTests
     public async Task InvalidListener_AffectsOnlyItself(string listener, string type, string expected)
     {
         Gateway($"{Http}, {{name: bad, {listener}}}");
-        await _mesh.SettleAsync();
+        await Mesh.SettleAsync();
 
         Assert.Equal(["http"], Served);
         Assert.StartsWith(expected, Reason(Status()["listeners"]![1], type));
@@ -59,10 +40,10 @@ public sealed class GatewayTests
     [InlineData("", "prod", "a.test", "NoMatchingListenerHostname")]
     public async Task Route_AttachesWhereTheListenerAllowsIt(string allowed, string ns, string hosts, string expected)
     {
-        _mesh.Cache.Namespaces.Upsert(ClusterObjects.Namespace("shop"));
+        Mesh.Cache.Namespaces.Upsert(ClusterObjects.Namespace("shop"));
         Gateway($"{{name: http, protocol: HTTP, port: 80, hostname: '*.a.test', allowedRoutes: {{{allowed}}}}}");
         var route = Route("r", $"hostnames: [{hosts}]", ns);
-        await _mesh.SettleAsync();
+        await Mesh.SettleAsync();
 
         var count = expected == "True" ? 1 : 0;
         Assert.StartsWith(expected, ResourceHarness.Condition(route, "Accepted"));
@@ -74,25 +55,25 @@ public sealed class GatewayTests
     {
         Route("r", $"rules: [{{{ToApi}}}]");
         Route("other", $"rules: [{{{ToApi}}}]");
-        await _mesh.SettleAsync();
+        await Mesh.SettleAsync();
 
         var route = Route("r", $"rules: [{{{ToApi}}}, {{matches: [{{method: PUT}}], filters: [{{type: ExtensionRef}}], {ToApi}}}]");
 
-        Assert.Single(await _mesh.SettleAsync());
+        Assert.Single(await Mesh.SettleAsync());
         Assert.Equal([null, 500], Routes.MaxBy(r => r.ModifyIndex)!.Rules.Select(rule => rule.Route!.Response?.StatusCode));
-        Assert.Contains("spec.rules[1].filters[0].type", Reason(route.Status!["parents"]![0], "PartiallyInvalid"));
+        Assert.Contains("spec.rules[1].filters[0].extensionRef", Reason(route.Status!["parents"]![0], "PartiallyInvalid"));
     }
 
     [Fact]
     public async Task Gateway_MovedToAnotherController_LeavesNothing()
     {
         var route = Route("r", $"rules: [{{{ToApi}}}]");
-        await _mesh.SettleAsync();
+        await Mesh.SettleAsync();
 
-        _mesh.Apply("GatewayClass", "konsul", "{controllerName: example.com/other}", ns: "");
-        await _mesh.SettleAsync();
+        Mesh.Apply("GatewayClass", "konsul", "{controllerName: example.com/other}", ns: "");
+        await Mesh.SettleAsync();
 
-        Assert.Empty(_mesh.Server.Keys);
+        Assert.Empty(Mesh.Server.Keys);
         Assert.Empty(route.Status!["parents"]!.AsArray());
     }
 
@@ -101,10 +82,10 @@ public sealed class GatewayTests
     {
         await ServeHttpsAsync(Encoding.UTF8.GetBytes);
         Assert.Contains("PRIVATE KEY", Mounted());
-        Assert.DoesNotContain("BEGIN", Encoding.UTF8.GetString(ConfigEntryWriter.ToBytes(_mesh.Plan.Desired.Single().Value.Entry)));
+        Assert.DoesNotContain("BEGIN", Encoding.UTF8.GetString(ConfigEntryWriter.ToBytes(Mesh.Plan.Desired.Single().Value.Entry)));
 
-        _mesh.Delete("ReferenceGrant", "g", "certs");
-        await _mesh.SettleAsync();
+        Mesh.Delete("ReferenceGrant", "g", "certs");
+        await Mesh.SettleAsync();
 
         Assert.Equal(("http", ""), (Served.Single(), Mounted()));
         Assert.StartsWith("RefNotPermitted", Reason(Status()["listeners"]![1], "ResolvedRefs"));
@@ -122,13 +103,13 @@ public sealed class GatewayTests
         await ServeHttpsAsync(Encoding.UTF8.GetBytes);
         var (before, mounted) = (Mounted(), k8s.KubernetesJson.Deserialize<V1Secret>(Object("Secret").ToJsonString()));
         mounted.Metadata.NamespaceProperty = "prod";
-        _mesh.Objects.Items.AddRange(mounted, Secret([1], [2]));
+        Mesh.Objects.Items.AddRange(mounted, Secret([1], [2]));
 
-        _mesh.Restart();
-        _mesh.Objects.IsSynced = false;
-        Assert.Empty(await _mesh.SettleAsync());
-        _mesh.Objects.IsSynced = true;
-        Assert.Empty(await _mesh.SettleAsync());
+        Mesh.Restart();
+        Mesh.Objects.IsSynced = false;
+        Assert.Empty(await Mesh.SettleAsync());
+        Mesh.Objects.IsSynced = true;
+        Assert.Empty(await Mesh.SettleAsync());
 
         Assert.Equal(before, Mounted());
         Assert.Contains("previous certificate stays", Reason(Status()["listeners"]![1], "ResolvedRefs"));
@@ -164,7 +145,7 @@ public sealed class GatewayTests
     [Fact]
     public async Task Deployment_InANamespaceWithItsOwnIds_RunsWithThem()
     {
-        await _mesh.SettleAsync();
+        await Mesh.SettleAsync();
 
         var pod = Object("Deployment", new ProxyUser(Id: 2999, VolumeGroup: 2000)).At("spec", "template", "spec");
 
@@ -175,7 +156,7 @@ public sealed class GatewayTests
     [Fact]
     public async Task Deployment_SpreadsEachRevisionOverTheNodes()
     {
-        await _mesh.SettleAsync();
+        await Mesh.SettleAsync();
 
         var spread = Object("Deployment").At("spec", "template", "spec").ObjectsAt("topologySpreadConstraints").Single();
 
@@ -183,22 +164,11 @@ public sealed class GatewayTests
         Assert.Equal("""["pod-template-hash"]""", spread["matchLabelKeys"]?.ToJsonString());
     }
 
-    private static string Reason(JsonNode? holder, string type) =>
-        holder!["conditions"]!.AsArray().Where(c => $"{c!["type"]}" == type).Select(c => $"{c!["reason"]}: {c["message"]}").Single();
-
     private static V1Secret Secret(byte[] chain, byte[] key) => new()
     {
         Metadata = new() { NamespaceProperty = "certs", Name = "site" },
         Data = new Dictionary<string, byte[]> { ["tls.crt"] = chain, ["tls.key"] = key },
     };
-
-    private void Gateway(string listeners, string more = "") =>
-        _mesh.Apply("Gateway", "edge", $"{{gatewayClassName: konsul, listeners: [{listeners}], {more}}}");
-
-    private CustomResource Route(string name, string fields, string ns = "prod") =>
-        _mesh.Apply("HTTPRoute", name, $"{{parentRefs: [{{name: edge, namespace: prod}}], {fields}}}", ns);
-
-    private JsonObject Status() => GatewayStatus.Of(State, null, null, [], null, default);
 
     private JsonNode Object(string kind, ProxyUser? user = null) =>
         GatewayObjects.Of(State, user ?? ProxyUser.Default, new()).Single(o => $"{o.Body["kind"]}" == kind).Body;
@@ -209,9 +179,9 @@ public sealed class GatewayTests
     private async Task SetParameterAsync(string key, string value)
     {
         var data = new Dictionary<string, string> { [key] = value };
-        _mesh.Objects.Items.Add(new V1ConfigMap { Metadata = new() { NamespaceProperty = "prod", Name = "p" }, Data = data });
+        Mesh.Objects.Items.Add(new V1ConfigMap { Metadata = new() { NamespaceProperty = "prod", Name = "p" }, Data = data });
         Gateway(Http, "infrastructure: {parametersRef: {group: '', kind: ConfigMap, name: p}}");
-        await _mesh.SettleAsync();
+        await Mesh.SettleAsync();
     }
 
     private async Task ServeHttpsAsync(Func<string, byte[]> encode)
@@ -219,11 +189,11 @@ public sealed class GatewayTests
         using var certs = new CertFactory();
         using var leaf = certs.Leaf(certs.Id("site"));
         using var key = leaf.GetECDsaPrivateKey()!;
-        _mesh.Objects.Items.Add(Secret(encode(leaf.ExportCertificatePem()), encode(key.ExportPkcs8PrivateKeyPem())));
+        Mesh.Objects.Items.Add(Secret(encode(leaf.ExportCertificatePem()), encode(key.ExportPkcs8PrivateKeyPem())));
         const string From = "{group: gateway.networking.k8s.io, kind: Gateway, namespace: prod}";
-        _mesh.Apply("ReferenceGrant", "g", $"{{from: [{From}], to: [{{group: '', kind: Secret}}]}}", "certs");
+        Mesh.Apply("ReferenceGrant", "g", $"{{from: [{From}], to: [{{group: '', kind: Secret}}]}}", "certs");
         Gateway($"{Http}, {Https}");
-        await _mesh.SettleAsync();
+        await Mesh.SettleAsync();
         Assert.Equal(["http", "https"], Served);
     }
 }

@@ -177,6 +177,7 @@ public sealed class PlatformInspectorTests : IDisposable
             Cilium = Cilium(),
             Cni = new CniChecker(_cache.Pods, () => new()),
             UncapturedPods = new UncapturedPodChecker(_cache, () => new()),
+            Gateways = new GatewayChecker(new(_cache, isEnabled: true)),
             UserIds = new UserIdChecker(_cache, Release),
             RefusedPods = new RefusedPodChecker(_cache.Pods, Release, _ => true),
         };

@@ -65,7 +65,7 @@ internal sealed class ResourceHarness
     {
         _store = new EntryStore(_client, "dc1", () => _changed = true, Time, NullLogger.Instance) { Cluster = Cache.Name };
         _rollouts = new RolloutDriver(new(_client), _store, Release, Events.Enqueue, () => _changed = true, Time);
-        _planner = new EntryPlanner(Cache, _store, Identities, Sidecars, new GatewayResolver(Gateways, new(Cache), Objects), Release);
+        _planner = new EntryPlanner(Cache, _store, Identities, Sidecars, new GatewayResolver(Cache, Gateways, Objects), Release);
     }
 
     public CustomResource Apply(string kind, string name, string spec, string ns = "prod", string? guard = null)
@@ -138,6 +138,9 @@ internal sealed class ResourceHarness
     private ResourceCache<CustomResource> CacheOf(string kind) => kind switch
     {
         "Gateway" => Gateways.Gateways,
+        "ListenerSet" => Gateways.ListenerSets,
+        "BackendTLSPolicy" => Gateways.TlsPolicies,
+        "RouteFilter" => Gateways.RouteFilters,
         "GatewayClass" => Gateways.Classes,
         "ReferenceGrant" => Cache.Watch(RouteResolver.ReferenceGrants),
         _ => Cache.Watch(ResourceKind.All.Single(k => k.Name == kind).Type),

@@ -15,6 +15,7 @@ public sealed class InformerTests
     private readonly ManualTimeProvider _time = new();
     private readonly ResourceCache<V1Pod> _cache = new();
     private Informer<V1Pod> _informer = null!;
+    private bool _isOptional;
     private int _lists;
     private int _watches;
 
@@ -92,6 +93,19 @@ public sealed class InformerTests
         Assert.Equal(listsAgain, _lists > 1);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Forbidden_OnTheFirstList_CountsAsEmptyOnlyForAnOptionalType(bool isOptional)
+    {
+        _isOptional = isOptional;
+        await using var api = await StartAsync("konsul.io", http => RespondAsync(http, 403));
+
+        await _time.AdvanceUntilAsync("it lists again", Step, () => _lists >= 2);
+
+        Assert.Equal(isOptional, _informer.Synced.IsCompleted);
+    }
+
     [Fact]
     public async Task SilentConnection_IsReplaced()
     {
@@ -123,7 +137,9 @@ public sealed class InformerTests
         return api;
     }
 
-    private void Run(FakeApiServer api, string group, TimeProvider time, TimeSpan? keepAlive = null) => api.Run(
-        (client, stop) => (_informer = new(client, new(group, "v1", "pods"), _cache, time, NullLogger.Instance)).RunAsync(stop),
-        time, keepAlive);
+    private void Run(FakeApiServer api, string group, TimeProvider time, TimeSpan? keepAlive = null)
+    {
+        var type = new ResourceType(group, "v1", "pods") { IsOptional = _isOptional };
+        api.Run((client, stop) => (_informer = new(client, type, _cache, time, NullLogger.Instance)).RunAsync(stop), time, keepAlive);
+    }
 }

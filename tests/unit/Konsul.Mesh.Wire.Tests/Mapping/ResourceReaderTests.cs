@@ -152,7 +152,7 @@ public sealed class ResourceReaderTests
 
         Assert.Equal("api.default.dc1", read.Cluster);
         Assert.Equal(wire, RouteTableMapping.ToWire(read));
-        Assert.Equal(["api.default.dc1", "blue.default.dc1", "api.default.dc1", "blue.default.dc1", "api.default.dc1"], read.Clusters);
+        Assert.Equal(["api", "blue", "api", "blue", "blue", "api"], read.Clusters.Select(name => name.Replace(".default.dc1", "")));
     }
 
     [Fact]

@@ -1,7 +1,9 @@
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
@@ -24,11 +26,32 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
             action = action with { Details = [assumption] };
         }
 
+        action = action with { Details = [.. action.Details, .. Requirements(_rule.Edge ?? call.Ingress?.Host?.Edge)] };
+
         // A route's rewrite may produce a path that the destination's proxy refuses.
         var refusals = routed.Hops.Select(hop => hop.Request?.OwnResponse).OfType<Finding>();
         var ignoredByGrpc = call.IsProxyless ? new ProxylessFindings(facts).Route(call.Source, _path, _rule) : [];
         var ignoredByOlderProxies = new ProxyFindings(facts).Ignoring(_rule, call.SourceProxies);
-        return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies]);
+        return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies, .. ProblemsOfAuthorizer()]);
+    }
+
+    /// <summary>The authorizer of a Gateway's route needs no sidecar, and without one the catalog cannot tell whether it is up.</summary>
+    private IEnumerable<Finding> ProblemsOfAuthorizer()
+    {
+        var ofRoute = _rule.Edge?.Authorizer is { } own && facts.ProxiesOf(own.Service).Count > 0 ? own : null;
+        var authorizer = ofRoute ?? call.Ingress?.Host?.Edge?.Authorizer;
+        return authorizer is null ? [] : new ExternalCheckFindings(facts).OfRoutes(call.Source, [authorizer]);
+    }
+
+    /// <summary>What the outcome depends on that a query cannot say.</summary>
+    private static IEnumerable<string> Requirements(EdgePolicy? edge)
+    {
+        if (edge is { AllowedSources.IsEmpty: false })
+            yield return $"Only clients in {DisplayText.Of(string.Join(", ", edge.AllowedSources), most: 200)} are admitted.";
+        if (edge is { MaxRequestBytes: > 0 and var limit })
+            yield return $"A request body above {limit} bytes gets 413.";
+        if (edge?.Authorizer is { } authorizer)
+            yield return $"Each request must be allowed by {authorizer.Service}.";
     }
 
     /// <summary>A proxy tries these in order: a preflight, an abort, a response of its own, a delay, and forwarding.</summary>

@@ -2,6 +2,7 @@ using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
@@ -75,7 +76,8 @@ internal sealed class UpstreamStep(MeshFacts facts, ResolvedCall call)
         var checks = call.SourceProxies[0].Kind == ServiceKind.IngressGateway
             ? ExternalChecks.OfIngress(facts.View.Config, _source)
             : ExternalChecks.OfService(facts.View.Config, _source);
-        return checks.Any(check => check.Service == _destination);
+        var ofHosts = (facts.View.Config.Find(IngressGateway.KindWord, _source) as IngressGateway)?.Authorizers() ?? [];
+        return checks.Any(check => check.Service == _destination) || ofHosts.Any(authorizer => authorizer.Service == _destination);
     }
 
     /// <returns>A sentence after a space, or nothing.</returns>

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Versioning;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
@@ -18,6 +19,12 @@ internal sealed class ExternalCheckFindings(MeshFacts facts)
                 .Select(MeshFacts.ServiceOf).Distinct(),
         }).SelectMany(service => Of(service, isHttp: true)).Where(f => f.Status is Outcome.Warning or Outcome.Error)
         .DistinctBy(f => f.Message);
+
+    /// <summary>The problems of the authorizers that a gateway asks for some of its hosts or routes.</summary>
+    public IEnumerable<Finding> OfRoutes(string gateway, IEnumerable<RouteAuthorizer> authorizers) => authorizers
+        .DistinctBy(authorizer => authorizer.Service)
+        .Select(authorizer => Problem($"A route's authorization at {gateway}", ExternalCheck.Of(authorizer), facts.ReceiversOf(gateway)))
+        .OfType<Finding>();
 
     /// <param name="service">A destination or an ingress gateway.</param>
     /// <param name="refused">The calls of the last minute that ended with the flag UAEX.</param>

@@ -101,6 +101,16 @@ internal sealed class ProxyFindings(MeshFacts facts)
                 $"{facts.Names(old)} ignores CORS, PathRewrite, RetryBackoff and the ResponseHeaders of a redirect.",
                 "Upgrade that proxy.");
         }
+
+        var withoutEdge = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.Edge) == true).ToList();
+        if (withoutEdge.Count == 0)
+            yield break;
+
+        var lacks = $"{facts.Names(withoutEdge)} lacks the feature {ProxyFeatures.Edge}";
+        if (rule.RequiresEdge())
+            yield return Finding.Error($"{lacks} and responds to this route with 503.", "Upgrade that proxy.");
+        else if (rule.Edge is not null || rule.Mirrors.Length > 1)
+            yield return Finding.Warning($"{lacks} and ignores MaxRequestBytes, Compress and further mirrors.", "Upgrade that proxy.");
     }
 
     public IEnumerable<Finding> UnreachableRedis(IReadOnlyList<ServiceInstance> proxies) =>

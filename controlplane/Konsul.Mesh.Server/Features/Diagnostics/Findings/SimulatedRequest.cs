@@ -45,9 +45,12 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
                 Headers = Http.Headers.RemoveAll(h => !kept.ContainsKey(h.Key)),
                 IsNormalized = true,
             },
-            OwnResponse = target.Error is { } error ? Finding.Error($"The proxy of {service} responds with 400: {error}.", Fix)
-                : target.IsRedirect ? Finding.Ok($"The proxy of {service} responds with a redirect to {target.Text}.")
-                : null,
+            OwnResponse = OwnResponse ?? target switch
+            {
+                { Error: { } error } => Finding.Error($"The proxy of {service} responds with 400: {error}.", Fix),
+                { IsRedirect: true } => Finding.Ok($"The proxy of {service} responds with a redirect to {target.Text}."),
+                _ => null,
+            },
         };
     }
 
@@ -55,8 +58,19 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
     public SimulatedRequest Forward(RouteRule rule, RouteShare share)
     {
         var matched = rule.Match?.PathExact is { Length: > 0 } exact ? exact : rule.Match?.PathPrefix ?? "";
-        var path = rule.PathRewrite.Length > 0 ? rule.PathRewrite
-            : rule.PrefixRewrite.Length > 0 ? RequestPath.Rewrite(Http.Path, matched, rule.PrefixRewrite) : Http.Path;
+        var path = rule switch
+        {
+            { RegexRewrite: { } regex } => new RegexRewriter(regex.Pattern, regex.Substitution).Apply(Http.Path),
+            { PathRewrite: not "" } => rule.PathRewrite,
+            { PrefixRewrite: not "" } => RequestPath.Rewrite(Http.Path, matched, rule.PrefixRewrite),
+            _ => Http.Path,
+        };
+        if (path is null)
+        {
+            var refusal = Finding.Error("The proxy responds with 400: the rewritten path has a .. segment.", "Correct the path.");
+            return this with { OwnResponse = refusal };
+        }
+
         var sent = Http with { Target = path + Http.Target[Http.Path.Length..], Scheme = "http" };
         return (this with { Http = sent }).Edit(share.RequestHeaders);
     }

@@ -47,6 +47,11 @@ rules:
   # Gateways, their certificates and parameters, and the objects that run them.
   - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses, gateways], verbs: [list, watch]}
   - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses/status, gateways/status], verbs: [patch]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [listenersets, backendtlspolicies, tlsroutes, tcproutes], verbs: [list, watch]}
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [listenersets/status, backendtlspolicies/status, tlsroutes/status, tcproutes/status]
+    verbs: [patch]
+  - {apiGroups: [konsul.io], resources: [routefilters], verbs: [list, watch]}
   - {apiGroups: [""], resources: [configmaps], verbs: [list, watch]}
   - {apiGroups: [""], resources: [secrets, services, serviceaccounts], verbs: [get, list, watch, create, patch, delete]}
   - {apiGroups: [apps], resources: [deployments], verbs: [get, list, watch, create, patch, delete]}
@@ -96,7 +101,7 @@ metadata:
   {{- include "konsul.clusterMetadata" (list . "controller" "konsul-edit") | nindent 2 }}
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
-  - {apiGroups: [konsul.io], resources: [{{ $entries }}], verbs: [create, update, patch, delete, deletecollection]}
+  - {apiGroups: [konsul.io], resources: [{{ $entries }}, routefilters], verbs: [create, update, patch, delete, deletecollection]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -104,5 +109,5 @@ metadata:
   {{- include "konsul.clusterMetadata" (list . "controller" "konsul-view") | nindent 2 }}
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
-  - {apiGroups: [konsul.io], resources: [{{ $entries }}, konsulclusters], verbs: [get, list, watch]}
+  - {apiGroups: [konsul.io], resources: [{{ $entries }}, konsulclusters, routefilters], verbs: [get, list, watch]}
 {{- end }}

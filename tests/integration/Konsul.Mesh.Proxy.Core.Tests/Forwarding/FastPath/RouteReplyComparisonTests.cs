@@ -26,7 +26,9 @@ public sealed class RouteReplyComparisonTests
         const string Gone = $"404 | content-length: 4 | {Text} | date | x-edit: set";
         Assert.Equal(Gone, await HeadAsync(run, "GET /", body: "gone"));
         Assert.Equal(Gone, await HeadAsync(run, "HEAD /"));
-        Assert.Equal(Gone, await HeadAsync(run, GrpcComparisonTests.Call, body: "gone"));
+        Assert.Equal(
+            "200 | content-length: 0 | content-type: application/grpc | date | grpc-message: gone | grpc-status: 12 | x-edit: set",
+            await HeadAsync(run, GrpcComparisonTests.Call));
         Assert.Equal($"204 | {Text} | date", await HeadAsync(run, "GET /empty"));
         Assert.Equal($"304 | {Text} | date", await HeadAsync(run, "GET /unmodified"));
         await AssertRecordedAsync(run, replies: 5, fallbacks: 0);

@@ -158,7 +158,7 @@ public class Http2FallbackTests
     public async Task Mirror_GetsTheTargetAndTheBody(Lane lane)
     {
         await using var pair = await StartAsync(lane);
-        await pair.RouteAsync(Http2Pair.Forward with { Mirror = new RouteMirror(Http2Pair.Cluster, 100) });
+        await pair.RouteAsync(Http2Pair.Forward with { Mirrors = [new RouteMirror(Http2Pair.Cluster, 100)] });
         using var request = Http2Pair.Request("POST", "/a%20b?q=1");
         request.Content = new StringContent("hello");
 

@@ -29,6 +29,22 @@ public sealed class ExternalAuthorizationTests
         }
     }
 
+    [Fact]
+    public async Task ExplainAndCheck_WhenAHostsAuthorizerIsDenied_SaySo()
+    {
+        await using var mesh = await LiveMesh.StartAsync();
+        var call = new MeshCall("edge", "GET", "/");
+        await mesh.ApplyAsync(mesh.Ingress("{'Name':'api','Hosts':['*'],'Edge':{'Authorizer':{'Service':'ext','Timeout':'30s'}}}"));
+        Assert.Equal(200, (await mesh.SendAsync(call)).Status);
+        Assert.StartsWith("ok", (await mesh.ExplainAsync(call))["route"]);
+
+        await mesh.ApplyAsync(LiveMesh.Allow("ext").Replace("allow", "deny"));
+
+        Assert.Equal(403, (await mesh.SendAsync(call)).Status);
+        Assert.Matches("^error .*intentions deny edge => ext", (await mesh.ExplainAsync(call))["route"]);
+        Assert.Contains("authorization at edge fails closed", (await mesh.Server.GetAsync("/v1/mesh/check")).Text);
+    }
+
     private static string Check(string owner, string authorizer, string timeout = "30s") => $$"""
         {'Kind':'service-defaults','Name':'{{owner}}','EnvoyExtensions':[{'Name':'builtin/ext-authz',
          'Arguments':{'Config':{'HttpService':{'Target':{'Service':{'Name':'{{authorizer}}'},'Timeout':'{{timeout}}'} } } } }]}

@@ -1,0 +1,30 @@
+using Konsul.Mesh.Injection;
+
+namespace Konsul.Mesh.Kubernetes.Gateways;
+
+/// <summary>The contents of the Secret that a Gateway's pods mount.</summary>
+internal sealed class GatewayFiles
+{
+    /// <summary>A Secret holds 1 MiB. The API server would refuse a larger one, and with it every renewal of the Gateway.</summary>
+    private const int MaxBytes = 1_040_000;
+
+    private readonly Dictionary<string, byte[]> _files = [];
+    private int _bytes;
+
+    public IReadOnlyDictionary<string, byte[]> All => _files;
+
+    public static string PathOf(string file) => $"{GatewayPod.CertificatePath}/{file}";
+
+    /// <returns>False if the Secret has no room for it.</returns>
+    public bool TryAdd(string file, byte[] content)
+    {
+        if (_files.ContainsKey(file))
+            return true;
+        if (_bytes + content.Length > MaxBytes)
+            return false;
+
+        _files[file] = content;
+        _bytes += content.Length;
+        return true;
+    }
+}

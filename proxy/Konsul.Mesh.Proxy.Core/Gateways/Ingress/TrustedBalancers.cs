@@ -1,0 +1,42 @@
+using System.Net;
+using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Transport.Sockets;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
+
+/// <summary>The load balancers whose connections must start with the PROXY protocol. Anyone else could name any address in it.</summary>
+internal sealed class TrustedBalancers(ProxyEngineOptions options, TimeProvider time, ILogger log)
+{
+    private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+
+    private long _loggedAt;
+
+    public bool Include(SocketStream connection) => !options.ProxyProtocolFrom.IsEmpty
+        && AddressRanges.Contain(options.ProxyProtocolFrom.AsSpan(), (connection.RemoteEndPoint as IPEndPoint)?.Address);
+
+    /// <summary>Sets <see cref="SocketStream.ClientEndPoint"/>.</summary>
+    /// <exception cref="IOException">The connection does not start with a valid header.</exception>
+    public async Task ReadClientAsync(SocketStream connection)
+    {
+        using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
+        try
+        {
+            connection.ClientEndPoint = await ProxyProtocol.ReadAsync(connection, limit.Token);
+        }
+        catch (ProxyProtocolException e) when (IsLogDue())
+        {
+            log.LogWarning(
+                "Closed a connection from {Address}, which is in --proxy-protocol-from: {Reason}.", connection.RemoteEndPoint, e.Message);
+            throw;
+        }
+    }
+
+    private bool IsLogDue()
+    {
+        var (last, now) = (Volatile.Read(ref _loggedAt), time.GetTimestamp());
+        var isDue = last == 0 || time.GetElapsedTime(last, now) >= LogInterval;
+        return isDue && Interlocked.CompareExchange(ref _loggedAt, now, last) == last;
+    }
+}

@@ -1,0 +1,30 @@
+using System.Net;
+using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Text;
+
+namespace Konsul.Mesh.Proxy.Core.Routing;
+
+/// <summary>An <see cref="EdgePolicy"/>, compiled.</summary>
+internal sealed class EdgeModel(EdgePolicy policy)
+{
+    private readonly IPNetwork[] _sources = [.. policy.AllowedSources.Select(AddressRanges.Parse)];
+
+    /// <summary>Null for the gateway's own setting, as in <see cref="Compresses"/>.</summary>
+    public long? MaxRequestBytes => policy.MaxRequestBytes;
+
+    public bool? Compresses => policy.Compress;
+
+    /// <summary>Null for none.</summary>
+    public IReadOnlyList<ExternalCheck>? Checks { get; } = policy.Authorizer is { } authorizer ? [ExternalCheck.Of(authorizer)] : null;
+
+    /// <summary>Whether none of its requests needs the general path.</summary>
+    public bool IsAlwaysFast => policy is { Authorizer: null, Compress: not true, MaxRequestBytes: null or 0 };
+
+    public static EdgeModel? Of(EdgePolicy? policy) => policy is null ? null : new(policy);
+
+    public bool Admits(IPAddress? client) => _sources.Length == 0 || AddressRanges.Contain(_sources, client);
+
+    /// <summary>A connection that is relayed cannot be checked by an authorizer.</summary>
+    public bool AdmitsConnection(EndPoint? client) => Checks is null && Admits((client as IPEndPoint)?.Address);
+}

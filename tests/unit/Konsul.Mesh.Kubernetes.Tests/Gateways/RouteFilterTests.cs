@@ -1,0 +1,73 @@
+using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Kubernetes.Tests.Resources;
+
+namespace Konsul.Mesh.Kubernetes.Tests.Gateways;
+
+public sealed class RouteFilterTests : GatewayFixture
+{
+    [Fact]
+    public async Task Filters_OfOneRule_AreCombined_AndFollowTheirChanges()
+    {
+        Mesh.AddService("login");
+        Mesh.Apply("RouteFilter", "a", "{allowedSources: [10.0.0.0/8], regexRewrite: {pattern: '/a/(.*)', substitution: /$1}}");
+        Mesh.Apply("RouteFilter", "b", "{maxRequestBytes: 7, externalAuth: {backendRef: {name: login, port: 80}, timeout: 2s}}");
+        RouteWith(Named("a"), Named("b"));
+        await Mesh.SettleAsync();
+
+        var edge = FirstRule.Edge!;
+        Assert.Equal(("10.0.0.0/8", 7, null), (edge.AllowedSources.Single(), edge.MaxRequestBytes, edge.Compress));
+        Assert.Equal(("prod/login", TimeSpan.FromSeconds(2)), (edge.Authorizer!.Service, edge.Authorizer.Timeout));
+        Assert.Equal("/$1", FirstRule.Route!.Destination!.RegexRewrite!.Substitution);
+
+        Mesh.Apply("RouteFilter", "b", "{compress: true}");
+        await Mesh.SettleAsync();
+
+        Assert.Equal((true, null), (FirstRule.Edge!.Compress, FirstRule.Edge.Authorizer));
+    }
+
+    [Theory]
+    [InlineData(null, "FilterNotFound: spec.rules[0].filters[1].extensionRef: RouteFilter prod/b does not exist")]
+    [InlineData("allowedSources: [10/8]", "RouteFilter prod/b: spec.allowedSources[0]: must be an IP address")]
+    [InlineData("allowedSources: []", "spec.allowedSources: must not be empty")]
+    [InlineData("compress: true", "another filter of the rule sets compress too")]
+    [InlineData("maxRequestBytes: 1m", "spec.maxRequestBytes: must be a number of bytes")]
+    [InlineData("regexRewrite: {pattern: '/(a', substitution: /}", "spec.regexRewrite: pattern")]
+    [InlineData("regexRewrite: {pattern: /a, substitution: /$1}", "substitution refers to $1")]
+    [InlineData(@"regexRewrite: {pattern: '/(a)', substitution: '/\1'}", "must refer to groups as $1")]
+    [InlineData("regexRewrite: {pattern: '/(a)', substitution: '/${1}'}", "must refer to groups as $1")]
+    [InlineData("regexRewrite: {pattern: '/(?P<n>a)', substitution: /$n}", "must refer to groups as $1")]
+    [InlineData("externalAuth: {backendRef: {name: gone, port: 80}}", "Service prod/gone does not exist")]
+    [InlineData("externalAuth: {backendRef: {name: api, namespace: other, port: 80}}", "needs a ReferenceGrant")]
+    public async Task Filter_ThatIsMissingOrInvalid_FailsOnlyItsRule(string? spec, string expected)
+    {
+        Mesh.Apply("RouteFilter", "a", "{compress: true}");
+        if (spec is not null)
+            Mesh.Apply("RouteFilter", "b", $"{{{spec}}}");
+        var route = RouteWith(Named("a"), Named("b"));
+        await Mesh.SettleAsync();
+
+        var rules = Routes.Single().Rules;
+        Assert.Equal((500, 0, 1), (rules[0].Route!.Response!.StatusCode, rules[0].Splits.Length, rules[^1].Splits.Length));
+        Assert.Contains(expected, ResourceHarness.Condition(route, "ResolvedRefs"));
+    }
+
+    [Fact]
+    public async Task StandardFilters_ForAuthorizationAndSeveralMirrors_ReachTheEntry()
+    {
+        Mesh.AddService("login");
+        RouteWith(
+            "{type: ExternalAuth, externalAuth: {protocol: GRPC, backendRef: {name: login, port: 80}, grpc: {}}}",
+            "{type: RequestMirror, requestMirror: {backendRef: {name: login, port: 80}}}",
+            "{type: RequestMirror, requestMirror: {backendRef: {name: api, port: 80}, percent: 5}}");
+        await Mesh.SettleAsync();
+
+        Assert.Equal("grpc", FirstRule.Edge!.Authorizer!.Protocol);
+        Assert.Equal([("prod/login", null), ("prod/api", 5)], FirstRule.Route!.AllMirrors().Select(m => (m.Service, m.Percent)));
+    }
+
+    private static string Named(string filter) =>
+        $"{{type: ExtensionRef, extensionRef: {{group: konsul.io, kind: RouteFilter, name: {filter}}}}}";
+
+    private CustomResource RouteWith(params string[] filters) =>
+        Route("r", $"rules: [{{matches: [{{method: PUT}}], filters: [{string.Join(", ", filters)}], {ToApi}}}, {{{ToApi}}}]");
+}
