@@ -65,8 +65,9 @@ internal static class ResolverRows
     /// <summary>They have two instances of api.</summary>
     private static IEnumerable<Row> Balancing() =>
     [
-        // With few calls, the default policy of the control run may alternate by chance.
-        Given("!tested Policy: round_robin").Then(Calls(48).AlternateBetween(FirstApi, SecondApi)),
+        // It has no control run, because the default policy alternates too while each call outlasts the start of the next.
+        Given("Policy: round_robin").Then(Calls(48).AlternateBetween(FirstApi, SecondApi)),
+        Given("!tested Policy: ring_hash, HashPolicies: [{SourceIP: true}]").Then(Calls(8).StickToOneInstance()),
         Given("Policy: round_robin, !tested SubsetSize: 1").Then(Calls(8).StickToOneInstance()),
         .. Within("Policy: ring_hash, HashPolicies: [...]",
         [

@@ -118,7 +118,7 @@ public sealed class RouteReplyComparisonTests
         // The log also has the request that opened the link.
         await Eventually.TrueAsync(() => run.LogOf(web).Length == replies + 1, () => string.Join('\n', run.LogOf(web)));
         Assert.All(run.LogOf(web), line => Assert.EndsWith(" -", line, StringComparison.Ordinal));
-        Assert.Equal(replies, web.RequestsIn(Lane.Reject));
+        await Eventually.TrueAsync(() => web.RequestsIn(Lane.Reject) == replies, () => web.RequestsIn(Lane.Reject));
         Assert.Equal([$"{Series} {(run.Source == Lane.Fast ? fallbacks : 0)}"], web.MetricLines(Series));
     }
 }
