@@ -81,7 +81,9 @@ public sealed record ProxyEngineOptions
     /// <summary>Replaces <see cref="RequestIdleTimeout"/> for tunnels, gRPC calls and event streams. Default infinite.</summary>
     public TimeSpan StreamIdleTimeout { get; init; } = Timeout.InfiniteTimeSpan;
 
-    /// <summary>How long an unused connection to the local app is kept; below the 5 s after which Node.js closes its side. Default 4 s.</summary>
+    /// <summary>
+    /// How long an unused connection to the local app is kept; below the 5 s after which Node.js closes its side. Default 4 s.
+    /// </summary>
     public TimeSpan LocalIdleTimeout { get; init; } = TimeSpan.FromSeconds(4);
 
     /// <summary>The limit on active HTTP/1.1 connections to the local app; excess requests queue. Default unlimited.</summary>
