@@ -31,9 +31,9 @@ internal sealed class PrimaryCaClient(string primary, DatacenterDirectory direct
     {
         var reason = "none of its servers is known; set --retry-join-wan";
 
-        // After a failover the seeds lead to the former primary.
-        var unknown = seeds.Select(s => s.ToString()).Where(s => !directory.Others.Any(d => d.Servers.Contains(s)));
-        foreach (var server in (directory.Find(primary)?.ServersByPreference ?? []).Concat(unknown))
+        // After a failover the seeds lead to the former primary. They are read first, so that one that becomes known meanwhile is tried.
+        var unknown = seeds.Select(s => s.ToString()).Where(s => !directory.Others.Any(d => d.Servers.Contains(s))).ToList();
+        foreach (var server in (directory.Find(primary)?.ServersByPreference ?? []).Union(unknown))
         {
             try
             {
