@@ -174,7 +174,7 @@ internal sealed class Caller(Apps apps, TestMesh mesh, bool isControl) : IRunnin
         {
             Version = isGrpc ? HttpVersion.Version20 : HttpVersion.Version11,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = method == "GET" ? null : new ByteArrayContent(new byte[5]),
+            Content = method is "GET" or "OPTIONS" ? null : new ByteArrayContent(new byte[5]),
         };
         request.Content?.Headers.ContentType = new(isGrpc ? "application/grpc" : "text/plain");
         request.Headers.Add(Apps.MeshHeader, mesh.Id);

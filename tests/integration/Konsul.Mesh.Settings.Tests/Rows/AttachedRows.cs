@@ -40,7 +40,7 @@ internal static class AttachedRows
         // The third instance requires a client certificate.
         Given(FirstRoute + $"Rules: [{{{ToApi}}}], Backends: [{{Service: api, TLS: {{Hostname: site.test, CACertificates: $ca}}}}]; "
                 + "service-defaults api Protocol: tcp; attached-listeners g !tested BackendCertFile: $bundleFile")
-            .NotIn(AnyRemote | External).WithAppsBehindTls().WithInstances(ThirdApi)
+            .NotIn(AnyRemote | External | Cell.LibraryApp).WithAppsBehindTls().WithInstances(ThirdApi)
             .Then(Call().Reaches(ThirdApi)),
     ];
 

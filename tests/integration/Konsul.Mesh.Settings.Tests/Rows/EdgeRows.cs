@@ -41,7 +41,9 @@ internal static class EdgeRows
             .Then(Call("/p").WithHeader("seen-path", "forged").Reaches(FirstApi, AppSeesHeader("seen-path", "/check/p"))),
         GivenHttp("Service: alt, !tested MaxBodyBytes: 4").Then(Call().WithMethod("POST").Gets(Status(413))),
         GivenHttp("Service: alt, AllowedHeaders: [hang], !tested Timeout: 20ms").Then(Call().HangingAt(LightAlt).Gets(Status(403))),
-        GivenHttp("Service: alt, !tested Protocol: grpc").Then(Call().Gets(Status(403))),
+
+        // The check fails, because alt speaks only HTTP/1.1.
+        GivenHttp("Service: alt, !tested Protocol: grpc").WithAppsSpeaking("http").Then(Call().Gets(Status(403))),
         Warns("Service: alt, Protocol: grpc, !tested PathPrefix: /check, !tested AllowedHeaders: [k]"),
     ];
 }
