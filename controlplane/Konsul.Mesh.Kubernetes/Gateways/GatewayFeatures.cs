@@ -5,7 +5,9 @@ internal static class GatewayFeatures
 {
     private static readonly string[] OfGateways =
     [
-        "", "AddressEmpty", "HTTPListenerIsolation", "HTTPSListenerDetectMisdirectedRequests", "InfrastructurePropagation", "Port8080",
+        "", "AddressEmpty", "BackendClientCertificate", "FrontendClientCertificateValidation",
+        "FrontendClientCertificateValidationInsecureFallback", "HTTPListenerIsolation", "HTTPSListenerDetectMisdirectedRequests",
+        "InfrastructurePropagation", "Port8080", "StaticAddresses",
     ];
 
     private static readonly string[] OfHttpRoutes =
@@ -13,10 +15,14 @@ internal static class GatewayFeatures
         "", "303RedirectStatusCode", "307RedirectStatusCode", "308RedirectStatusCode", "BackendProtocolH2C", "BackendProtocolWebSocket",
         "BackendRequestHeaderModification", "BackendTimeout", "CORS", "DestinationPortMatching", "HostRewrite", "MethodMatching",
         "NamedRouteRule", "ParentRefPort", "PathRedirect", "PathRewrite", "PortRedirect", "QueryParamMatching", "RequestMirror",
-        "RequestPercentageMirror", "RequestTimeout", "ResponseHeaderModification", "SchemeRedirect",
+        "RequestMultipleMirrors", "RequestPercentageMirror", "RequestTimeout", "ResponseHeaderModification", "SchemeRedirect",
     ];
 
-    private static readonly string[] Others = ["GRPCRoute", "GRPCRouteNamedRouteRule", "ReferenceGrant"];
+    private static readonly string[] Others =
+    [
+        "BackendTLSPolicy", "BackendTLSPolicySANValidation", "GRPCRoute", "GRPCRouteNamedRouteRule", "ListenerSet", "ReferenceGrant",
+        "TLSRoute", "TLSRouteModeMixed", "TLSRouteModeTerminate",
+    ];
 
     /// <summary>In the order that the Gateway API requires.</summary>
     public static IReadOnlyList<string> All { get; } =
