@@ -4,13 +4,13 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>Sends YARP's request through a <see cref="RequestHedge"/>.</summary>
-internal sealed class HedgingHandler(RequestHedge hedge) : HttpMessageHandler
+internal sealed class HedgingHandler(RequestHedge hedge, bool isGrpc) : HttpMessageHandler
 {
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var sent = 0;
         return hedge.SendAsync(
-            (link, limit) => link.Streams.SendAsync(sent++ == 0 ? request : Copy(request), limit), static r => (int)r.StatusCode,
+            (link, limit) => link.InvokerFor(isGrpc).SendAsync(sent++ == 0 ? request : Copy(request), limit), static r => (int)r.StatusCode,
             cancellationToken);
     }
 

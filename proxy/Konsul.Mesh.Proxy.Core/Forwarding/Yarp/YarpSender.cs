@@ -54,7 +54,7 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
         }
 
         var hedge = context.IsOrdinary ? context.Attempts.Hedge : null;
-        return (hedge is null ? link.Streams : new HttpMessageInvoker(new HedgingHandler(hedge)), false);
+        return (hedge is null ? link.Streams : new HttpMessageInvoker(new HedgingHandler(hedge, context.IsGrpc)), false);
     }
 
     /// <summary>
