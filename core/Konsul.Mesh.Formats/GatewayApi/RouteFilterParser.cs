@@ -11,8 +11,6 @@ public static class RouteFilterParser
     public const string Group = "konsul.io";
     public const string Kind = "RouteFilter";
 
-    private const int MaxCheckedBodyBytes = 1024 * 1024;
-
     /// <param name="ns">That of the filter, and so of its routes.</param>
     /// <exception cref="SpecException">Names the first field that is invalid.</exception>
     public static RouteFilterSpec Parse(SpecNode spec, string ns)
@@ -47,7 +45,7 @@ public static class RouteFilterParser
             PathPrefix = http["path"].Text ?? "",
             AllowedHeaders = [.. http["allowedHeaders"].Items.Select(name => name.Required)],
             AllowedResponseHeaders = [.. http["allowedResponseHeaders"].Items.Select(name => name.Required)],
-            MaxBodyBytes = node["forwardBody"].Only("maxSize")["maxSize"].Number(0, MaxCheckedBodyBytes) ?? 0,
+            MaxBodyBytes = node["forwardBody"].Only("maxSize")["maxSize"].Number(0, RouteAuthorizer.BodyBytesLimit) ?? 0,
             Timeout = node["timeout"].Duration(),
         };
         var backend = RouteSpec.Reference.Parse(node["backendRef"].Only("group", "kind", "namespace", "name", "port"), ns);

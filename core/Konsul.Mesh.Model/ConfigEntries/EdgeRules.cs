@@ -9,7 +9,6 @@ internal static class EdgeRules
 {
     private const int MaxSources = 1000;
     private const int MaxHeaders = 64;
-    private const int MaxCheckedBodyBytes = 1024 * 1024;
 
     public static void Policy(string at, EdgePolicy? policy)
     {
@@ -38,8 +37,8 @@ internal static class EdgeRules
         HeaderNames($"{at}.AllowedHeaders", authorizer.AllowedHeaders);
         HeaderNames($"{at}.AllowedResponseHeaders", authorizer.AllowedResponseHeaders);
         Rule.Require(
-            authorizer.MaxBodyBytes is >= 0 and <= MaxCheckedBodyBytes,
-            $"{at}.MaxBodyBytes", $"{at}.MaxBodyBytes must be between 0 and {MaxCheckedBodyBytes}");
+            authorizer.MaxBodyBytes is >= 0 and <= RouteAuthorizer.BodyBytesLimit,
+            $"{at}.MaxBodyBytes", $"{at}.MaxBodyBytes must be between 0 and {RouteAuthorizer.BodyBytesLimit}");
         Rule.Require(authorizer.Timeout.TotalMinutes is >= 0 and <= 10, $"{at}.Timeout", $"{at}.Timeout must be at most 10m");
     }
 

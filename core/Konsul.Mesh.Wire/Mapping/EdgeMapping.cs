@@ -7,8 +7,6 @@ namespace Konsul.Mesh.Wire.Mapping;
 /// <summary>Maps the edge policy of a gateway's route or host.</summary>
 internal static class EdgeMapping
 {
-    private const int MaxCheckedBodyBytes = 1024 * 1024;
-
     public static V1.EdgePolicy? ToWire(EdgePolicy? policy)
     {
         if (policy is null)
@@ -58,7 +56,7 @@ internal static class EdgeMapping
             PathPrefix = fields.Path($"{at}.path_prefix", wire.PathPrefix),
             AllowedHeaders = Names("allowed_headers", wire.AllowedHeaders),
             AllowedResponseHeaders = Names("allowed_response_headers", wire.AllowedResponseHeaders),
-            MaxBodyBytes = fields.Number($"{at}.max_body_bytes", wire.MaxBodyBytes, 0, MaxCheckedBodyBytes),
+            MaxBodyBytes = fields.Number($"{at}.max_body_bytes", wire.MaxBodyBytes, 0, RouteAuthorizer.BodyBytesLimit),
             Timeout = fields.Milliseconds($"{at}.timeout_ms", wire.TimeoutMs, least: 0),
         };
 

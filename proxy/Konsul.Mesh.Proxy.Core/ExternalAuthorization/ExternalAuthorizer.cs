@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Jwt;
+using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
@@ -18,11 +19,9 @@ namespace Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 internal sealed class ExternalAuthorizer(
     CheckSender sender, BodyBuffers bodies, IdentityState identity, AuthorizationMetrics metrics, TimeProvider time, ILogger log)
 {
-    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
-
+    private readonly LogThrottle _failureLog = new(TimeSpan.FromSeconds(10), time);
     private readonly CheckSlots _slots = new();
     private volatile IReadOnlyList<ExternalCheck>? _ingressChecks;
-    private long _loggedAt;
 
     /// <summary>Null for none.</summary>
     public IReadOnlyList<ExternalCheck>? IngressChecks
@@ -142,8 +141,7 @@ internal sealed class ExternalAuthorizer(
         if (result.Error is null)
             return result.Denial;
 
-        var (last, now) = (Volatile.Read(ref _loggedAt), time.GetTimestamp());
-        if ((last == 0 || time.GetElapsedTime(last, now) >= LogInterval) && Interlocked.CompareExchange(ref _loggedAt, now, last) == last)
+        if (_failureLog.TryAcquire())
             log.LogWarning("External authorization of {Service} by {Authorizer} failed: {Reason}", service, check.Target, result.Error);
         return failsOpen ? null : new(check.StatusOnError, ResponseFlag.UAEX, "external authorization failed");
     }

@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>A service that allows or denies requests by Envoy's protocol for external authorization. A failed check gets 403.</summary>
 public sealed record RouteAuthorizer
 {
+    /// <summary>The upper limit of <see cref="MaxBodyBytes"/>.</summary>
+    public const int BodyBytesLimit = 1024 * 1024;
+
     /// <summary>Names the service.</summary>
     /// <field default="required"/>
     public string Service { get; init => field = value ?? ""; } = "";

@@ -1,6 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
@@ -9,9 +10,7 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 /// <summary>The load balancers whose connections must start with the PROXY protocol. Anyone else could name any address in it.</summary>
 internal sealed class TrustedBalancers(ProxyEngineOptions options, TimeProvider time, ILogger log)
 {
-    private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
-
-    private long _loggedAt;
+    private readonly LogThrottle _refusalLog = new(TimeSpan.FromMinutes(1), time);
 
     public bool Include(SocketStream connection) => !options.ProxyProtocolFrom.IsEmpty
         && AddressRanges.Contain(options.ProxyProtocolFrom.AsSpan(), (connection.RemoteEndPoint as IPEndPoint)?.Address);
@@ -25,18 +24,11 @@ internal sealed class TrustedBalancers(ProxyEngineOptions options, TimeProvider 
         {
             connection.ClientEndPoint = await ProxyProtocol.ReadAsync(connection, limit.Token);
         }
-        catch (ProxyProtocolException e) when (IsLogDue())
+        catch (ProxyProtocolException e) when (_refusalLog.TryAcquire())
         {
             log.LogWarning(
                 "Closed a connection from {Address}, which is in --proxy-protocol-from: {Reason}.", connection.RemoteEndPoint, e.Message);
             throw;
         }
-    }
-
-    private bool IsLogDue()
-    {
-        var (last, now) = (Volatile.Read(ref _loggedAt), time.GetTimestamp());
-        var isDue = last == 0 || time.GetElapsedTime(last, now) >= LogInterval;
-        return isDue && Interlocked.CompareExchange(ref _loggedAt, now, last) == last;
     }
 }
