@@ -26,12 +26,18 @@ internal sealed class GatewayChecker(GatewayCache gateways)
             .OrderBy(finding => finding.Subject, StringComparer.Ordinal);
     }
 
-    private static IEnumerable<PlatformFinding> OfGateway(CustomResource gateway)
+    private IEnumerable<PlatformFinding> OfGateway(CustomResource gateway)
     {
         if (Conditions.Failure(gateway.Status, "Accepted") is { Reason: not ("ListenersNotValid" or "Pending") } rejected)
             yield return Finding("Gateway", gateway, PlatformSeverity.Error, "It is not accepted.", rejected.Message);
         if (Conditions.Failure(gateway.Status, "ResolvedRefs") is { Reason: not "ListenersNotResolved" } unresolved)
             yield return Finding("Gateway", gateway, PlatformSeverity.Warning, "Its client certificate is invalid.", unresolved.Message);
+        if (gateways.TlsPolicies.IsForbidden)
+        {
+            yield return Finding(
+                "Gateway", gateway, PlatformSeverity.Warning, "It ignores BackendTLSPolicies, so it may call their Services in plaintext.",
+                "the controller's ClusterRole does not let it list and watch backendtlspolicies");
+        }
     }
 
     private static IEnumerable<PlatformFinding> OfListeners(string kind, CustomResource owner)

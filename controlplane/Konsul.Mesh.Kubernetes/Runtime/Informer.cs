@@ -72,12 +72,15 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
     {
         try
         {
-            return await ListAsync(cancellationToken);
+            var version = await ListAsync(cancellationToken);
+            cache.IsForbidden = false;
+            return version;
         }
         catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.NotFound && type.IsCustom)
         {
             if (!_isMissing && await IsInstalledAsync(cancellationToken))
                 throw;
+            cache.IsForbidden = false;
             cache.Replace([]);
             return null;
         }
@@ -85,6 +88,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         {
             if (!_isMissing)
                 log.LogWarning("The controller may not list {Type}, so they have no effect. Add them to its ClusterRole.", type);
+            cache.IsForbidden = true;
             return null;
         }
     }

@@ -17,6 +17,9 @@ internal sealed class ResourceCache<T>
     /// <summary>Turns the stored object, if any, and its new version into the object to store.</summary>
     public Func<T?, T, T> Transform { get; set; } = (_, item) => item;
 
+    /// <summary>Whether it is empty only because the controller may not list the type.</summary>
+    public bool IsForbidden { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public IEnumerable<T> All => _namespaces.SelectMany(ns => ns.Value.Select(item => item.Value));
 
     /// <param name="ns">"" for a cluster-scoped type.</param>

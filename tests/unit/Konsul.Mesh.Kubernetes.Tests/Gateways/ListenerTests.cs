@@ -161,6 +161,20 @@ public sealed class ListenerTests : GatewayFixture
         Assert.Contains("Secret prod/site does not exist", $"{finding}");
     }
 
+    [Fact]
+    public async Task Check_WarnsOfPlaintext_WhileTheControllerMayNotListPolicies()
+    {
+        var gateway = Gateway(Http);
+        await Mesh.SettleAsync();
+        gateway.Status = Status();
+
+        Mesh.Gateways.TlsPolicies.IsForbidden = true;
+
+        var finding = Assert.Single(new GatewayChecker(Mesh.Gateways).Run());
+        Assert.Equal((PlatformSeverity.Warning, "Gateway prod/edge"), (finding.Severity, finding.Subject));
+        Assert.Contains("plaintext", finding.Message);
+    }
+
     private bool IsMounted(string path) => State.Files.All.ContainsKey(Path.GetFileName(path));
 
     private CustomResource Set(string name, string listeners, string ns) =>

@@ -103,7 +103,7 @@ public sealed class InformerTests
 
         await _time.AdvanceUntilAsync("it lists again", Step, () => _lists >= 2);
 
-        Assert.Equal(isOptional, _informer.Synced.IsCompleted);
+        Assert.Equal((isOptional, isOptional), (_informer.Synced.IsCompleted, _cache.IsForbidden));
     }
 
     [Fact]
