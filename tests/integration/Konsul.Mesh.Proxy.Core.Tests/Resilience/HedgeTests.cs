@@ -60,6 +60,28 @@ public sealed class HedgeTests : IAsyncDisposable
         Assert.Equal((1, 0), (_web.Metrics.Retries.Hedged(Api).Value, _web.Metrics.Retries.HedgesWon(Api).Value));
     }
 
+    /// <param name="idleHours">An idle timeout takes the route off the fast path.</param>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task Get_WhoseSidecarHangs_IsHedgedToAnInstanceWithoutOne(int idleHours)
+    {
+        await using var plain = await FakeApp.StartAsync(context => context.Response.WriteAsync("plain"));
+        using var client = await StartAsync(Soon, (_, http) => Task.Delay(Timeout.Infinite, http.RequestAborted), TimeProvider.System);
+        var unmeshed = new Model.Snapshots.Endpoint("plain", "127.0.0.1", plain.Port, 1) { IsPlaintext = true };
+        await _web.MustApplyAsync(s => s with
+        {
+            Endpoints = s.Endpoints.SetItem(Api, [s.Endpoints[Api][0], unmeshed]),
+            RouteTables = s.RouteTables.SetItem(
+                Api, new RouteTable(Api, [s.RouteTables[Api].Rules[0] with { IdleTimeout = TimeSpan.FromHours(idleHours) }])),
+        });
+
+        while (Volatile.Read(ref _requests) == 0)
+        {
+            Assert.Equal("plain", await client.GetStringAsync("/"));
+        }
+    }
+
     /// <summary>One instance hangs with the first request, the other has more to do, so that the last request tries the one that hangs.</summary>
     [Fact]
     public async Task Get_ThatTriesAnInstanceThatHangs_IsAnsweredByTheOtherWithoutARule()

@@ -214,6 +214,25 @@ public sealed class AclAttackTests(AclServer acl) : IClassFixture<AclServer>, IA
         Assert.StartsWith("Permission denied: token with AccessorID '", reply.Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("""
+        {"Kind":"ingress-gateway","Name":"edge","Listeners":[{"Port":80,"Protocol":"http",
+         "Services":[{"Name":"web","Edge":{"Authorizer":{"Service":"safe"}}}]}]}
+        """)]
+    [InlineData("""
+        {"Kind":"attached-route","Name":"edge","Parent":{"Service":"edge","Datacenter":"dc1"},"Listeners":["l"],
+         "Rules":[{"Splits":[{"Service":"web","Weight":100}],"Edge":{"Authorizer":{"Service":"safe"}}}]}
+        """)]
+    public async Task RouteAuthorizer_ThatTheTokenMayNotRead_IsRefused(string entry)
+    {
+        var meshWriter = await acl.TokenAsync($"{Rules}\nmesh = \"write\"");
+
+        var reply = await acl.AsAsync(meshWriter, "PUT", "/v1/config", entry);
+
+        Assert.Equal(HttpStatusCode.Forbidden, reply.Status);
+        Assert.Contains("'service:read' on \"safe\"", reply.Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Query_Executed_ReturnsWhatTheCallerMayRead_AndHidesItsToken()
     {
