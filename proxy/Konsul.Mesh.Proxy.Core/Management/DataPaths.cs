@@ -76,7 +76,8 @@ internal sealed class DataPaths : IDisposable
             Http, outbound, ingress, tcp, parts.Egress.Router, plaintext, parts.Relays, options, metrics.Bounds, time, log);
         InProcess = new InProcessDialer(CreateListener(socket: null, ListenerModel.Removed), _outbound, host => model.Current.Route(host));
         var connections = new ConnectionRouter(tcp, parts.Relays, options.HandshakeTimeout, time);
-        _ingress = new IngressHandler(_outbound, connections, new TrustedBalancers(options, time, log), identity, options, time);
+        var balancers = new TrustedBalancers(options, time, log);
+        _ingress = new IngressHandler(_outbound, connections, balancers, new RefusedClientLog(time, log), identity, options, time);
         _sniPassthrough = new SniPassthroughHandler(tcp, parts.Relays, options.HandshakeTimeout, time, log);
     }
 

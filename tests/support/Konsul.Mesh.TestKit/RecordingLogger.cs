@@ -13,6 +13,9 @@ public sealed class RecordingLogger(LogLevel minimum = LogLevel.Trace) : ILogger
 
     public int Count(LogLevel level, string part) => Lines.Count(l => l.Level == level && l.Text.Contains(part, StringComparison.Ordinal));
 
+    /// <summary>A factory that returns this logger for every category.</summary>
+    public ILoggerFactory AsFactory() => new Factory(this);
+
     public override string ToString() => string.Join("; ", Lines.TakeLast(20).Select(l => $"{l.Level} {l.Text}"));
 
     public IDisposable? BeginScope<TState>(TState state)
@@ -22,4 +25,15 @@ public sealed class RecordingLogger(LogLevel minimum = LogLevel.Trace) : ILogger
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
         Lines.Enqueue((logLevel, formatter(state, exception) + (exception is null ? "" : " " + exception)));
+
+    private sealed class Factory(ILogger logger) : ILoggerFactory
+    {
+        public ILogger CreateLogger(string categoryName) => logger;
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+        }
+    }
 }

@@ -20,8 +20,8 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 /// hands a connection to the router of TLS and TCP listeners, or handles it like an outbound one.
 /// </summary>
 internal sealed class IngressHandler(
-    OutboundHandler outbound, ConnectionRouter router, TrustedBalancers balancers, IdentityState identity, ProxyEngineOptions options,
-    TimeProvider time)
+    OutboundHandler outbound, ConnectionRouter router, TrustedBalancers balancers, RefusedClientLog refusals, IdentityState identity,
+    ProxyEngineOptions options, TimeProvider time)
     : IConnectionHandler, IDisposable
 {
     private readonly HandshakeLimiter _handshakes = new(options, time);
@@ -125,7 +125,8 @@ internal sealed class IngressHandler(
             var server = ingress.Tls!.Options(own.Identity.Handshake, ingress.CertificateOf(serverName), isHttp);
             if (ingress.GatewayVerifiesClients)
             {
-                ingress.ClientsOf(ingress.Hosts.Find(HostName.Of(serverName)))?.Configure(server, verified => tls.Client = verified);
+                var validation = ingress.ClientsOf(ingress.Hosts.Find(HostName.Of(serverName)));
+                validation?.Configure(server, verified => tls.Client = verified, reason => refusals.Write(client, reason));
             }
 
             return server;

@@ -11,11 +11,13 @@ internal sealed record ClientValidation(string CaFile, FileSecret<X509Certificat
 {
     /// <summary>Makes a handshake ask for a certificate and verify it.</summary>
     /// <param name="verified">Called if the certificate is valid.</param>
+    /// <param name="refused">Called with the reason if the client is not admitted.</param>
     /// <exception cref="AuthenticationException">The roots are not loaded.</exception>
-    public void Configure(SslServerAuthenticationOptions options, Action<VerifiedClient> verified)
+    public void Configure(SslServerAuthenticationOptions options, Action<VerifiedClient> verified, Action<string> refused)
     {
         if (!Roots.IsLoaded)
         {
+            refused($"{CaFile} is not loaded");
             throw new AuthenticationException($"{CaFile} is not loaded.");
         }
 
@@ -24,18 +26,39 @@ internal sealed record ClientValidation(string CaFile, FileSecret<X509Certificat
 
         // A resumed session has lost the client's intermediates, and may come from a listener with other roots.
         options.AllowTlsResume = false;
-        options.RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
+        options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
-            if (certificate is null || errors != SslPolicyErrors.None)
+            if (certificate is not null && errors == SslPolicyErrors.None)
             {
-                return AllowsUnverified;
+                verified(new VerifiedClient(CaFile, $":{Convert.ToBase64String(certificate.GetRawCertData())}:"));
+                return true;
             }
 
-            verified(new VerifiedClient(CaFile, $":{Convert.ToBase64String(certificate.GetRawCertData())}:"));
-            return true;
+            if (!AllowsUnverified)
+            {
+                refused(certificate is null ? "it presented no certificate" : ProblemOf(chain));
+            }
+
+            return AllowsUnverified;
         };
     }
 
     /// <summary>A connection may be older than this setting, or its server name may have selected another listener.</summary>
     public bool HasVerified(VerifiedClient? client) => client?.CaFile == CaFile;
+
+    private string ProblemOf(X509Chain? chain)
+    {
+        var status = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, one) => all | one.Status);
+        if ((status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0)
+        {
+            return $"its certificate does not lead to a root in {CaFile}";
+        }
+
+        return status switch
+        {
+            X509ChainStatusFlags.NotTimeValid => "its certificate has expired or is not valid yet",
+            X509ChainStatusFlags.NotValidForUsage => "its certificate is not for client authentication",
+            _ => $"its certificate is invalid ({status})",
+        };
+    }
 }

@@ -26,11 +26,11 @@ public sealed class ListenerTests(Apps apps) : EdgeMesh(apps)
     }
 
     [Theory]
-    [InlineData("none")]
-    [InlineData("another CA")]
-    [InlineData("expired")]
-    [InlineData("only for servers")]
-    public async Task ClientCertificate_ThatIsInvalid_IsRefusedOrNotPassedOn(string fault)
+    [InlineData("none", "it presented no certificate")]
+    [InlineData("another CA", "its certificate does not lead to a root in")]
+    [InlineData("expired", "its certificate has expired")]
+    [InlineData("only for servers", "its certificate is not for client authentication")]
+    public async Task ClientCertificate_ThatIsInvalid_IsRefusedOrNotPassedOn(string fault, string reason)
     {
         var certs = Apps.Credentials.Certs;
         using var certificate = fault switch
@@ -45,6 +45,9 @@ public sealed class ListenerTests(Apps apps) : EdgeMesh(apps)
             + $"{{Name: m, Port: $port, Hostname: open.test, {Https}, ClientCAFile: $caFile, AllowUnverifiedClients: true}}");
 
         Assert.Equal(0, await StatusOverTlsAsync("shop.test", certificate: certificate));
+        Assert.Equal(0, await StatusOverTlsAsync("shop.test", certificate: certificate));
+        var refusal = Assert.Single(Mesh.CallerLog.Messages, line => line.StartsWith("Refused the TLS client 127.0.0.1:"));
+        Assert.Contains(reason, refusal);
         Assert.Equal(200, await StatusOverTlsAsync("open.test", certificate: certificate, headers: Forged));
         Assert.DoesNotContain("Client-Cert", (await NextAtPlainAsync()).Headers);
     }

@@ -5,13 +5,16 @@ using Konsul.Mesh.Proxy.Core.Tests;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
-using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Settings.Tests.Harness;
 
 /// <summary>For tests that bring their own apps.</summary>
 internal sealed partial class TestMesh
 {
+    /// <summary>The warnings of the proxy that <see cref="StartCallerAsync"/> starts.</summary>
+    public RecordingLogger CallerLog { get; } = new(LogLevel.Warning);
+
     /// <summary>Registers an app with a sidecar in dc1.</summary>
     public void Add(string node, string service, int port) => Register(
         "dc1", new ServiceInstance { Node = node, Id = "app", Name = service, Address = Loopback, Port = port },
@@ -22,7 +25,7 @@ internal sealed partial class TestMesh
     {
         var metrics = new MetricRegistry(TimeProvider.System);
         var identity = new StaticIdentitySource(apps.Credentials.Identity("dc1", "web"));
-        var engine = new ProxyEngine(options, identity, NullLoggerFactory.Instance, new MeshMetrics(metrics), random: new SeededRandom(1));
+        var engine = new ProxyEngine(options, identity, CallerLog.AsFactory(), new MeshMetrics(metrics), random: new SeededRandom(1));
         _running["web"] = (engine, metrics);
         return engine.StartAsync();
     }
