@@ -43,6 +43,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
     {
         var (failures, candidates, pause) = (0, 0, Interval);
         Silence? silence = null;
+        var watchdog = new StreamWatchdog();
         servers.Keepalive.Acknowledged += _ =>
         {
             discovery.Pacer.Spread = servers.Keepalive.ReconnectSpread;
@@ -79,6 +80,8 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
                 var wasAway = failures > 0 || discovery.State is { Connected: false, Denial: null, Disconnects: > 0 };
                 if (wasAway && discovery.Pacer.HoldOff <= TimeSpan.Zero)
                     serverBack();
+                if (health == Health.Healthy && watchdog.IsStuck(discovery.State))
+                    discovery.Reopen();
                 (failures, candidates) = (0, 0);
                 pause = hasHeartbeat ? validFor + TimeSpan.FromMilliseconds(10) : Interval;
                 continue;

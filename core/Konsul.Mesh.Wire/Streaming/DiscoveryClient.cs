@@ -27,6 +27,9 @@ public sealed class DiscoveryClient
     private bool _isRedirected;
     private RpcException? _failure;
     private volatile DiscoveryCall? _call;
+
+    /// <summary>Ends the current stream when it fires.</summary>
+    private volatile ITimer? _retry;
     private volatile DiscoveryState _state = DiscoveryState.Initial;
     private volatile TaskCompletionSource _hint = NewHint();
 
@@ -77,6 +80,13 @@ public sealed class DiscoveryClient
     {
         Publish(s => s.Connected ? s with { Connected = false, ConnectedSince = null, LastError = "The server does not respond." } : s);
         _ = ProbeAsync();
+    }
+
+    /// <summary>Ends a stream that the server has not responded to, so that a new one opens. Does nothing between streams.</summary>
+    public void Reopen()
+    {
+        if (_retry?.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan) == true)
+            _log.LogWarning("The discovery stream to {Server} gets no response, although a server is up. Opening a new one.", Server);
     }
 
     /// <summary>The server that follows <see cref="Server"/> by <paramref name="offset"/> in this client's order.</summary>
@@ -185,7 +195,7 @@ public sealed class DiscoveryClient
     {
         Publish(s => s with { Server = address });
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        await using var retry = _options.Time.CreateTimer(
+        await using var retry = _retry = _options.Time.CreateTimer(
             static s => ((CancellationTokenSource)s!).Cancel(), ended, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         try
         {
@@ -226,7 +236,7 @@ public sealed class DiscoveryClient
         }
         catch (Exception e) when (ended.IsCancellationRequested && !cancellation.IsCancellationRequested && e is (RpcException or OperationCanceledException))
         {
-            return "Resubscribing to the rejected resources.";
+            return _state.Connected ? "Resubscribing to the rejected resources." : "The server does not respond.";
         }
         catch (RpcException e)
         {

@@ -50,6 +50,9 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <summary>Certificates shown by clients on discovery streams.</summary>
     public ConcurrentQueue<string> ClientIds { get; } = new();
 
+    /// <summary>New discovery streams get no response.</summary>
+    public bool IgnoresStreams { get; set; }
+
     public string Address => new Uri(_app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single()).Authority;
 
     public int Port => int.Parse(Address.Split(':')[1]);
@@ -192,6 +195,7 @@ internal sealed class FakeServer : IAsyncDisposable
         {
             var client = await context.GetHttpContext().Connection.GetClientCertificateAsync();
             await requestStream.MoveNext(context.CancellationToken);
+            var isIgnored = server.IgnoresStreams;
             server.ClientIds.Enqueue(client is null ? "" : SvidVerifier.For(server._certificates.Bundle)
                 .Verify(client, null, DateTimeOffset.UtcNow, SvidUsage.Client).Id?.ToString() ?? "refused");
             server.Requests.Enqueue(new FakeRequest(
@@ -199,6 +203,11 @@ internal sealed class FakeServer : IAsyncDisposable
             if (server.DeniedToken is { } denied && context.RequestHeaders.GetValue("x-consul-token") == denied)
             {
                 throw new RpcException(new Status(StatusCode.PermissionDenied, "ACL not found"));
+            }
+
+            if (isIgnored)
+            {
+                await Task.Delay(Timeout.Infinite, context.CancellationToken);
             }
 
             foreach (var response in server.Resources)

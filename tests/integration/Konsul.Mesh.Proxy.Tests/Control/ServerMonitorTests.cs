@@ -70,6 +70,25 @@ public sealed class ServerMonitorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Run_ResumedStreamGetsNoResponseWhileChecksPass_OpensAnother()
+    {
+        var (server, relay) = _servers[0];
+        await StartAsync(relay);
+        server.IgnoresStreams = true;
+        _pool.Reset(_pool.Link(relay.Address));
+        await Eventually.TrueAsync(() => server.ClientIds.Count == 2, () => _discovery.State);
+        server.IgnoresStreams = false;
+
+        // A round trip for each step, so that no check times out and has the connection replaced.
+        await Eventually.HoldsAsync("a new stream is open", async () =>
+        {
+            await _pool.Link(relay.Address).HasLeaderAsync(_stop.Token);
+            _time.Advance(TimeSpan.FromSeconds(1));
+            return _discovery.State.Connected;
+        });
+    }
+
+    [Fact]
     public async Task Run_NoReplacementWorks_KeepsTheStreamAndShowsItAsDisconnected()
     {
         var first = await StartAsync(_servers[0].Relay, _servers[1].Relay);
