@@ -46,7 +46,7 @@ public sealed class RouteMatcher
     {
         try
         {
-            return Holds(request);
+            return _path.Matches(request.Path) && HoldsApartFromPath(request);
         }
         catch (RegexMatchTimeoutException)
         {
@@ -54,9 +54,23 @@ public sealed class RouteMatcher
         }
     }
 
-    private bool Holds(IRoutedRequest request)
+    /// <summary>Like <see cref="Matches"/>, with another path in place of the request's.</summary>
+    /// <param name="decodedPath">From <see cref="RequestPath.MostPermissive"/>.</param>
+    public bool MatchesDecoded(IRoutedRequest request, string decodedPath)
     {
-        if (!_path.Matches(request.Path) || !(_match.Methods.IsEmpty || _match.Methods.Contains(request.Method)))
+        try
+        {
+            return _path.MatchesDecoded(decodedPath) && HoldsApartFromPath(request);
+        }
+        catch (RegexMatchTimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private bool HoldsApartFromPath(IRoutedRequest request)
+    {
+        if (!(_match.Methods.IsEmpty || _match.Methods.Contains(request.Method)))
         {
             return false;
         }

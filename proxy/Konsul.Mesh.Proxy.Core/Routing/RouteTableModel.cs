@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Clusters;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
@@ -14,6 +15,9 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
 
     public bool HasEdge { get; } = fallback is { HasEdge: true } || Array.Exists(rules, static r => r.Edge is not null);
 
+    public bool RestrictsAccess { get; } =
+        fallback is { RestrictsAccess: true } || Array.Exists(rules, static r => r.Edge is { RestrictsAccess: true });
+
     /// <summary>The rule for the connections of a Gateway's TLS or TCP listener. They have nothing to match, so the first wins.</summary>
     public RuleModel First => rules.Length > 0 ? rules[0] : fallback!.First;
 
@@ -26,10 +30,30 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
 
     public RuleModel Match(IRoutedRequest request) => Find(request, areHeadersFinal: true);
 
+    /// <summary>
+    /// Whether an app that merges slashes, decodes %2F or drops path parameters would read the path as that of another rule, which has an
+    /// allowlist or an authorizer. For example, //admin matches the rule for / and would avoid the checks of the rule for /admin.
+    /// </summary>
+    /// <param name="matched">The rule that takes the request as it is.</param>
+    public bool EvadesRestriction(IRoutedRequest request, RuleModel matched)
+    {
+        if (!RestrictsAccess)
+        {
+            return false;
+        }
+
+        var path = request.Path;
+        var decoded = RequestPath.MostPermissive(path);
+        return decoded != path && FindDecoded(request, decoded) is { Edge.RestrictsAccess: true } other && other != matched;
+    }
+
     /// <summary>Routes a TCP connection by the last rule's split.</summary>
     public ClusterState Connection() => rules[^1].Next().Cluster;
 
     /// <inheritdoc cref="RuleIndex.Find"/>
     public RuleModel Find(IRoutedRequest request, bool areHeadersFinal) =>
         _index.Find(request, areHeadersFinal) ?? fallback?.Find(request, areHeadersFinal) ?? rules[^1];
+
+    private RuleModel? FindDecoded(IRoutedRequest request, string path) =>
+        Array.Find(rules, rule => rule.Matcher.MatchesDecoded(request, path)) ?? fallback?.FindDecoded(request, path);
 }

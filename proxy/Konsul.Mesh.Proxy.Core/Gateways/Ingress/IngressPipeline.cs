@@ -30,6 +30,9 @@ internal sealed class IngressPipeline(
             ClosesConnection = true,
         };
 
+    private static readonly LocalReply AmbiguousPath =
+        new(StatusCodes.Status400BadRequest, ResponseFlag.DPE, "the path could be read as that of a restricted route");
+
     private readonly EdgeStage _edge = new(services.Options);
 
     public override RequestDestination Resolve(ProxyRequest request)
@@ -102,6 +105,11 @@ internal sealed class IngressPipeline(
         }
 
         var rule = RuleWithEdge(request);
+        if (rule is not null && request.Destination.Routes!.EvadesRestriction(request, rule))
+        {
+            return new(Refuse(request, service, AmbiguousPath));
+        }
+
         var edge = rule?.Edge ?? service.Edge;
         if ((edge is not null || _edge.HasDefaults) && _edge.Apply(edge, request) is { } refused)
         {

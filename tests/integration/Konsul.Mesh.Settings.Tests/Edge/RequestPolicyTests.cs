@@ -27,11 +27,30 @@ public sealed class RequestPolicyTests(Apps apps) : EdgeMesh(apps)
     [InlineData("/admin/a", 403)]
     [InlineData("/public/../admin/a", 403)]
     [InlineData("/%61dmin/a", 403)]
+    [InlineData("/admin//a%2Fb;c", 403)]
+    [InlineData("//admin/a", 400)]
+    [InlineData("/%2Fadmin", 400)]
+    [InlineData("/public/..%2Fadmin", 400)]
+    [InlineData("/;a/admin", 400)]
     [InlineData("/public", 200)]
+    [InlineData("//public/a%2Fb;c", 200)]
     public async Task AllowedSources_OfOneRule_HoldForEverySpellingOfItsPath(string path, int status)
     {
         const string Admin = "Precedence: 1, Route.Match.HTTP.PathPrefix: /admin, Edge.AllowedSources: [10.0.0.0/8]";
         await StartAsync(Route($"Rules: [{{{ToPlain}, {Admin}}}, {{{ToPlain}}}], {Plain}"));
+
+        Assert.Equal(status, await StatusAsync(path));
+    }
+
+    [Theory]
+    [InlineData("/open%20files/a", 200)]
+    [InlineData("/open%20files/a%2Fb", 200)]
+    [InlineData("/open%20files/..%2Fsecret", 400)]
+    [InlineData("/secret", 403)]
+    public async Task OpenRule_BesideAnAuthorizerForTheRest_TakesOnlyPathsThatStayBelowIt(string path, int status)
+    {
+        const string Open = "Precedence: 1, Route.Match.HTTP.PathPrefix: '/open%20files/'";
+        await StartAsync(Route($"Rules: [{{{ToPlain}, {Open}}}, {{{ToPlain}, Edge.Authorizer.Service: gone}}], {Plain}"));
 
         Assert.Equal(status, await StatusAsync(path));
     }
