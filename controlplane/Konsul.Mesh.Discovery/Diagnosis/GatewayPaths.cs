@@ -1,6 +1,7 @@
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Discovery.Diagnosis;
 
@@ -15,22 +16,27 @@ public sealed class GatewayPaths
     public IReadOnlyList<UpstreamPath> Backends =>
         field ??= [.. _routes.Backends.Select(chain => new UpstreamPath("a route", chain.Protocol, chain.Clusters, chain.Table))];
 
-    /// <summary>The rule that takes a request. Where the request leaves a choice, one that leads to the backend.</summary>
+    /// <summary>
+    /// The rule that takes a request. The request may leave the port and the host open. Then the best choice is a rule that leads to the
+    /// backend, and the next best one that does not redirect, because a client follows a redirect to another listener.
+    /// </summary>
     /// <param name="authority">Null for any host.</param>
-    /// <param name="matches">Given a port and an authority; null for any request.</param>
-    /// <returns>A path with that rule alone; null if no listener has the host.</returns>
-    public (UpstreamPath Path, IngressPort Port, string Authority)? Find(
-        UpstreamPath backend, string? authority, Func<IngressPort, string, RouteRule, bool>? matches)
+    /// <param name="requestAt">The request, given a port and an authority; null for any request.</param>
+    /// <returns>Null if no listener has the host.</returns>
+    public GatewayMatch? Find(UpstreamPath backend, string? authority, Func<IngressPort, string, IRoutedRequest>? requestAt)
     {
         var wanted = backend.Rules[0].Shares.Select(share => share.Cluster).ToHashSet();
         var candidates =
             from port in _routes.Ports
             from host in HostsOf(port, authority)
             let name = authority ?? host.Pattern
+            let request = requestAt?.Invoke(port, name)
             let hit = RulesOf(host).FirstOrDefault(
-                r => matches?.Invoke(port, name, r.Rule) ?? Leads(r.Rule), (Entry: "", Rule: AttachedRouteTranslator.NoMatch))
-            orderby name.EndsWith($":{port.Port}", StringComparison.Ordinal) descending, Leads(hit.Rule) descending, hit.Entry is ""
-            select (port, host, name, hit.Entry, hit.Rule);
+                r => request is null ? Leads(r.Rule) : new RouteMatcher(r.Rule.Match).Matches(request),
+                (Entry: "", Rule: AttachedRouteTranslator.NoMatch))
+            let isNamedPort = name.EndsWith($":{port.Port}", StringComparison.Ordinal)
+            orderby isNamedPort descending, Leads(hit.Rule) descending, hit.Entry is "", hit.Rule.Redirect is not null
+            select (port, host, name, request, hit.Entry, hit.Rule);
         if (candidates.FirstOrDefault() is not { port: not null } best)
             return null;
 
@@ -38,9 +44,20 @@ public sealed class GatewayPaths
         var path = new UpstreamPath(
             $"listener {best.host.Listener.Name}", backend.Protocol, [.. used.Prepend(backend).SelectMany(b => b.Clusters)],
             new RouteTable(backend.Clusters[0].Name, [best.Rule]));
-        return (path with { IngressPort = best.port.Port, AttachedRoute = best.Entry }, best.port, best.name);
+        var evadesRestriction = best.request is not null && EvadesRestriction(best.host, best.request, best.Rule);
+        return new(path with { IngressPort = best.port.Port, AttachedRoute = best.Entry }, best.port, best.name, evadesRestriction);
 
         bool Leads(RouteRule rule) => rule.Shares.Any(share => wanted.Contains(share.Cluster));
+    }
+
+    private static bool EvadesRestriction(VirtualHost host, IRoutedRequest request, RouteRule matched)
+    {
+        var decoded = RequestPath.MostPermissive(request.Path);
+        if (decoded == request.Path)
+            return false;
+
+        var other = RulesOf(host).Select(r => r.Rule).FirstOrDefault(rule => new RouteMatcher(rule.Match).MatchesDecoded(request, decoded));
+        return other?.Edge?.RestrictsAccess() == true && !ReferenceEquals(other, matched);
     }
 
     private static IEnumerable<(string Entry, RouteRule Rule)> RulesOf(VirtualHost? host) => host is null

@@ -174,6 +174,19 @@ public sealed class ConfigVerbTests : IAsyncLifetime
         Assert.Equal(64, (await RunAsync("config", "read", "nope", "web")).Code);
     }
 
+    [Theory]
+    [InlineData("web", false)]
+    [InlineData("web.prod.svc.cluster.local", false)]
+    [InlineData("web.example.com", true)]
+    public async Task Explain_HostThatMayBeAGateways_SaysWhichServiceItFollows(string host, bool isNoted)
+    {
+        File("a.yaml", Defaults);
+
+        var run = await RunAsync("route", "explain", "GET", $"http://{host}/", "--dir", _folder);
+
+        Assert.Equal((0, isNoted), (run.Code, run.Error.Contains("the routes of the service web; for a gateway's host")));
+    }
+
     [Fact]
     public async Task Explain_Request_ShowsRouteSplitAndTarget()
     {

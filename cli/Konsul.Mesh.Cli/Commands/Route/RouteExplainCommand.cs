@@ -211,6 +211,12 @@ internal static class RouteExplainCommand
             throw new CliException(CliExit.Usage, $"\"{service}\" is not a valid service name: it {wrong}");
         }
 
+        if (url.Host.Split('.') is [_, .. { Length: > 0 } domain] && !domain.Any(label => label is "service" or "virtual" or "svc"))
+        {
+            Renderer.WriteText(
+                run.Environment.Error, $"konsulctl: following the routes of the service {service}; for a gateway's host, use explain\n");
+        }
+
         var headers = (run.Value(Header) ?? []).Select(h => PseudoHeaders.SplitField(h) is [{ Length: > 0 } name, var value]
             ? KeyValuePair.Create(name.Trim(), value.Trim())
             : throw new CliException(CliExit.Usage, $"--header must be NAME:VALUE, got \"{h}\""));

@@ -14,6 +14,9 @@ internal sealed record IngressMatch(IngressPort Listener, string Authority, Ingr
 {
     public bool IsForAnotherBackend { get; private init; }
 
+    /// <inheritdoc cref="GatewayMatch.EvadesRestriction"/>
+    public bool EvadesRestriction { get; private init; }
+
     /// <param name="authority">Null assumes the service's first host.</param>
     /// <returns>Null if no listener serves the path.</returns>
     public static IngressMatch? Of(IEnumerable<IngressPort> listeners, UpstreamPath path, string? authority)
@@ -36,15 +39,18 @@ internal sealed record IngressMatch(IngressPort Listener, string Authority, Ingr
         UpstreamResolver resolver, ServiceInstance gateway, UpstreamPath backend, CallQuery query)
     {
         var isDescribed = query.IsExact || query.Target.Length > 0;
-        return resolver.Routes(gateway).Find(backend, query.Host, isDescribed ? Matches : null) is var (path, port, authority)
-            ? (path, new(port, authority, port.Hosts[0])
-            {
-                IsForAnotherBackend = !path.Rules[0].Shares.Any(share => backend.Clusters.Any(c => c.Name == share.Cluster)),
-            })
-            : (backend with { Listener = "the Gateway" }, new(resolver.Listeners(gateway)[0], query.Host!, null));
+        if (resolver.Routes(gateway).Find(backend, query.Host, isDescribed ? RequestAt : null) is not { } found)
+            return (backend with { Listener = "the Gateway" }, new(resolver.Listeners(gateway)[0], query.Host!, null));
 
-        bool Matches(IngressPort listener, string host, RouteRule rule) => new RouteMatcher(rule.Match).Matches(
-            SimulatedRequest.Of(query, host).Normalize(resolver.Normalizer, gateway.Name)
-                .Over(listener.Tls is null ? "http" : "https").Http);
+        var match = new IngressMatch(found.Port, found.Authority, found.Port.Hosts[0])
+        {
+            IsForAnotherBackend = !found.Path.Rules[0].Shares.Any(share => backend.Clusters.Any(c => c.Name == share.Cluster)),
+            EvadesRestriction = found.EvadesRestriction,
+        };
+        return (found.Path, match);
+
+        IRoutedRequest RequestAt(IngressPort listener, string host) => SimulatedRequest.Of(query, host)
+            .Normalize(resolver.Normalizer, gateway.Name)
+            .Over(listener.Tls is null ? "http" : "https").Http;
     }
 }

@@ -29,8 +29,9 @@ internal sealed class IntentionStep(MeshFacts facts, ResolvedCall call, RoutedCa
         var withoutSidecar = facts.Resolver.Plaintext(hop.Target);
         if (withoutSidecar > 0)
         {
+            var transport = hop.Target.BackendTls is null ? "plaintext" : "TLS by their policy,";
             yield return Finding.Warning(
-                $"{withoutSidecar} of the endpoints of {service} have no sidecar, and get plaintext without intentions.",
+                $"{withoutSidecar} of the endpoints of {service} have no sidecar, and get {transport} without intentions.",
                 "To secure them, inject their pods.");
         }
 

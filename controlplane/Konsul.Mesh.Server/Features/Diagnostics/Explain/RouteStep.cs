@@ -13,6 +13,9 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
 {
     public const string Name = "route";
 
+    /// <summary>The servers know only the listeners that serve.</summary>
+    private const string ClosedListeners = "`konsulctl check` names the listeners that are closed, for example for lack of a Secret.";
+
     private readonly UpstreamPath _path = call.Path;
     private readonly RouteRule _rule = routed.Rule;
     private readonly int _ruleIndex = call.Path.Rules.IndexOf(routed.Rule);
@@ -26,7 +29,8 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
             action = action with { Details = [assumption] };
         }
 
-        action = action with { Details = [.. action.Details, .. Requirements(_rule.Edge ?? call.Ingress?.Host?.Edge)] };
+        var requirements = Requirements(_rule.Edge ?? call.Ingress?.Host?.Edge);
+        action = action with { Details = [.. action.Details, .. AssumedPath(), .. requirements, .. Rewrite()] };
 
         // A route's rewrite may produce a path that the destination's proxy refuses.
         var refusals = routed.Hops.Select(hop => hop.Request?.OwnResponse).OfType<Finding>();
@@ -35,12 +39,27 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
         return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies, .. ProblemsOfAuthorizer()]);
     }
 
-    /// <summary>The authorizer of a Gateway's route needs no sidecar, and without one the catalog cannot tell whether it is up.</summary>
     private IEnumerable<Finding> ProblemsOfAuthorizer()
     {
-        var ofRoute = _rule.Edge?.Authorizer is { } own && facts.ProxiesOf(own.Service).Count > 0 ? own : null;
-        var authorizer = ofRoute ?? call.Ingress?.Host?.Edge?.Authorizer;
-        return authorizer is null ? [] : new ExternalCheckFindings(facts).OfRoutes(call.Source, [authorizer]);
+        var findings = new ExternalCheckFindings(facts);
+        if (_rule.Edge?.Authorizer is { } ofRule)
+            return findings.OfAttachedRule(call.ProxiesWithUpstream[0], ofRule);
+        return call.Ingress?.Host?.Edge?.Authorizer is { } ofHost ? findings.OfRoutes(call.Source, [ofHost]) : [];
+    }
+
+    /// <summary>Without a path, a Gateway's first rule for the destination is explained, and others may have other policies.</summary>
+    private IEnumerable<string> AssumedPath()
+    {
+        var isChosen = _path.AttachedRoute is { Length: > 0 } && !call.Query.IsExact && call.Query.Target.Length == 0;
+        var path = _rule.Match is { } match ? match.PathExact + match.PathPrefix + match.PathRegex : "";
+        if (isChosen && path is not ("" or "/"))
+            yield return $"Assumes the rule for {DisplayText.Of(path, most: 200)}; other paths may match other rules.";
+    }
+
+    private IEnumerable<string> Rewrite()
+    {
+        if (_rule.RegexRewrite is { } regex)
+            yield return $"A path that matches {DisplayText.Of(regex.Pattern)} becomes {DisplayText.Of(regex.Substitution)}.";
     }
 
     /// <summary>What the outcome depends on that a query cannot say.</summary>
@@ -73,6 +92,12 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
         {
             var responds = $"{route} responds with {response.StatusCode} itself.";
             return response.StatusCode >= 400 ? Finding.Error(responds, fix) : Finding.Ok(responds);
+        }
+
+        if (_rule.Redirect is not null && _path.AttachedRoute is not null)
+        {
+            var redirects = $"{route} responds with a redirect, so the request does not reach {call.Destination}.";
+            return Finding.Warning(redirects, $"If another listener should take it, put its port in the Host header. {ClosedListeners}");
         }
 
         if (_rule.Redirect is not null)
@@ -114,7 +139,7 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
     private (string Name, string Fix) NameAndFix()
     {
         if (_path.AttachedRoute is "")
-            return ("No route matches, so the gateway", "Correct the request, or the route's hostnames and matches.");
+            return ("No route matches, so the gateway", $"Correct the request, or the route's hostnames and matches. {ClosedListeners}");
         if (_path.AttachedRoute is { } entry)
             return (facts.ResourceOf(entry), "Read the conditions in the route's status.");
 

@@ -152,6 +152,9 @@ internal sealed class UpstreamStep(MeshFacts facts, ResolvedCall call)
 
     private Finding Reachable()
     {
+        if (call.Ingress is { IsForAnotherBackend: true })
+            return Finding.Ok($"{_path.Listener} takes the request.");
+
         var cluster = new PathFindings(facts).Name(_path.Clusters[0]);
         var protocol = _path.Protocol == ServiceProtocol.Auto ? "detected" : _path.Protocol.ToString().ToLowerInvariant();
         var isLibrary = _path.Listener == UpstreamPath.Captured && call.ProxiesWithUpstream.All(proxy => proxy.IsInProcess());

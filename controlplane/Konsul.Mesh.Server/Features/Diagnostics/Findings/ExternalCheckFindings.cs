@@ -1,3 +1,4 @@
+using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -25,6 +26,14 @@ internal sealed class ExternalCheckFindings(MeshFacts facts)
         .DistinctBy(authorizer => authorizer.Service)
         .Select(authorizer => Problem($"A route's authorization at {gateway}", ExternalCheck.Of(authorizer), facts.ReceiversOf(gateway)))
         .OfType<Finding>();
+
+    /// <summary>The same for a Gateway's rule, whose authorizer is a backend like any other and needs no sidecar.</summary>
+    public IEnumerable<Finding> OfAttachedRule(ServiceInstance gateway, RouteAuthorizer authorizer)
+    {
+        var backend = facts.Resolver.Routes(gateway).Backends.FirstOrDefault(path => path.Service == authorizer.Service);
+        var name = $"A route's authorization at {gateway.Name}";
+        return Problem(name, ExternalCheck.Of(authorizer), facts.ReceiversOf(gateway.Name), backend) is { } problem ? [problem] : [];
+    }
 
     /// <param name="service">A destination or an ingress gateway.</param>
     /// <param name="refused">The calls of the last minute that ended with the flag UAEX.</param>
@@ -62,11 +71,12 @@ internal sealed class ExternalCheckFindings(MeshFacts facts)
 
     private string Target(ExternalCheck check) => check.Uri is not null || facts.Sees.Service(check.Service) ? check.Target : "a service";
 
-    private Finding? Problem(string name, ExternalCheck check, List<ServiceInstance> proxies)
+    /// <param name="path">The way to the authorizer; null for that of a sidecar.</param>
+    private Finding? Problem(string name, ExternalCheck check, List<ServiceInstance> proxies, UpstreamPath? path = null)
     {
         if (check.Error is { } error)
             return Finding.Error($"{name} is invalid and denies every request: {error.Message}.", "Correct or remove the extension.");
-        var path = check.Uri is null ? facts.Resolver.Default(check.Service) : null;
+        path ??= check.Uri is null ? facts.Resolver.Default(check.Service) : null;
         if (path is null || !path.Clusters.All(c => facts.Sees.Service(c.Service) && c.IsIn(facts.Datacenter)))
             return null;
 

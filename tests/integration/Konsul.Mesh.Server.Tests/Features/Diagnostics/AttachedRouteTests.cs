@@ -74,6 +74,40 @@ public sealed class AttachedRouteTests
             await mesh.SendAsync(call) is (429, _) && (await mesh.ExplainAsync(call))["limit"].Contains("A rate limit of edge rejected"));
     }
 
+    [Fact]
+    public async Task Explain_BesideAListenerThatRedirects_AgreesWithTheListenerThatServes()
+    {
+        const string ToApi = "'Splits':[{'Service':'api','Weight':100}]";
+        await using var mesh = await LiveMesh.StartAsync();
+        await mesh.Server.SendAsync("DELETE", "/v1/config/ingress-gateway/edge");
+        string[] rules =
+        [
+            $"{{{At("/office")} }},{ToApi},'Edge':{{'AllowedSources':['192.0.2.0/24']}} }}",
+            $"{{{At("/broken")},'Response':{{'StatusCode':500}} }} }}",
+            $"{{{At("/login")} }},{ToApi},'Edge':{{'Authorizer':{{'Service':'gone'}} }} }}",
+            $"{{{ToApi}}}",
+        ];
+        var listeners = $"{{'Name':'a','Port':{FreePorts.Next()}}},{{'Name':'b','Port':{mesh.Ports["edge"]}}}";
+        await mesh.ApplyAsync(
+            $"{{'Kind':'attached-listeners','Name':'l',{Parent},'Listeners':[{listeners}]}}",
+            Route("to-https", "'a'", "", "{'Route':{'Redirect':{'Scheme':'https'}}}"),
+            Route("shop", "'b'", "'shop.test'", string.Join(',', rules)));
+
+        foreach (var (path, status, cause) in new[] { ("/broken", 500, "500"), ("//office", 400, "400"), ("/login", 403, "fails closed") })
+        {
+            var call = new MeshCall("edge", "GET", path, "Host:shop.test");
+            Assert.Equal(status, (await mesh.SendAsync(call)).Status);
+            Assert.Matches($"^error .*{cause}", (await mesh.ExplainAsync(call))["route"]);
+        }
+
+        var redirected = await mesh.ExplainAsync(new MeshCall("edge", "GET", "/", "Host:other.test"));
+        Assert.StartsWith("warning", redirected["route"]);
+        Assert.DoesNotContain("leads to", redirected["upstream"]);
+        Assert.Contains("Assumes the rule for /office", (await mesh.Server.GetAsync("/v1/mesh/explain?source=edge&destination=api")).Text);
+
+        static string At(string prefix) => $"'Precedence':1,'Route':{{'Match':{{'HTTP':{{'PathPrefix':'{prefix}'}} }}";
+    }
+
     private static string Route(string name, string listeners, string hosts, string rules) =>
         $"{{'Kind':'attached-route','Name':'{name}',{Parent},'Listeners':[{listeners}],'Hostnames':[{hosts}],'Rules':[{rules}]}}";
 }
