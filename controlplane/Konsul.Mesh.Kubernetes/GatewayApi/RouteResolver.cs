@@ -54,15 +54,16 @@ internal sealed class RouteResolver(ClusterCache cache)
 
     /// <summary>A backend of a Gateway's route. Only its appProtocol can say that it does not speak HTTP.</summary>
     /// <param name="takesConnections">Whether the route relays connections, which any port can take.</param>
+    /// <param name="policies">Null for a route that passes the client's own TLS through, to which none applies.</param>
     /// <returns>No port and no problem while its policy has not been read.</returns>
     public (ServicePort? Port, Problem? Problem) BackendOfGateway(
-        string kind, string ns, RouteSpec.Reference target, bool takesConnections, BackendTlsPolicies policies)
+        string kind, string ns, RouteSpec.Reference target, bool takesConnections, BackendTlsPolicies? policies)
     {
         var (found, problem) = Find(kind, ns, target);
         if (found is not var (port, declared))
             return (null, problem);
 
-        var policy = policies.Find(target, declared.Name ?? "");
+        var policy = policies?.Find(target, declared.Name ?? "");
         if (policy is { IsPending: true })
             return (null, null);
         if (policy is { Rejected: not null })

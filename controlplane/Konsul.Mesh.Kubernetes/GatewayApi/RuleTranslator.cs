@@ -25,7 +25,7 @@ internal static class RuleTranslator
         var valid = rule.Backends.Where(b => route.Backends.ContainsKey(b.Target)).ToList();
         var (weight, total) = (valid.Sum(b => (long)b.Weight), rule.Backends.Sum(b => (long)b.Weight));
         if (weight == 0)
-            return (Respond(invalidStatus, "the route has no valid backend") with { Cors = filters.Cors }, []);
+            return (Respond(invalidStatus, "the route has an invalid rule or backend") with { Cors = filters.Cors }, []);
 
         // Backends without weight stay in the splitter: proxies then have their endpoints before they get traffic.
         var splits = ImmutableArray.CreateBuilder<ServiceSplit>();

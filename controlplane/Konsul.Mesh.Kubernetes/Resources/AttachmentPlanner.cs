@@ -53,11 +53,13 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
             if (spec is null || plan.IsWithheld(route))
                 continue;
 
+            var listeners = parents.Zip(outcomes).SelectMany(p => Select(gateway, route, p.First.Parent, p.Second)).Distinct().ToList();
+            var isPassthrough = listeners.Count > 0 && listeners.TrueForAll(listener => listener is { IsTls: true, TerminatesTls: false });
+            var policies = isPassthrough ? null : _policies;
             var (filtered, invalidFilter, filterVersion) = _filters.Resolve(route.Id.Namespace, spec);
             var (resolved, unresolved, isPending) = Resolve(plan, route, filtered, target => resolver.BackendOfGateway(
-                route.Id.Kind.Name, route.Id.Namespace, target, spec.RoutesConnections, _policies));
+                route.Id.Kind.Name, route.Id.Namespace, target, spec.RoutesConnections, policies));
             outcomes.ForEach(outcome => outcome.Warning = invalidFilter ?? unresolved);
-            var listeners = parents.Zip(outcomes).SelectMany(p => Select(gateway, route, p.First.Parent, p.Second)).Distinct().ToList();
             if (listeners.Count == 0)
                 continue;
 
@@ -66,7 +68,7 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
             if (Add(plan, route, resolved, parent, outcomes, () => AttachedTranslator.ForGateway(resolved, names)))
                 listeners.ForEach(l => l.Routes[(route.Id.Kind.Name, route.Name)] = HostsOf(spec, l));
             foreach (var backend in filtered.References.Where(target => IsGranted(route, target)))
-                _policies.AddAncestor((resource.Namespace(), resource.Name()), backend);
+                policies?.AddAncestor((resource.Namespace(), resource.Name()), backend);
         }
 
         return all;

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.Gateways;
 using Konsul.Mesh.Kubernetes.Rollouts;
 using Konsul.Mesh.Kubernetes.Webhooks;
@@ -21,7 +22,11 @@ internal sealed class ResourceValidator(string releaseNamespace, GatewayCache ga
             return Task.FromResult(AdmissionResult.Denied(error));
 
         // Labels and finalizers of an invalid resource must stay editable.
-        if (kind is null || request.Object is null || (request.OldObject is { } old && JsonNode.DeepEquals(spec, old["spec"])))
+        if (request.Object is null || (request.OldObject is { } old && JsonNode.DeepEquals(spec, old["spec"])))
+            return Task.FromResult(AdmissionResult.Allowed);
+        if (request is { Group: RouteFilterParser.Group, Kind: RouteFilterParser.Kind })
+            return Task.FromResult(ValidateFilter(spec, request.Namespace));
+        if (kind is null)
             return Task.FromResult(AdmissionResult.Allowed);
         var id = new ResourceId(kind, request.Namespace, request.Object["metadata"]?["name"]?.ToString() ?? request.Name);
         var parsed = new ParsedResource(id, spec as JsonObject, releaseNamespace);
@@ -30,6 +35,20 @@ internal sealed class ResourceValidator(string releaseNamespace, GatewayCache ga
             : WarningsOf(parsed).ToList() is [_, ..] warnings
                 ? new AdmissionResult { Warnings = warnings }
             : AdmissionResult.Allowed);
+    }
+
+    /// <summary>An invalid filter would fail the requests of every rule that names it.</summary>
+    private static AdmissionResult ValidateFilter(JsonNode? spec, string ns)
+    {
+        try
+        {
+            RouteFilterParser.Parse(new SpecNode(spec, "spec"), ns);
+            return AdmissionResult.Allowed;
+        }
+        catch (SpecException e)
+        {
+            return AdmissionResult.Denied(e.Message);
+        }
     }
 
     private static string? GuardOf(JsonNode? resource) => resource?["metadata"]?["annotations"]?[GuardAnnotation.Key]?.ToString();

@@ -134,7 +134,7 @@ public sealed partial class ChartTests
         var validated = chart["ValidatingWebhookConfiguration/konsul-validator"]["webhooks"]![0]!["rules"]![0]!;
 
         Assert.Equal(defined, watched.SelectMany(rule => Strings(rule!["resources"])).Order());
-        Assert.Equal(defined, Strings(validated["resources"]).Concat(["konsulclusters", "routefilters"]).Order());
+        Assert.Equal(defined, Strings(validated["resources"]).Append("konsulclusters").Order());
     }
 
     [Theory]

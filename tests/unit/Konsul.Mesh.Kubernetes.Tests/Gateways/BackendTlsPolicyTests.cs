@@ -51,6 +51,19 @@ public sealed class BackendTlsPolicyTests : GatewayFixture
         Assert.Contains("BackendTLSPolicy p", ResourceHarness.Condition(_route, "ResolvedRefs"));
     }
 
+    [Theory]
+    [InlineData("mode: Passthrough", "True")]
+    [InlineData("certificateRefs: [{name: site}]", "InvalidBackendTLSPolicy")]
+    public async Task InvalidPolicy_SparesARouteThatPassesTlsThrough(string tls, string resolved)
+    {
+        Gateway($"{{name: l, port: 443, protocol: TLS, tls: {{{tls}}}}}");
+        var route = Route("db", $"rules: [{{{ToApi}}}]", kind: "TLSRoute");
+        Policy("p", "hostname: api.test, caCertificateRefs: [{group: '', kind: ConfigMap, name: gone}]");
+        await Mesh.SettleAsync();
+
+        Assert.StartsWith(resolved, ResourceHarness.Condition(route, "ResolvedRefs"));
+    }
+
     [Fact]
     public async Task Policies_OfOneService_GoByThePortFirst_AndThenByAge()
     {

@@ -1,5 +1,8 @@
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Kubernetes.Resources;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Tests.Resources;
+using Konsul.Mesh.Kubernetes.Webhooks;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Gateways;
 
@@ -49,6 +52,23 @@ public sealed class RouteFilterTests : GatewayFixture
         var rules = Routes.Single().Rules;
         Assert.Equal((500, 0, 1), (rules[0].Route!.Response!.StatusCode, rules[0].Splits.Length, rules[^1].Splits.Length));
         Assert.Contains(expected, ResourceHarness.Condition(route, "ResolvedRefs"));
+    }
+
+    [Theory]
+    [InlineData("allowedSources: [192.0.2.0/33]", "spec.allowedSources[0]: ")]
+    [InlineData("allowedSources: ['192.0.2.0/24,10.0.0.0/8']", "spec.allowedSources[0]: ")]
+    [InlineData("externalAuth: {backendRef: {name: api, port: 80}, timeout: 5sec}", "spec.externalAuth.timeout: ")]
+    [InlineData("regexRewrite: {pattern: '/(a)', substitution: /$2}", "spec.regexRewrite: ")]
+    [InlineData("externalAuth: {backendRef: {name: later, port: 80}}", null)]
+    public async Task Admission_RefusesAFilterThatIsInvalidByItself(string spec, string? field)
+    {
+        var filter = new JsonObject { ["spec"] = ResourceHarness.Spec($"{{{spec}}}") };
+        var request = new AdmissionRequest("CREATE", "konsul.io", "RouteFilter", "prod", "f", filter, null, false);
+
+        var result = await new ResourceValidator("konsul-system", Mesh.Gateways).ValidateAsync(request, CancellationToken.None);
+
+        Assert.Equal(field is null, result.IsAllowed);
+        Assert.StartsWith(field ?? "", result.Message ?? "");
     }
 
     [Fact]

@@ -67,7 +67,7 @@ webhooks:
       - operations: [CREATE, UPDATE]
         apiGroups: [konsul.io]
         apiVersions: [v1alpha1]
-        resources: [{{ include "konsul.entryResources" . }}]
+        resources: [{{ include "konsul.entryResources" . }}, routefilters]
         scope: Namespaced
   - name: routes.validate.konsul.io
     {{- include "konsul.webhook" (list . "/validate") | nindent 4 }}
