@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Konsul.Mesh.EndToEnd.Tests.Traffic;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
@@ -143,8 +144,9 @@ public sealed class VisibilityTests : IAsyncLifetime
 
         var (code, output) = await Ctl.RunAsync(_mesh.Harness, "config", "apply", file, "--guard", "--duration", "1m");
 
-        Assert.True(code == 1, output);
-        Assert.Matches($"(?s) reverted: .*regressed +Of the calls from lib-web to {service}.*Restored service-router/{service}", output);
+        // The calls of the one caller, or all calls to the service, may be the first whose rise is significant.
+        var reverted = $"(?s) reverted: .*regressed +Of the calls (from lib-web )?to {service}.*Restored service-router/{service}";
+        Assert.True(code == 1 && Regex.IsMatch(output, reverted), output);
         await Eventually.HoldsAsync("calls succeed again", async () => await _mesh.StatusAsync("lib-web", service) == 200);
     }
 
