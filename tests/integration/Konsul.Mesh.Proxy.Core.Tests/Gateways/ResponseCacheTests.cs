@@ -36,6 +36,9 @@ public partial class ResponseCacheTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         var options = Sidecar.LongTimeouts with { ResponseCacheBytes = CacheBytes, TrustedHops = 1, CertificateHops = 1 };
+
+        // Moving the clock must not close the client's connection as idle while its next request is on the way.
+        options = options with { ClientKeepAlive = TimeSpan.FromHours(1), RequestIdleTimeout = TimeSpan.FromHours(1) };
         _running.Add(_gateway = await Sidecar.StartAsync(_certs, "edge", options, time: _time));
         foreach (var service in (string[])["api", "shop"])
         {
