@@ -144,8 +144,7 @@ public sealed class VisibilityTests : IAsyncLifetime
 
         var (code, output) = await Ctl.RunAsync(_mesh.Harness, "config", "apply", file, "--guard", "--duration", "1m");
 
-        // The calls of the one caller, or all calls to the service, may be the first whose rise is significant.
-        var reverted = $"(?s) reverted: .*regressed +Of the calls (from lib-web )?to {service}.*Restored service-router/{service}";
+        var reverted = $"(?s) reverted: .*regressed +Of the calls from lib-web to {service}.*Restored service-router/{service}";
         Assert.True(code == 1 && Regex.IsMatch(output, reverted), output);
         await Eventually.HoldsAsync("calls succeed again", async () => await _mesh.StatusAsync("lib-web", service) == 200);
     }
