@@ -5,6 +5,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Rollouts;
 using Konsul.Mesh.Server.Features.Traffic;
@@ -67,6 +68,8 @@ internal sealed class KonsulServer : IAsyncDisposable
 
     /// <summary>Bypasses the sockets, for tests that send many requests.</summary>
     internal ApiMiddleware Api => _modules.Api;
+
+    internal ServerCertificate Certificate => _modules.Certificate;
 
     internal IDataCipher Cipher => _modules.Keys.Cipher;
 

@@ -165,6 +165,8 @@ internal sealed class ServerModules
 
     public QueriesModule Queries { get; }
 
+    public ServerCertificate Certificate => _ca.Certificate;
+
     public ApiMiddleware Api { get; }
 
     public ServerListeners? Listeners { get; private set; }

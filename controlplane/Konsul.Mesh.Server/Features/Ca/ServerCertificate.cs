@@ -40,6 +40,9 @@ internal sealed class ServerCertificate : IDisposable
     public SslStreamCertificateContext Current =>
         _leaf.Current ?? throw new AuthenticationException("This server has no certificate yet.");
 
+    /// <summary>The roots that peers are verified by.</summary>
+    public TrustBundle Trusted => _issuer.Bundle;
+
     /// <summary>Issues the first certificate. Call once the CA is open.</summary>
     public void Start(bool isProvisional = false)
     {

@@ -12,7 +12,7 @@ using Konsul.Mesh.Server.Features.Ca;
 namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>Sends requests to servers in other datacenters over mTLS, with server certificates on both sides. Thread-safe.</summary>
-internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCertificate certificate) : IDisposable
+internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCertificate certificate, TimeProvider time) : IDisposable
 {
     /// <summary>The size limit for a buffered response, in bytes.</summary>
     private const int MaxResponseBytes = 64 * 1024 * 1024;
@@ -22,12 +22,12 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
     /// <summary>A dead peer is detected within twice this interval.</summary>
     private static readonly TimeSpan PingAfter = TimeSpan.FromSeconds(2);
 
-    /// <summary>Forces new handshakes, so that peers are verified again after the trusted roots change.</summary>
-    private static readonly TimeSpan ConnectionLife = TimeSpan.FromMinutes(1);
+    /// <summary>How much longer than its wait a blocking query may take: for jitter, and for trying several servers.</summary>
+    private static readonly TimeSpan PollGrace = TimeSpan.FromSeconds(20);
 
     private readonly ConcurrentDictionary<string, Link> _links = new(StringComparer.Ordinal);
 
-    private sealed record Link(SslStreamCertificateContext Shown, HttpMessageInvoker Invoker);
+    private sealed record Link(SslStreamCertificateContext Shown, TrustBundle Trusted, HttpMessageInvoker Invoker);
 
     /// <summary>Tries a datacenter's servers in turn, moving on if the connection fails or a read-only request gets no response.</summary>
     /// <param name="make">Creates the request for each server address.</param>
@@ -61,6 +61,27 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         throw ApiException.DatacenterUnreachable();
     }
 
+    /// <summary>
+    /// Sends a blocking query, with a deadline for the response's headers. Pings are not enough: the runtime sends none on a connection
+    /// that has received GOAWAY or is at its stream limit (dotnet/runtime#120179).
+    /// </summary>
+    /// <param name="target">The path and a query, without the wait.</param>
+    /// <exception cref="ApiException">No server is reachable, or the response is overdue.</exception>
+    public async Task<HttpResponseMessage> PollAsync(string datacenter, string target, TimeSpan wait, CancellationToken cancellation)
+    {
+        using var deadline = new CancellationTokenSource(wait + PollGrace, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        var waiting = string.Create(CultureInfo.InvariantCulture, $"{target}&wait={wait.TotalSeconds}s");
+        try
+        {
+            return await SendAsync(datacenter, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{waiting}"), either.Token);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            throw ApiException.DatacenterUnreachable("a blocking query got no response");
+        }
+    }
+
     /// <param name="datacenter">The server's expected datacenter; empty for any.</param>
     public Task<HttpResponseMessage> SendToAsync(string datacenter, HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -86,6 +107,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         response.Headers.TryGetValues("X-Consul-Index", out var values)
             && ulong.TryParse(values.First(), NumberStyles.None, null, out var index) ? index : 0;
 
+    /// <summary>Connections have no lifetime. The runtime stops pinging an expired one, so a call on it would outwait a lost peer.</summary>
     public static SocketsHttpHandler NewHandler(SslClientAuthenticationOptions tls) => new()
     {
         AllowAutoRedirect = false,
@@ -93,7 +115,6 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         UseCookies = false,
         ConnectCallback = HappyEyeballs.ConnectShuffledAsync,
         ConnectTimeout = ConnectTimeout,
-        PooledConnectionLifetime = ConnectionLife,
         KeepAlivePingDelay = PingAfter,
         KeepAlivePingTimeout = PingAfter,
         KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
@@ -107,7 +128,10 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
             link.Invoker.Dispose();
     }
 
-    /// <summary>An invoker with an older certificate is left to the GC, because it may have requests in flight.</summary>
+    /// <summary>
+    /// A new certificate or new roots get a new invoker, so that peers are verified again. The old one is left to the GC, because it may
+    /// have requests in flight.
+    /// </summary>
     private HttpMessageInvoker InvokerFor(string datacenter)
     {
         SslStreamCertificateContext shown;
@@ -120,7 +144,11 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
             throw ApiException.DatacenterUnreachable(e.Message);
         }
 
-        return _links.AddOrUpdate(datacenter, Make, (name, old) => ReferenceEquals(old.Shown, shown) ? old : Make(name)).Invoker;
-        Link Make(string name) => new(shown, new HttpMessageInvoker(NewHandler(certificate.Dial(shown, name))));
+        var trusted = certificate.Trusted;
+        return _links.AddOrUpdate(datacenter, Make, (name, old) => IsCurrent(old) ? old : Make(name)).Invoker;
+
+        bool IsCurrent(Link link) => ReferenceEquals(link.Shown, shown) && ReferenceEquals(link.Trusted, trusted);
+
+        Link Make(string name) => new(shown, trusted, new HttpMessageInvoker(NewHandler(certificate.Dial(shown, name))));
     }
 }

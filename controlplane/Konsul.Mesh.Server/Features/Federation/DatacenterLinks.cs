@@ -42,7 +42,7 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
         (_settings, _state, _certificate) = (settings, state, certificate);
         Directory = new DatacenterDirectory(settings.Datacenter, time);
         Directory.NamesChanged += () => state.Store.Touch(Topic.Remote("", ""));
-        Client = new DatacenterClient(Directory, certificate);
+        Client = new DatacenterClient(Directory, certificate, time);
         _forwarder = new RequestForwarder(Directory, Client, tokens, closing);
         _span = new DatacenterSpan(Directory, _forwarder, time);
         Services = new RemoteServices(Directory, Client, state.Store, time, log);

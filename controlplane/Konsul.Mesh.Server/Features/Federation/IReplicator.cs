@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Server.Features.Federation;
 internal interface IReplicator
 {
     /// <summary>How long one blocking query waits for a change.</summary>
-    const string Wait = "10s";
+    static readonly TimeSpan Wait = TimeSpan.FromSeconds(10);
 
     /// <summary>The primary's index of the last change that is here; 0 if unknown.</summary>
     ulong Index { get; }

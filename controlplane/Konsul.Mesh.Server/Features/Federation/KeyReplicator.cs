@@ -25,10 +25,9 @@ internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient clie
 
     public async Task ReplicateAsync(string primary, ReplicationLag lag, CancellationToken cancellation)
     {
-        var known = _needsVersions ? "versions" : $"digest={KeyChanges.DigestOf(_versions)}&wait={IReplicator.Wait}";
+        var known = _needsVersions ? "versions" : $"digest={KeyChanges.DigestOf(_versions)}";
         var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?after={Index}&{known}");
-        using var response = await client.SendAsync(
-            primary, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{target}"), cancellation);
+        using var response = await client.PollAsync(primary, target, IReplicator.Wait, cancellation);
         if (response.StatusCode == HttpStatusCode.NotFound)
         {
             // Release 0.1.0 has no global keys to replicate.

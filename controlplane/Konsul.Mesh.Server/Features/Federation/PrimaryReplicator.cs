@@ -27,9 +27,8 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
 
     public async Task ReplicateAsync(string primary, ReplicationLag lag, CancellationToken cancellation)
     {
-        var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?index={Index}&wait={IReplicator.Wait}");
-        using var answer = await client.SendAsync(
-            primary, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{target}"), cancellation);
+        var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?index={Index}");
+        using var answer = await client.PollAsync(primary, target, IReplicator.Wait, cancellation);
         var there = Read(await DatacenterClient.ReadAsync(answer, cancellation));
         if (role.Latest.Name != primary)
             return;

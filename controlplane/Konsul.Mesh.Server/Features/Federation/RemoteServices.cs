@@ -17,7 +17,7 @@ namespace Konsul.Mesh.Server.Features.Federation;
 internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterClient client, StateStore store, TimeProvider time, ILogger log) : IRemoteServices, IAsyncDisposable
 {
     public const string Path = "/v1/internal/federation/endpoints/";
-    private const string Wait = "60s";
+    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
@@ -103,10 +103,11 @@ internal sealed class RemoteServices(DatacenterDirectory directory, DatacenterCl
     /// <returns>The response's index.</returns>
     private async Task<ulong> QueryAsync(RemoteService service, ulong index)
     {
-        var query = string.Create(
-            CultureInfo.InvariantCulture, $"?index={index}&wait={Wait}{(service.Subset.OnlyPassing ? "&passing" : "")}&filter={Uri.EscapeDataString(service.Subset.Filter)}");
-        using var answer = await client.SendAsync(
-            service.Datacenter, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{Path}{Uri.EscapeDataString(service.Service)}{query}"), _stopping.Token);
+        var passing = service.Subset.OnlyPassing ? "&passing" : "";
+        var filter = Uri.EscapeDataString(service.Subset.Filter);
+        var target = string.Create(
+            CultureInfo.InvariantCulture, $"{Path}{Uri.EscapeDataString(service.Service)}?index={index}{passing}&filter={filter}");
+        using var answer = await client.PollAsync(service.Datacenter, target, Wait, _stopping.Token);
         Publish(service, ServiceExporter.Decode(service, await DatacenterClient.ReadAsync(answer, _stopping.Token)));
         return DatacenterClient.IndexOf(answer);
     }
