@@ -149,7 +149,13 @@ internal sealed class IngressPipeline(
         }
 
         // The session and the gateway's checks have edited headers, which may lead to another rule and its policy.
-        if (RuleWithEdge(request) is { } current && current != rule)
+        var current = RuleWithEdge(request);
+        if (current is not null && request.Destination.Routes!.EvadesRestriction(request, current))
+        {
+            return Refuse(request, service, AmbiguousPath);
+        }
+
+        if (current is not null && current != rule)
         {
             rule = current;
             filter = null;

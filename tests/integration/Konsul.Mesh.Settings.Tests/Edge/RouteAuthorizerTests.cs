@@ -39,6 +39,22 @@ public sealed class RouteAuthorizerTests(Apps apps) : EdgeMesh(apps)
     }
 
     [Fact]
+    public async Task AmbiguousPath_OfARuleThatNeedsAHeaderFromTheGatewaysCheck_IsRefused()
+    {
+        await using var authorizer = new FakeAuthorizer();
+        await authorizer.StartAsync();
+        const string ForAlice = $"{Private}, Route.Match.HTTP.Header: [{{Name: x-user, Exact: alice}}], Edge.AllowedSources: [10.0.0.0/8]";
+        var target = $"Target: {{URI: '127.0.0.1:{authorizer.Port(false)}', Timeout: 30s}}";
+        var check = $"HttpService: {{{target}, AuthorizationResponse.AllowedUpstreamHeaders: [{{Exact: x-user}}]}}";
+        await StartAsync(
+            Route($"Rules: [{{{ToPlain}, {ForAlice}}}, {{{ToPlain}}}], {Plain}")
+            + $"service-defaults web EnvoyExtensions: [{{Name: builtin/ext-authz, Arguments.Config: {{{check}}}}}]");
+
+        Assert.Equal(403, await StatusAsync("/private/a", "Authorization: alice"));
+        Assert.Equal(400, await StatusAsync("//private/a", "Authorization: alice"));
+    }
+
+    [Fact]
     public async Task Authorizer_WithoutInstances_DeniesEveryRequest()
     {
         await StartAsync(Route($"Rules: [{{{ToPlain}, Edge.Authorizer.Service: gone}}], {Plain}"));
