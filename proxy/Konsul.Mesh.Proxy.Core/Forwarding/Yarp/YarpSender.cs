@@ -4,6 +4,7 @@ using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Transport.Loops;
+using Microsoft.AspNetCore.Http;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
@@ -34,7 +35,10 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
 
         // A broken upload aborts the upstream, whose response then fails through no fault of its own.
         var isAbandoned = http.Response.HasStarted && context.Body.HasFailed && !context.IsResponseComplete;
-        return new AttemptResult(isAbandoned ? ForwarderError.RequestBodyClient : Attribute(error, cause), cause)
+        var attributed = isAbandoned ? ForwarderError.RequestBodyClient
+            : IsIdleDuringUpload(error, http.Response) ? ForwarderError.RequestTimedOut
+            : Attribute(error, cause);
+        return new AttemptResult(attributed, cause)
         {
             HasResponse = context.HasResponse,
             HasStarted = http.Response.HasStarted,
@@ -56,6 +60,11 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
         var hedge = context.IsOrdinary ? context.Attempts.Hedge : null;
         return (hedge is null ? link.Streams : new HttpMessageInvoker(new HedgingHandler(hedge, context.IsGrpc)), false);
     }
+
+    /// <summary>YARP reports its idle timeout as a failure of the side that the upload waited for. Only its status tells them apart.</summary>
+    private static bool IsIdleDuringUpload(ForwarderError error, HttpResponse response) =>
+        error is ForwarderError.RequestBodyClient or ForwarderError.RequestBodyDestination
+        && response is { HasStarted: false, StatusCode: StatusCodes.Status408RequestTimeout or StatusCodes.Status504GatewayTimeout };
 
     /// <summary>
     /// YARP blames a failed read on the side that it reads from. But a failing upstream cancels the pending read of the request body, and

@@ -55,6 +55,15 @@ public sealed class RequestPolicyTests(Apps apps) : EdgeMesh(apps)
         Assert.Equal(status, await StatusAsync(path));
     }
 
+    /// <summary>YARP's timer ends the pending read of the request body, which YARP reports as the client's error.</summary>
+    [Fact]
+    public async Task StalledUpload_OnTheGeneralPath_Gets504AtTheIdleTimeout()
+    {
+        await StartAsync(Route($"Rules: [{{{ToPlain}, Route.Destination.IdleTimeout: 500ms}}], {Plain}"));
+
+        Assert.Equal(504, await StatusOnAsync(ConnectAsync, headers: "Content-Length: 10\r\n"));
+    }
+
     [Theory]
     [InlineData("10/8")]
     [InlineData("010.0.0.1")]
