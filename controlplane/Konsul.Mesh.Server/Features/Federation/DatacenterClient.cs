@@ -74,7 +74,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         var waiting = string.Create(CultureInfo.InvariantCulture, $"{target}&wait={wait.TotalSeconds}s");
         try
         {
-            return await SendAsync(datacenter, server => new HttpRequestMessage(HttpMethod.Get, $"https://{server}{waiting}"), either.Token);
+            return await SendAsync(datacenter, server => new(HttpMethod.Get, $"https://{server}{waiting}"), either.Token);
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
@@ -107,7 +107,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         response.Headers.TryGetValues("X-Consul-Index", out var values)
             && ulong.TryParse(values.First(), NumberStyles.None, null, out var index) ? index : 0;
 
-    /// <summary>Connections have no lifetime. The runtime stops pinging an expired one, so a call on it would outwait a lost peer.</summary>
+    /// <summary>Connections have no lifetime: the runtime stops pinging an expired one, and would miss a lost peer.</summary>
     public static SocketsHttpHandler NewHandler(SslClientAuthenticationOptions tls) => new()
     {
         AllowAutoRedirect = false,

@@ -61,7 +61,7 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
         return (hedge is null ? link.Streams : new HttpMessageInvoker(new HedgingHandler(hedge, context.IsGrpc)), false);
     }
 
-    /// <summary>YARP reports its idle timeout as a failure of the side that the upload waited for. Only its status tells them apart.</summary>
+    /// <summary>YARP reports its idle timeout as a failure of the side that the upload waited for, but with a status of its own.</summary>
     private static bool IsIdleDuringUpload(ForwarderError error, HttpResponse response) =>
         error is ForwarderError.RequestBodyClient or ForwarderError.RequestBodyDestination
         && response is { HasStarted: false, StatusCode: StatusCodes.Status408RequestTimeout or StatusCodes.Status504GatewayTimeout };
