@@ -230,7 +230,7 @@ public sealed class ConsensusLog : IReplicatedLog
         _ => ApplyLoop.Waiting,
     };
 
-    internal TimeSpan UntilNextTick() => _owner.UntilNextTick();
+    internal TimeSpan UntilDeadline() => _owner.UntilDeadline();
 
     /// <summary>Handles a message whose sender has been verified.</summary>
     internal void OnMessage(Message message)

@@ -42,6 +42,14 @@ internal sealed partial class NodeDriver
 
     public RaftStatus Status() => _node.Status();
 
+    /// <summary>The core's <see cref="RaftNode.TicksToDeadline"/>, or 1 while the driver counts ticks for a retry or a timeout.</summary>
+    public int TicksToDeadline()
+    {
+        var isFailingOver = _leader == 0 || _lost != 0 || _transfer is not null;
+        var isRetrying = _pendingReads.Count > 0 || _retryForwardsIn > 0 || _changes.Count > 0;
+        return isFailingOver || isRetrying ? 1 : _node.TicksToDeadline();
+    }
+
     public void Tick()
     {
         _node.Tick();

@@ -18,6 +18,22 @@ internal sealed partial class RaftCore
         set => _electionTimeout = value;
     }
 
+    /// <summary>See <see cref="RaftNode.TicksToDeadline"/>.</summary>
+    public int TicksToDeadline()
+    {
+        var toElectionCheck = _options.ElectionTicks - _electionElapsed;
+        if (Role != RaftRole.Leader)
+        {
+            // A follower that has missed a heartbeat counts single ticks, so that a stalled host does not hurry into an election.
+            var toMissedHeartbeat = (2 * _options.HeartbeatTicks) - _electionElapsed;
+            return Math.Max(1, Math.Min(toMissedHeartbeat, _electionTimeout - _electionElapsed));
+        }
+
+        var hasPeers = _tracker.Progress.Count > 1;
+        var toHeartbeat = hasPeers ? _options.HeartbeatTicks - _heartbeatElapsed : toElectionCheck;
+        return _leaveWasRefused ? 1 : Math.Max(1, Math.Min(toHeartbeat, toElectionCheck));
+    }
+
     public void Tick()
     {
         _voteGraceTicks = Math.Max(0, _voteGraceTicks - 1);

@@ -38,6 +38,9 @@ public sealed partial class RaftNode
     /// <summary>Advances the clock. Leases require the owner to replay all missed ticks first after a pause.</summary>
     public void Tick() => _core.Tick();
 
+    /// <summary>The first coming tick that may have an effect, counted from 1. An idle owner can sleep until then.</summary>
+    public int TicksToDeadline() => _core.TicksToDeadline();
+
     /// <summary>A message of another node, or a response that Ready carried.</summary>
     public StepResult Step(Message message)
     {

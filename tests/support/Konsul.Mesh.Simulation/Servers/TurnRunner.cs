@@ -16,7 +16,7 @@ internal sealed class TurnRunner(World world, ServerRun run) : ILoopRunner
     private readonly bool[] _planned = new bool[3];
     private readonly bool[] _busy = new bool[4];
     private readonly Queue<Action> _work = new();
-    private bool _tickPlanned;
+    private long? _tickPlannedAt;
     private bool _workPlanned;
     private int _current = -1;
 
@@ -123,19 +123,30 @@ internal sealed class TurnRunner(World world, ServerRun run) : ILoopRunner
         });
     }
 
+    /// <summary>Work may have brought the deadline forward. The event for the later one is then ignored.</summary>
     private void PlanTick()
     {
-        if (_tickPlanned || _turns[(int)LogLoop.Owner] is null)
+        if (_turns[(int)LogLoop.Owner] is null)
         {
             return;
         }
 
-        _tickPlanned = true;
-        var at = world.Scheduler.Now + run.Clock.ToVirtual(run.Log.UntilNextTick());
-        world.Scheduler.At(Math.Max(at, run.PausedUntil), () =>
+        var at = Math.Max(world.Scheduler.Now + run.Clock.ToVirtual(run.Log.UntilDeadline()), run.PausedUntil);
+        if (_tickPlannedAt < at + (2 * Scheduler.Millisecond))
         {
-            _tickPlanned = false;
-            if (!run.IsDead && run.Log.UntilNextTick() <= TimeSpan.Zero)
+            return;
+        }
+
+        _tickPlannedAt = at;
+        world.Scheduler.At(at, () =>
+        {
+            if (_tickPlannedAt != at)
+            {
+                return;
+            }
+
+            _tickPlannedAt = null;
+            if (!run.IsDead && run.Log.UntilDeadline() <= TimeSpan.Zero)
             {
                 Turn(LogLoop.Owner);
             }
