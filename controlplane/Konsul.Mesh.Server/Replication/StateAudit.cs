@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host.Audit;
+using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -71,7 +72,7 @@ internal sealed class StateAudit : IAsyncDisposable
                 _logger.LogError(e, "Failed to compare state digests with the other servers");
             }
 
-            await Task.Delay(_every, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(_time.UntilNextRound(_every), _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Server.Scheduling;
 /// <summary>Runs an action repeatedly until disposed. It continues after a failure, and logs a repeated failure only once.</summary>
 /// <param name="what">Describes the action in failure logs.</param>
 /// <param name="round">Must end when it is cancelled.</param>
-/// <param name="pause">The delay between runs; at least one second after a failure.</param>
+/// <param name="pause">The longest delay between runs. After a failure the delay is at least one second.</param>
 internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> round, TimeSpan pause, TimeProvider time, ILogger log) : IAsyncDisposable
 {
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(1);
@@ -37,8 +37,10 @@ internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> ro
                 LogFailure(e);
             }
 
-            await Task.Delay(_lastLogged.Length > 0 && pause < AfterFailure ? AfterFailure : pause, time, _stopping.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var delay = _lastLogged.Length == 0 ? time.UntilNextRound(pause)
+                : pause < AfterFailure ? AfterFailure
+                : pause;
+            await Task.Delay(delay, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -5,6 +5,7 @@ using Konsul.Mesh.Ca.Rotation;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Issuers;
+using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
@@ -86,7 +87,7 @@ internal sealed class RootRotation : IAsyncDisposable
                     await AdvanceAsync(ca);
                 else
                     _clock.Read();
-                await woken.Task.WaitAsync(CheckInterval, _time, _stopping.Token);
+                await woken.Task.WaitAsync(_time.UntilNextRound(CheckInterval), _time, _stopping.Token);
                 Volatile.Write(ref _woken, NewSignal());
             }
             catch (Exception e) when (e is TimeoutException or OperationCanceledException || _stopping.IsCancellationRequested)

@@ -14,6 +14,7 @@ using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Events;
@@ -208,7 +209,8 @@ internal sealed class Membership : IAsyncDisposable
     {
         while (!_stopping.IsCancellationRequested)
         {
-            await Task.Delay(ReconcileInterval, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(_time.UntilNextRound(ReconcileInterval), _time, _stopping.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var view = _state.View;
             if (view.Cluster.Server(Self(identity).Id) is not { } self || AnnouncedFeatures.IsCurrent(view, self))
             {
@@ -232,7 +234,7 @@ internal sealed class Membership : IAsyncDisposable
         {
             try
             {
-                await Task.Delay(ReconcileInterval, _time, _stopping.Token);
+                await Task.Delay(_time.UntilNextRound(ReconcileInterval), _time, _stopping.Token);
                 if (cluster.Consensus.Leader == cluster.NodeId)
                     await RunAutopilotAsync(cluster);
                 else

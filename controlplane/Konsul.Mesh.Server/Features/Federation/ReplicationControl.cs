@@ -1,5 +1,6 @@
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Log;
+using Konsul.Mesh.Server.Scheduling;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Federation;
@@ -94,8 +95,7 @@ internal sealed class ReplicationControl
 
         if (primary is null)
         {
-            // There is no hurry, and most servers never replicate.
-            await Task.Delay(Behind / 8, _time, cancellation);
+            await WaitForRoleAsync(cancellation);
             return;
         }
 
@@ -110,6 +110,15 @@ internal sealed class ReplicationControl
             stream.Lag.Failed();
             throw;
         }
+    }
+
+    /// <summary>A server of the primary waits for a failover, and one of a secondary for its election.</summary>
+    private async Task WaitForRoleAsync(CancellationToken cancellation)
+    {
+        if (_role.Source is not null)
+            await Task.Delay(Behind / 8, _time, cancellation);
+        while (_role.Source is null)
+            await Task.Delay(_time.UntilNextRound(Behind / 2), _time, cancellation);
     }
 
     private sealed record Stream(IReplicator Replicator, ReplicationLag Lag)

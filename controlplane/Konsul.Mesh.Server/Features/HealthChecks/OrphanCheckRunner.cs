@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Server.Scheduling;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.HealthChecks;
@@ -72,7 +73,7 @@ internal sealed class OrphanCheckRunner : IAsyncDisposable
             await SetAsync(Orphans());
             try
             {
-                await woken.Task.WaitAsync(ReconcileInterval, _time, _stopping.Token);
+                await woken.Task.WaitAsync(_time.UntilNextRound(ReconcileInterval), _time, _stopping.Token);
                 Volatile.Write(ref _woken, NewSignal());
             }
             catch (Exception e) when (e is TimeoutException or OperationCanceledException)

@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
@@ -72,7 +73,7 @@ internal sealed class LivenessMonitor : IAsyncDisposable
             await WarmUpAsync();
             while (true)
             {
-                await Task.Delay(ReconcileInterval, _time, _stopping.Token);
+                await Task.Delay(_time.UntilNextRound(ReconcileInterval), _time, _stopping.Token);
                 if (_tenure.Elapsed() is not null)
                     await ReconcileAsync();
                 else
