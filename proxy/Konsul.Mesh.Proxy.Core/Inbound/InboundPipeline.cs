@@ -28,14 +28,19 @@ internal sealed class InboundPipeline(
 
     public override FallbackReason? NeedsGeneralPath(ProxyRequest request)
     {
-        var isForExternalService = request.Destination.Cluster is not null;
-        var limitsAppConnections = Services.Options.MaxLocalConnections != int.MaxValue && !request.IsGrpc;
-        if (isForExternalService || limitsAppConnections)
+        if (ExternalAuthorizer.NeedsGeneralPath(request.Connection.Decision?.Checks))
         {
-            return FallbackReason.Endpoint;
+            return FallbackReason.Route;
         }
 
-        return ExternalAuthorizer.NeedsGeneralPath(request.Connection.Decision?.Checks) ? FallbackReason.Route : null;
+        var isForExternalService = request.Destination.Cluster is not null;
+        if (isForExternalService)
+        {
+            return outbound.NeedsGeneralPath(request);
+        }
+
+        var limitsAppConnections = Services.Options.MaxLocalConnections != int.MaxValue && !request.IsGrpc;
+        return limitsAppConnections ? FallbackReason.Endpoint : null;
     }
 
     public override async PooledTask<LocalReply?> RunAsync(ProxyRequest request)

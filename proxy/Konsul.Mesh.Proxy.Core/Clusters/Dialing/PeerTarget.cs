@@ -24,6 +24,11 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
     /// <summary>Whether the proxy speaks to the app by <see cref="Outside"/>, but through a TCP connection to its sidecar.</summary>
     public bool IsTunneled { get; init; }
 
+    /// <summary>The Host header for an external server, whose virtual hosts know no mesh names. Null keeps the request's.</summary>
+    public string? RewrittenHost => this is { Outside: { KeepHost: false } outside, Address: DnsEndPoint host }
+        ? host.Port == (outside.CaFile.Length > 0 ? 443 : 80) ? host.Host : ToString()
+        : null;
+
     /// <summary>For a connection whose bytes are TLS already.</summary>
     public PeerTarget WithoutOrigination() => Outside is null ? this : this with { Outside = Plaintext };
 

@@ -71,7 +71,7 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
             return Decline(FallbackReason.KeepAlive);
         }
 
-        var received = bytes.IsSingleSegment ? bytes.First : CopyHead(bytes.Slice(0, Math.Min(bytes.Length, PlainRequest.MaxHeadBytes)));
+        var received = bytes.IsSingleSegment ? bytes.First : CopyStart(bytes);
         var isPlain = _request.TryParse(received.Span, hasHttp2Body: false, out var plain, out var reason);
         if (isPlain is not true)
         {
@@ -205,6 +205,15 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
         {
             _client.Input.CancelPendingRead();
         }
+    }
+
+    /// <summary>The copy lasts as long as the request's upload, so it has the full size only if the head may need that.</summary>
+    private ReadOnlyMemory<byte> CopyStart(in ReadOnlySequence<byte> bytes)
+    {
+        const int Usual = PlainRequest.MaxHeadBytes / 2;
+        var first = bytes.FirstSpan;
+        var hasUsualHead = first[..Math.Min(first.Length, Usual)].IndexOf("\r\n\r\n"u8) >= 0;
+        return CopyHead(bytes.Slice(0, Math.Min(bytes.Length, hasUsualHead ? Usual : PlainRequest.MaxHeadBytes)));
     }
 
     private ReadOnlyMemory<byte> CopyHead(in ReadOnlySequence<byte> bytes)

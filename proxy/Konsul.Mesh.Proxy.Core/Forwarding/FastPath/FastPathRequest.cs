@@ -37,16 +37,21 @@ internal sealed class FastPathRequest : FastPathRequestView
 
     public override CancellationToken Aborted => _client.Aborted;
 
-    /// <summary>Whether every plain request is within the limits that Kestrel would enforce.</summary>
+    /// <summary>The fast path does not count fields, so Kestrel's limit on them must allow every plain request.</summary>
     public static bool IsEnabled(ProxyEngineOptions options) =>
-        options is { FastestLane: Lane.Fast, MaxRequestHeadBytes: >= PlainRequest.MaxHeadBytes }
-        and { MaxRequestLineBytes: >= PlainRequest.MaxHeadBytes, MaxRequestHeaderCount: >= PlainFields.MaxFields };
+        options is { FastestLane: Lane.Fast, MaxRequestHeaderCount: >= PlainFields.MaxFields };
 
     /// <summary>Parses a request head. If it is plain, <see cref="TryStart"/> must follow.</summary>
     /// <returns>Null when the head is plain so far but incomplete.</returns>
     public bool? TryParse(ReadOnlySpan<byte> bytes, bool hasHttp2Body, out PlainRequest plain, out FallbackReason reason)
     {
         var isPlain = PlainRequest.TryCopy(bytes, hasHttp2Body, Message, out plain, out reason);
+        if (isPlain is true && plain.Head.Read > Math.Min(Services.Options.MaxRequestHeadBytes, Services.Options.MaxRequestLineBytes))
+        {
+            // It may exceed a limit, which Kestrel judges.
+            (isPlain, reason) = (false, FallbackReason.RequestHeaders);
+        }
+
         if (isPlain is not true)
         {
             Message.Clear();

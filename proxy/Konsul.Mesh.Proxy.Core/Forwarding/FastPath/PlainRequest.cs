@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 /// <param name="Head">A body of unknown length counts as chunked, in HTTP/2 too.</param>
 internal readonly record struct PlainRequest(string Method, int TargetLength, PlainHead Head)
 {
-    public const int MaxHeadBytes = 8 * 1024;
+    public const int MaxHeadBytes = 16 * 1024;
 
     private static readonly PlainFields Fields = new(
         (FieldAction.Host, ["host"]),

@@ -182,6 +182,11 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
             Http2Hint.AddTo(headers);
         }
 
+        if (Cluster is not null && Attempts.Endpoint.Target.RewrittenHost is { } host)
+        {
+            HeaderRules.Set(headers, "Host", host);
+        }
+
         // Only on this copy: the request keeps its JWTs, by which a changed intention judges it again.
         if (connection.Peer is not null)
         {

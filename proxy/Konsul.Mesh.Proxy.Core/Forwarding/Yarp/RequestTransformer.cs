@@ -1,8 +1,6 @@
-using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
-using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Resilience;
@@ -23,10 +21,10 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
     {
         var fields = HeaderCopier.CopyRequest(context.RequestHeaders, proxyRequest);
         var options = new SendOptions();
-        var external = context.Cluster is not null && context.Attempts.Endpoint.Target is { Outside: not null } target ? target : null;
-        AddOwnHeaders(fields, external);
+        AddOwnHeaders(fields);
         TrailersAndHints.Attach(context, fields, options);
-        SetConnectionOptions(proxyRequest, options, isToPeer: context.Cluster is not null && external is null);
+        var isToPeer = context.Cluster is not null && context.Attempts.Endpoint.Target.Outside is null;
+        SetConnectionOptions(proxyRequest, options, isToPeer);
         if (Buffers.IsLimited && context.Body.Exists && context.RequestHeaders.ContentLength is null or > BlockPool.SmallBlock
             && proxyRequest.Content is { } content)
         {
@@ -75,20 +73,14 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
         }
     }
 
-    private void AddOwnHeaders(FieldList fields, PeerTarget? external)
+    private void AddOwnHeaders(FieldList fields)
     {
         if (HeaderRules.WantsTrailers(context.RequestHeaders) && !HttpProtocol.IsHttp10(context.Protocol))
         {
             fields.Add("TE", "trailers");
         }
 
-        if (external is { Outside: { KeepHost: false } outside, Address: DnsEndPoint host })
-        {
-            // An external server with virtual hosts does not recognize mesh names.
-            var isUsual = host.Port == (outside.CaFile.Length > 0 ? 443 : 80);
-            fields.Set("Host", isUsual ? host.Host : string.Create(CultureInfo.InvariantCulture, $"{host.Host}:{host.Port}"));
-        }
-        else if (context.Cluster is not null && context.RequestHeaders.Host.Count == 0)
+        if (context.Cluster is not null && context.RequestHeaders.Host.Count == 0)
         {
             // HTTP/1.0 needs no Host, but the next hop does.
             fields.Add("Host", context.Cluster.Model.Config.Identity.Service ?? "");

@@ -7,7 +7,6 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Tests.Traffic;
 using Konsul.Mesh.TestKit;
@@ -31,7 +30,7 @@ public sealed class TerminatingTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         await File.WriteAllTextAsync(Roots, _public.Root.ExportCertificatePem());
-        _gateway = await Sidecar.StartAsync(_certs, "way-out", outside: new Identities(_certs));
+        _gateway = await Sidecar.StartAsync(_certs, "way-out", outside: new ExternalIdentities(_certs));
         _web = await Sidecar.StartAsync(_certs, "web");
     }
 
@@ -248,11 +247,5 @@ public sealed class TerminatingTests : IAsyncLifetime
             Endpoints = s.Endpoints.SetItem(name, [new Endpoint("o", "localhost", port, 1)]),
             OutsideIntentions = Policies(IntentionAction.Allow),
         });
-    }
-
-    private sealed class Identities(CertFactory certs) : IExternalServiceIdentities
-    {
-        public ValueTask<WorkloadIdentity> GetAsync(string service, CancellationToken cancellation) =>
-            ValueTask.FromResult(certs.Identity(service));
     }
 }

@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 /// A pair of sidecars on each path, and in a long run a mixed pair, get the same requests: valid, unusual and malformed, whole, fragmented
 /// and pipelined, from several clients at once. The app, the client and the counters must see the same. Each case gets half of the inputs.
 /// </summary>
-public sealed class FastPathFuzzTests(ITestOutputHelper output)
+public class FastPathFuzzTests(ITestOutputHelper output)
 {
     private const int Usual = 8000;
     private const int Few = 1600;
@@ -29,6 +29,8 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
 
     private readonly CertFactory _certs = new();
     private readonly ConcurrentDictionary<(int Pair, string? Client), string> _seen = new();
+
+    protected virtual bool IsTerminating => false;
 
     [Fact]
     public Task FewRequests_InEveryLane_AreTheSameToAppAndClient() => CompareLanesAsync(hasRules: true, Few / 2, seed: 1, isLong: false);
@@ -73,14 +75,17 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
     private async Task<LanePair> StartAsync(int index, (Lane Source, Lane Destination) lanes, bool hasRules, TracingOptions? tracing)
     {
         var options = LanePair.Options(lanes.Source) with { Tracing = tracing };
-        var pair = await LanePair.StartAsync(_certs, options, destination: lanes.Destination, answer: (request, sidecar) =>
+        var pair = await LanePair.StartAsync(_certs, options, RespondAsync, destination: lanes.Destination, isTerminating: IsTerminating);
+        Task RespondAsync(Message request, MessageStream sidecar)
         {
             var seen = tracing is null ? $"{request}" : TracingComparisonTests.MaskIds($"{request}");
+            seen = IsTerminating ? seen.Replace(request["host"]!, "HOST") : seen;
             _seen.AddOrUpdate((index, request["x-client"]), _ => seen, (_, before) => $"{before}\n{seen}");
             return GeneratedRequest.ResponseTo(request) is { Length: > 0 } answer
                 ? sidecar.WriteAsync(answer)
                 : throw new EndOfStreamException();
-        });
+        }
+
         if (hasRules)
         {
             var edits = PolicyComparisonTests.Edits(add: "accept", set: "x-request-id", remove: "set-cookie");
@@ -162,5 +167,10 @@ public sealed class FastPathFuzzTests(ITestOutputHelper output)
             _seen.TryRemove((pair, $"{client}"), out var seen);
             return result.Append(seen).ToString();
         }
+    }
+
+    public sealed class AtATerminatingGateway(ITestOutputHelper output) : FastPathFuzzTests(output)
+    {
+        protected override bool IsTerminating => true;
     }
 }

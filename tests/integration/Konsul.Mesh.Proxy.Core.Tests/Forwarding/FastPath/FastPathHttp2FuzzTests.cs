@@ -24,7 +24,7 @@ public sealed class FastPathHttp2FuzzTests
         "trailer: x-sum", "content-type: a/b", "content-encoding: gzip", "x-forwarded-client-cert: forged",
         "x_forwarded_client_cert: forged", "alpn: h2", "http2-settings: a", "keep-alive: 5", "proxy-connection: a", "upgrade: h2c",
         "x-pad:  a ", "x y: 1", "expect: x", "sec-fetch-mode: navigate", "host: api.x:80", "host: a b", "proxy-authorization: a",
-        $"x-long: {new string('l', 5000)}", $"x-long: {new string('l', 20_000)}",
+        $"x-long: {new string('l', 5000)}", $"cookie: big={new string('c', 11_000)}", $"x-long: {new string('l', 20_000)}",
     ];
 
     private static readonly string[] Statuses = ["200 OK", "200 OK", "201 Created", "404 Not Found", "500 Oops", "503 Down"];

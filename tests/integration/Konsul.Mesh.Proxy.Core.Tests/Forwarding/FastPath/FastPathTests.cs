@@ -126,6 +126,21 @@ public sealed class FastPathTests
         Assert.Equal(status, answer!.Status);
     }
 
+    [Theory]
+    [InlineData(200, 1, 1)]
+    [InlineData(414, 3000, 1)]
+    [InlineData(431, 1, 15_000)]
+    public async Task PlainRequest_UnderSmallSizeLimits_IsJudgedByThem(int status, int path, int cookie)
+    {
+        await using var pair = await SayingAsync(Options(Lane.Fast) with { MaxRequestHeadBytes = 2048 }, Ok);
+        using var client = await pair.ConnectAsync();
+
+        var answer = await client.RequestAsync(
+            $"GET /{new string('a', path)} HTTP/1.1\r\nHost: x\r\nCookie: {new string('c', cookie)}\r\n\r\n");
+
+        Assert.Equal(status, answer!.Status);
+    }
+
     [Fact]
     public async Task RequestOfSeveralBlocks_ThatComesInPieces_TakesTheFastLane()
     {

@@ -57,7 +57,7 @@ internal sealed record GeneratedRequest(string Method, string Bytes)
         "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk", "Upgrade: h2c", "HTTP2-Settings: a", "ALPN: h2",
         "Connection: Upgrade, HTTP2-Settings", "Sec-Fetch-Mode: navigate", "TE: trailers, gzip", "Trailer: X-Sum",
         "Authorization: Bearer a", "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "tracestate: a=1",
-        "X-Request-Id: 1", $"X-Long: {new string('l', 5000)}",
+        "X-Request-Id: 1", $"X-Long: {new string('l', 5000)}", $"Cookie: big={new string('c', 11_000)}",
     ];
 
     private static readonly string[] Hosts = ["Host: x", "Host: x", "host: api.x:80", "Host: [::1]:80", "Host: a b", "Host: x:99999999", "Host: x/", "Host: \u00e4", "Host: u@x", ""];

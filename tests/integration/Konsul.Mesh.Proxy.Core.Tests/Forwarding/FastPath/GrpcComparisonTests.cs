@@ -255,12 +255,21 @@ public class GrpcComparisonTests
         Assert.Equal("0", client.GrpcStatus);
     }
 
-    /// <summary>An ingress gateway speaks HTTP/2 to an app only if the service declares it.</summary>
-    private LaneSetup SetupFor(ServiceProtocol protocol, int version) =>
-        Grpc with { Client = version, Protocol = Grpc.IsIngress ? Grpc.Protocol : protocol, MixesPaths = protocol == ServiceProtocol.Auto };
+    /// <summary>A gateway speaks HTTP/2 to an app only if the service declares it.</summary>
+    private LaneSetup SetupFor(ServiceProtocol protocol, int version) => Grpc with
+    {
+        Client = version,
+        Protocol = Grpc.IsIngress || Grpc.IsTerminating ? Grpc.Protocol : protocol,
+        MixesPaths = protocol == ServiceProtocol.Auto,
+    };
 
     public sealed class AtAnIngress : GrpcComparisonTests
     {
         private protected override LaneSetup Grpc => base.Grpc with { IsIngress = true };
+    }
+
+    public sealed class AtATerminatingGateway : GrpcComparisonTests
+    {
+        private protected override LaneSetup Grpc => base.Grpc with { IsTerminating = true };
     }
 }

@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.TestKit;
 
@@ -35,24 +36,27 @@ internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) 
     /// <param name="answer">Handles all later requests.</param>
     /// <param name="time">The calling sidecar's clock.</param>
     /// <param name="destination">The called sidecar's fastest lane, if it differs.</param>
+    /// <param name="isTerminating">Whether a terminating gateway takes that sidecar's place.</param>
     public static async Task<LanePair> StartAsync(
         CertFactory certs, ProxyEngineOptions options, Func<Message, MessageStream, Task> answer, TimeProvider? time = null,
-        Lane? destination = null)
+        Lane? destination = null, bool isTerminating = false)
     {
         var app = RawApp.Start(async c =>
         {
             var sidecar = new MessageStream(c.Stream);
             while (await sidecar.ReadAsync() is { } request)
             {
-                await (request["host"] == "first" ? sidecar.WriteAsync(Ok) : answer(request, sidecar));
+                await (request["host"] == "first" || request["x-first"] is not null ? sidecar.WriteAsync(Ok) : answer(request, sidecar));
             }
         });
         var ofApi = options with { FastestLane = destination ?? options.FastestLane };
-        var api = await Sidecar.ForAppAsync(certs, "api", app.Port, ServiceProtocol.Http, ofApi);
+        var api = isTerminating
+            ? await TerminatingGateway.StartAsync(certs, app.Port, ServiceProtocol.Http, ofApi)
+            : await Sidecar.ForAppAsync(certs, "api", app.Port, ServiceProtocol.Http, ofApi);
         var web = await Sidecar.ForAppAsync(certs, "web", app.Port, ServiceProtocol.Http, options, time);
         var pair = new LanePair(app, api, web, await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort)));
         using var client = await pair.ConnectAsync();
-        await client.RequestAsync("GET / HTTP/1.1\r\nHost: first\r\n\r\n");
+        await client.RequestAsync("GET / HTTP/1.1\r\nHost: first\r\nX-First: 1\r\n\r\n");
         await pair.EndedAsync(1);
         return pair;
     }
@@ -73,13 +77,16 @@ internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) 
         Api.MustApplyAsync(s => s with { RateLimits = s.RateLimits.SetItem("api", new RateLimitPolicy { Limits = limits }) });
 
     /// <summary>All else is allowed.</summary>
-    public Task DenyAsync(params IntentionHttpMatch[] requests) => Api.MustApplyAsync(s => s with
+    public Task DenyAsync(params IntentionHttpMatch[] requests)
     {
-        Intentions = Sidecar.Policy("api", IntentionAction.Allow, Sidecar.Deny("web", "api") with
+        var policy = Sidecar.Policy("api", IntentionAction.Allow, Sidecar.Deny("web", "api") with
         {
             Permissions = [.. requests.Select(r => new IntentionPermission { Action = "deny", Http = r })],
-        }),
-    });
+        });
+        return Api.MustApplyAsync(s => s.Gateway is null
+            ? s with { Intentions = policy }
+            : s with { OutsideIntentions = TerminatingGateway.IntentionsOf(policy) });
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -8,7 +8,7 @@ using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness.LaneRun;
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
 /// <summary>Ordinary requests and responses stay on the fast path, and look as they do on the general path.</summary>
-public sealed class MessageComparisonTests
+public class MessageComparisonTests
 {
     private static readonly string[] Targets =
     [
@@ -22,7 +22,18 @@ public sealed class MessageComparisonTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public Task OrdinaryRequests(int client, int app) => LaneComparison.RunAsync(Mixed(client, app), async run =>
+    public Task LargeCookiesAndTokens(int client, int app) => CompareAsync(Mixed(client, app), async run =>
+    {
+        var credentials = $"cookie: session={new string('c', 8000)} | authorization: Bearer {new string('t', 4000)}";
+        await run.ForwardAsync($"GET / | {credentials}");
+        await run.ForwardAsync($"POST / | {credentials} | content-length: #", "hello");
+        await run.ForwardAsync($"POST / | {credentials} | content-length: #", new string('b', 40_000));
+        await run.ForwardAsync($"GET /?state={new string('q', 12_000)}");
+    });
+
+    [Theory]
+    [MemberData(nameof(Versions))]
+    public Task OrdinaryRequests(int client, int app) => CompareAsync(Mixed(client, app), async run =>
     {
         string[] requests =
         [
@@ -51,7 +62,7 @@ public sealed class MessageComparisonTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public Task OrdinaryResponses(int client, int app) => LaneComparison.RunAsync(Mixed(client, app), async run =>
+    public Task OrdinaryResponses(int client, int app) => CompareAsync(Mixed(client, app), async run =>
     {
         foreach (var status in
             new[] { "201 Created", "404 Not Found", "429 Too Many Requests", "500 Oops", "502 Bad", "503 Down", "599 Odd" })
@@ -73,7 +84,7 @@ public sealed class MessageComparisonTests
     });
 
     [Fact]
-    public Task UpgradeOfferOfJava() => LaneComparison.RunAsync(new(), async run =>
+    public Task UpgradeOfferOfJava() => CompareAsync(new(), async run =>
     {
         const string Offer = "Connection: Upgrade, HTTP2-Settings | HTTP2-Settings: AAEAAEAAAAIAAAAAAAMAAABk | Upgrade: h2c";
 
@@ -87,7 +98,7 @@ public sealed class MessageComparisonTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public Task EarlyHints_ReachOnlyANavigation(int client) => LaneComparison.RunAsync(new(client), async run =>
+    public Task EarlyHints_ReachOnlyANavigation(int client) => CompareAsync(new(client), async run =>
     {
         foreach (var mode in new[] { "navigate", "cors" })
         {
@@ -103,7 +114,7 @@ public sealed class MessageComparisonTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public Task ExpectContinue(int version) => LaneComparison.RunAsync(new(version), async run =>
+    public Task ExpectContinue(int version) => CompareAsync(new(version), async run =>
     {
         run.AllowFallback();
         var client = await run.BeginAsync("PUT / | expect: 100-continue | content-length: 5");
@@ -121,7 +132,7 @@ public sealed class MessageComparisonTests
     [Theory]
     [InlineData(2, true)]
     [InlineData(1, false)]
-    public Task Normalization(int client, bool inSource) => LaneComparison.RunAsync(new(client), async run =>
+    public Task Normalization(int client, bool inSource) => CompareAsync(new(client), async run =>
     {
         var off = new RequestNormalization { InsecureDisablePathNormalization = true };
         RequestNormalization[] settings =
@@ -134,7 +145,9 @@ public sealed class MessageComparisonTests
         foreach (var setting in settings)
         {
             await run.Pair.Web.MustApplyAsync(s => s with { Outbound = [s.Outbound[0] with { Normalization = inSource ? setting : off }] });
-            await run.Pair.Api.MustApplyAsync(s => s with { Inbound = s.Inbound! with { Normalization = inSource ? off : setting } });
+            await run.Pair.Api.MustApplyAsync(s => s.Gateway is null
+                ? s with { Inbound = s.Inbound! with { Normalization = inSource ? off : setting } }
+                : s with { Gateway = s.Gateway with { Normalization = inSource ? off : setting } });
 
             if (setting.HeadersWithUnderscoresAction == "DROP_HEADER")
             {
@@ -149,7 +162,7 @@ public sealed class MessageComparisonTests
     });
 
     [Fact]
-    public Task EscapedPath_IsAuthorizedInItsNormalForm() => LaneComparison.RunAsync(new(), async run =>
+    public Task EscapedPath_IsAuthorizedInItsNormalForm() => CompareAsync(new(), async run =>
     {
         var off = new RequestNormalization { InsecureDisablePathNormalization = true };
         await run.Pair.Web.MustApplyAsync(s => s with { Outbound = [s.Outbound[0] with { Normalization = off }] });
@@ -165,7 +178,7 @@ public sealed class MessageComparisonTests
 
     [Theory]
     [MemberData(nameof(SameVersions))]
-    public Task Uploads(int client, int app) => LaneComparison.RunAsync(new(client, app), async run =>
+    public Task Uploads(int client, int app) => CompareAsync(new(client, app), async run =>
     {
         foreach (var size in new[] { 1, 4096, 16_384, 32_769, 65_536, 65_537, 300_000 })
         {
@@ -177,7 +190,7 @@ public sealed class MessageComparisonTests
     [Theory]
     [MemberData(nameof(SameVersions))]
     public Task SlowUpload_ReachesTheAppPieceByPiece(int version, int appVersion) =>
-        LaneComparison.RunAsync(new(version, appVersion), async run =>
+        CompareAsync(new(version, appVersion), async run =>
         {
             var body = Body(80_000);
             foreach (var head in new[] { "POST /", $"POST / | content-length: {body.Length}" })
@@ -199,7 +212,7 @@ public sealed class MessageComparisonTests
         });
 
     [Fact]
-    public Task ChunkedUpload_CutInsideItsFraming() => LaneComparison.RunAsync(new(), async run =>
+    public Task ChunkedUpload_CutInsideItsFraming() => CompareAsync(new(), async run =>
     {
         var client = (Http1Exchange)await run.BeginAsync("POST / | trailer: x-sum");
         var app = await run.AcceptAsync(client);
@@ -220,7 +233,7 @@ public sealed class MessageComparisonTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public Task Trailers(int client, int app) => LaneComparison.RunAsync(Mixed(client, app), async run =>
+    public Task Trailers(int client, int app) => CompareAsync(Mixed(client, app), async run =>
     {
         const string Forbidden = "x-forwarded-client-cert: forged | x_forwarded_for: 1 | authorization: a | cookie: a=1";
 
@@ -244,7 +257,7 @@ public sealed class MessageComparisonTests
     [Theory]
     [MemberData(nameof(SameVersions))]
     public Task StreamedResponse_ReachesTheClientPieceByPiece(int version, int appVersion) =>
-        LaneComparison.RunAsync(new(version, appVersion), async run =>
+        CompareAsync(new(version, appVersion), async run =>
         {
             var client = await run.SendAsync("GET / | accept: text/event-stream");
             var app = await run.AcceptAsync(client);
@@ -259,7 +272,7 @@ public sealed class MessageComparisonTests
     [Theory]
     [MemberData(nameof(SameVersions))]
     public Task BrokenMessage_DoesNotLookComplete(int version, int appVersion) =>
-        LaneComparison.RunAsync(new(version, appVersion), async run =>
+        CompareAsync(new(version, appVersion), async run =>
         {
             foreach (var length in new[] { "", " | content-length: 10" })
             {
@@ -276,7 +289,7 @@ public sealed class MessageComparisonTests
     [Theory]
     [MemberData(nameof(SameVersions))]
     public Task AbandonedUpload_DoesNotLookComplete(int version, int appVersion) =>
-        LaneComparison.RunAsync(new(version, appVersion) { ClientAborts = true }, async run =>
+        CompareAsync(new(version, appVersion) { ClientAborts = true }, async run =>
         {
             foreach (var length in new[] { "", " | content-length: 10" })
             {
@@ -293,7 +306,7 @@ public sealed class MessageComparisonTests
     [InlineData(1)]
     [InlineData(2)]
     public Task Http2Client_WithoutADeclaredProtocol(int app) =>
-        LaneComparison.RunAsync(new(Client: 2, app) { Protocol = ServiceProtocol.Auto, MixesPaths = true }, async run =>
+        CompareAsync(new(Client: 2, app) { Protocol = ServiceProtocol.Auto, MixesPaths = true }, async run =>
         {
             await run.ForwardAsync("GET /a%40b");
             await run.ForwardAsync("POST / | content-length: #", Body(100_000));
@@ -303,7 +316,7 @@ public sealed class MessageComparisonTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public Task ConcurrentHttp2Streams_AnsweredInReverse(int appVersion) => LaneComparison.RunAsync(new(Client: 2, appVersion), async run =>
+    public Task ConcurrentHttp2Streams_AnsweredInReverse(int appVersion) => CompareAsync(new(Client: 2, appVersion), async run =>
     {
         Stack<(Exchange Client, Exchange App, string Body)> open = [];
         for (var i = 1; i <= 20; i++)
@@ -326,4 +339,14 @@ public sealed class MessageComparisonTests
     });
 
     private static LaneSetup Mixed(int client, int app) => new(client, app) { MixesPaths = client == app };
+
+    private protected virtual Task CompareAsync(LaneSetup setup, Func<LaneRun, Task> script) => LaneComparison.RunAsync(setup, script);
+
+    [Trait("Suite", "long")]
+    public sealed class AtATerminatingGateway : MessageComparisonTests
+    {
+        /// <summary>A gateway speaks HTTP/2 to an external service only if that is declared.</summary>
+        private protected override Task CompareAsync(LaneSetup setup, Func<LaneRun, Task> script) => base.CompareAsync(
+            setup with { IsTerminating = true, Protocol = setup.App == 2 ? ServiceProtocol.Http2 : setup.Protocol }, script);
+    }
 }

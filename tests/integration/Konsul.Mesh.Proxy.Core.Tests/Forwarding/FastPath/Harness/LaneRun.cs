@@ -157,7 +157,7 @@ internal sealed class LaneRun : IAsyncDisposable
     {
         await Task.WhenAll(_requests.SelectMany(r => r.Attempts.Append(r.Client)).Select(e => e.EndAsync()));
         Assert.Empty(_arrivals.Values.Select(a => a.Reader.TryPeek(out var app) ? $"Unexpected at the app: {app}" : null).OfType<string>());
-        return _requests.ConvertAll(r => _setup.Mask($"{r}"));
+        return _requests.ConvertAll(r => _setup.Mask(TerminatingGateway.MaskPort($"{r}", Pair.App.Port)));
     }
 
     /// <summary>Counters and access logs. Sidecars record a request shortly after it has ended.</summary>
@@ -239,10 +239,15 @@ internal sealed class LaneRun : IAsyncDisposable
         {
             // After a fallback, a connection sends a request through Kestrel at a fraction of this interval.
             var options = _setup.Options(LanePair.Options(lane) with { ClientKeepAlive = TimeSpan.FromDays(1) });
-            var sidecar = await Sidecar.ForAppAsync(certs, service, app.Port, _setup.Protocol, options, _setup.UsesRealTime ? null : time);
+            var clock = _setup.UsesRealTime ? null : time;
+            var sidecar = _setup.IsTerminating && service == "api"
+                ? await TerminatingGateway.StartAsync(certs, app.Port, _setup.Protocol, options, clock)
+                : await Sidecar.ForAppAsync(certs, service, app.Port, _setup.Protocol, options, clock);
             await File.WriteAllTextAsync(_logs.File(service), "");
             var logs = new AccessLogsConfig { Enabled = true, Type = "file", Path = _logs.File(service), TextFormat = LogFormat };
-            await sidecar.MustApplyAsync(s => s with { Inbound = s.Inbound! with { AccessLogs = logs } });
+            await sidecar.MustApplyAsync(s => s.Gateway is null
+                ? s with { Inbound = s.Inbound! with { AccessLogs = logs } }
+                : s with { Gateway = s.Gateway with { AccessLogs = logs } });
             return sidecar;
         }
     }

@@ -19,6 +19,9 @@ internal sealed record LaneSetup(int Client = 1, int App = 1)
     /// <summary>Whether the source is an ingress gateway, which the client reaches over TLS.</summary>
     public bool IsIngress { get; init; }
 
+    /// <summary>Whether the destination is a terminating gateway, and the app an external service.</summary>
+    public bool IsTerminating { get; init; }
+
     public ServiceProtocol Protocol { get; init; } = App == 2 ? ServiceProtocol.Http2 : ServiceProtocol.Http;
 
     public Func<ProxyEngineOptions, ProxyEngineOptions> Options { get; init; } = options => options;
