@@ -3,7 +3,7 @@
 # bench.sh [pairs|figures|all|cluster|control|restore|sidecar|proxyless|library|rollout|wan]
 #   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder COUNT=folder (bench/README.md)
 #   figures: CHANGES=10; all: pairs and figures
-#   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="comparison failover followers transfer state"
+#   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="footprint comparison failover followers transfer state"
 #   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=500 SIDECARS=10000
 #     PARTS="catalog watchers dns traffic agents registration secrets audit directory services sidecars"
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
@@ -22,7 +22,7 @@ declare -A package=([haproxy]=haproxy [nginx]=nginx-light [wrk]=wrk [h2load]=ngh
 [ -n "${PROFILE:-}" ] && package[perf]=linux-perf
 [ -n "${COUNT:-}" ] && package+=([valgrind]=valgrind [objcopy]=binutils [perf]=linux-perf)
 ulimit -n "$(ulimit -Hn)"
-[ "${1:-}" = cluster ] && package=([etcd]=etcd-server [h2load]=nghttp2-client)
+[ "${1:-}" = cluster ] && package=([etcd]=etcd-server [etcdctl]=etcd-client [h2load]=nghttp2-client)
 [ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux [h2load]=nghttp2-client)
 [ "${1:-}" = sidecar ] && package=([haproxy]=haproxy [nginx]=nginx-light [openssl]=openssl [curl]=curl [wrk]=wrk [redis-server]=redis-server [redis-cli]=redis-tools)
 [ "${1:-}" = proxyless ] && package=([node]=nodejs [npm]=npm [openssl]=openssl)

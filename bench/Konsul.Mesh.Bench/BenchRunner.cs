@@ -58,8 +58,9 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
         var report = new BenchReport(time.GetUtcNow(), Machine.Describe(), options.Rounds, options.Duration.TotalSeconds);
         foreach (var loads in options.Loads.GroupBy(load => load.Topology))
         {
-            await using var grpc = loads.Key == Topology.Grpc ? await GrpcApp.StartAsync(time, cancel) : null;
-            var own = setup.For($"{loads.Key}") with { Topology = loads.Key, AppPort = grpc?.Port ?? app.Port };
+            await using var grpc = loads.Key is Topology.Grpc or Topology.WebSocket ? await GrpcApp.StartAsync(time, cancel) : null;
+            var appPort = grpc is null ? app.Port : loads.Key == Topology.Grpc ? grpc.Port : grpc.Http1Port;
+            var own = setup.For($"{loads.Key}") with { Topology = loads.Key, AppPort = appPort };
             if (options.CountFolder.Length > 0)
             {
                 await new PairCounter(options, own, report, output).RunAsync([.. loads], cancel);

@@ -8,7 +8,7 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
 {
     public async Task<int> RunAsync(CancellationToken cancel)
     {
-        var missing = new[] { "h2load", "etcd" }.Where(p => !options.HasProgram(p)).ToArray();
+        var missing = new[] { "h2load", "etcd", "etcdctl" }.Where(p => !options.HasProgram(p)).ToArray();
         if (missing.Length > 0)
         {
             throw new BenchException($"required programs not found: {string.Join(", ", missing)}", 69);
@@ -37,6 +37,8 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
         List<FigureRow> figures = [];
         IReadOnlyList<StoreRow> rows = [];
         List<string> settings = [];
+        await PartAsync("footprint", async part =>
+            figures.AddRange(await new FootprintFigures(options, part, time, output).RunAsync(requests, cancel)));
         await PartAsync("comparison", async part =>
         {
             await using var etcd = await EtcdCluster.StartAsync(requests, time, cancel);

@@ -18,6 +18,8 @@ internal sealed class EtcdCluster : IStoreCluster
 
     public string Settings => "Debian's etcd-server with default settings, no TLS between servers, gRPC over HTTP/2 without TLS";
 
+    public IEnumerable<int> Pids => _members.Select(member => member.Process.Id);
+
     public static async Task<EtcdCluster> StartAsync(RequestFiles requests, TimeProvider time, CancellationToken cancel)
     {
         var cluster = new EtcdCluster(requests);

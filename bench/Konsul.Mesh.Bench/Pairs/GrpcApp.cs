@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Net;
+using System.Net.WebSockets;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Processes;
 using Microsoft.AspNetCore.Builder;
@@ -11,11 +12,13 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace Konsul.Mesh.Bench.Pairs;
 
 /// <summary>The app behind the gRPC pairs: a Kestrel process that echoes messages and ends each call with a status trailer.</summary>
-internal sealed record GrpcApp(ProgramProcess Process, int Port) : IAsyncDisposable
+/// <param name="Http1Port">Here it echoes WebSocket messages.</param>
+internal sealed record GrpcApp(ProgramProcess Process, int Port, int Http1Port) : IAsyncDisposable
 {
     public const string Command = "grpc-app";
     public const string UnaryPath = "/bench.Echo/Unary";
     public const string StreamPath = "/bench.Echo/Stream";
+    public const string WebSocketPath = "/echo";
 
     /// <summary>The process neither recompiles nor spins, so that its CPU use is low and the same in every round.</summary>
     public static async Task<GrpcApp> StartAsync(TimeProvider time, CancellationToken cancel)
@@ -28,7 +31,7 @@ internal sealed record GrpcApp(ProgramProcess Process, int Port) : IAsyncDisposa
         {
             var ready = new Uri($"http://127.0.0.1:{readyPort}{Body.Small.Path}");
             await Http.WaitForAsync(process, ready, TimeSpan.FromSeconds(30), time, cancel);
-            return new GrpcApp(process, port);
+            return new GrpcApp(process, port, readyPort);
         }
         catch
         {
@@ -37,7 +40,7 @@ internal sealed record GrpcApp(ProgramProcess Process, int Port) : IAsyncDisposa
         }
     }
 
-    /// <param name="ports">For HTTP/2, and for the HTTP/1.1 readiness check.</param>
+    /// <param name="ports">For HTTP/2, and for HTTP/1.1.</param>
     public static async Task RunAsync(string[] ports)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
@@ -49,16 +52,30 @@ internal sealed record GrpcApp(ProgramProcess Process, int Port) : IAsyncDisposa
             kestrel.Listen(IPAddress.Loopback, int.Parse(ports[1], CultureInfo.InvariantCulture));
         });
         await using var app = builder.Build();
+        app.UseWebSockets();
         app.Run(context => context.Request.Path.Value switch
         {
             UnaryPath => EchoAsync(context, isStream: false),
             StreamPath => EchoAsync(context, isStream: true),
+            WebSocketPath => EchoWebSocketAsync(context),
             var path => context.Response.Body.WriteAsync((path == Body.Large.Path ? Body.Large : Body.Small).Bytes).AsTask(),
         });
         await app.RunAsync();
     }
 
     public ValueTask DisposeAsync() => Process.DisposeAsync();
+
+    private static async Task EchoWebSocketAsync(HttpContext context)
+    {
+        using var socket = await context.WebSockets.AcceptWebSocketAsync();
+        var buffer = new byte[1024].AsMemory();
+        while (await socket.ReceiveAsync(buffer, default) is { MessageType: not WebSocketMessageType.Close } received)
+        {
+            await socket.SendAsync(buffer[..received.Count], received.MessageType, received.EndOfMessage, default);
+        }
+
+        await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, default);
+    }
 
     private static async Task EchoAsync(HttpContext context, bool isStream)
     {

@@ -77,14 +77,18 @@ internal sealed class HaProxyPair : PeerPair
         {Frontend(setup, listen, hop)}
         backend peer
           {(setup.Topology == Topology.Incident ? IncidentRules.HaProxyOutbound : "")}
-          server peer 127.0.0.1:{peer} ssl crt {setup.Certificates.Client} ca-file {setup.Certificates.Authority} verify required verifyhost {MeshCertificates.ServerName} sni str({MeshCertificates.ServerName}) {Alpn(hop)}
+          server peer {(setup.Topology == Topology.Gateway ? $"127.0.0.1:{setup.AppPort}" : Peer(setup.Certificates, peer, hop))}
         """);
+
+    private static string Peer(MeshCertificates certificates, int port, string hop) =>
+        $"127.0.0.1:{port} ssl crt {certificates.Client} ca-file {certificates.Authority} verify required "
+        + $"verifyhost {MeshCertificates.ServerName} sni str({MeshCertificates.ServerName}) {Alpn(hop)}";
 
     /// <summary>
     /// The ingress frontend edits the same headers as a Konsul Mesh gateway, including those that it always replaces. The HTTP/1.1
     /// frontend ignores offers to upgrade to h2c, which HAProxy 2.6 would turn into a tunnel and confirm with a false 101.
     /// </summary>
-    private static string Frontend(PairSetup setup, int listen, string hop) => setup.Topology == Topology.Ingress
+    private static string Frontend(PairSetup setup, int listen, string hop) => setup.Topology is Topology.Ingress or Topology.Gateway
         ? $$"""
             backend unknown
               http-request return status 404

@@ -1,6 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Bench.Certificates;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Processes;
 
@@ -12,7 +11,7 @@ internal sealed class KonsulPair : ProxyPair
     /// <summary>The pair of another build, measured in turns with this one.</summary>
     public const string NameBefore = "konsul-before";
 
-    private const string HttpDefaults = """{"Kind":"service-defaults","Name":"api","Protocol":"http"}""";
+    public const string HttpDefaults = """{"Kind":"service-defaults","Name":"api","Protocol":"http"}""";
 
     /// <summary>Typical rules for a service. None rejects a benchmark request.</summary>
     private static readonly string[] Rules =
@@ -63,13 +62,16 @@ internal sealed class KonsulPair : ProxyPair
             }
 
             var outbound = FreePorts.Next();
-            api = await KonsulSidecar.StartAsync(bin, setup.Folder, "api", server,
-                ["--service", "api", "--service-port", $"{setup.AppPort}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol, .. arguments ?? []], setup.Time, cancel);
-            web = setup.Topology == Topology.Ingress
-                ? await StartIngressAsync(bin, setup, server, outbound, arguments ?? [], cancel)
-                : await KonsulSidecar.StartAsync(bin, setup.Folder, "web", server,
-                    ["--service", "web", "--service-port", $"{FreePorts.Next()}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol,
-                        "--upstream", $"api:{outbound}", .. arguments ?? []], setup.Time, cancel);
+            var gateways = new KonsulGateways(bin, setup, server, arguments ?? []);
+            api = setup.Topology == Topology.Egress
+                ? await gateways.StartTerminatingAsync(cancel)
+                : await StartSidecarAsync("api", setup.AppPort);
+            web = setup.Topology switch
+            {
+                Topology.Ingress => await gateways.StartIngressAsync(outbound, cancel),
+                Topology.Gateway => await gateways.StartGatewayAsync(outbound, cancel),
+                _ => await StartSidecarAsync("web", FreePorts.Next(), "--upstream", $"api:{outbound}"),
+            };
             var settings = setup.Topology == Topology.Incident ? "a route with a retry, an L7 intention, a rate limit"
                 : hasRules ? "a route with a timeout, an L7 intention, a rate limit"
                 : string.Join(' ', arguments ?? ["default settings"]);
@@ -87,6 +89,12 @@ internal sealed class KonsulPair : ProxyPair
         {
             await DisposeAllAsync(web?.Process, api?.Process, own ? server : null);
             throw;
+        }
+
+        Task<KonsulSidecar> StartSidecarAsync(string service, int appPort, params string[] more)
+        {
+            string[] role = ["--service", service, "--service-port", $"{appPort}", "--inbound-addr", "127.0.0.1:0", "--protocol", protocol];
+            return KonsulSidecar.StartAsync(bin, setup.Folder, service, server, [.. role, .. more, .. arguments ?? []], setup.Time, cancel);
         }
     }
 
@@ -108,25 +116,6 @@ internal sealed class KonsulPair : ProxyPair
         {
             await _server.DisposeAsync();
         }
-    }
-
-    private static async Task<KonsulSidecar> StartIngressAsync(
-        string bin, PairSetup setup, KonsulServer server, int port, string[] arguments, CancellationToken cancel)
-    {
-        await server.PutAsync("config", JsonNode.Parse(HttpDefaults), cancel);
-        await server.PutAsync("config", JsonNode.Parse($$"""
-            {"Kind": "ingress-gateway", "Name": "web", "Listeners": [{
-              "Port": {{port}}, "Protocol": "http", "TLS": {"Enabled": true},
-              "Services": [{
-                "Name": "api", "Hosts": ["{{MeshCertificates.ServerName}}"],
-                "RequestHeaders": {"Set": {"x-gateway": "edge"}, "Remove": ["baggage"]},
-                "ResponseHeaders": {"Set": {"strict-transport-security": "max-age=31536000"}, "Remove": ["server"]}
-              }]
-            }]}
-            """), cancel);
-        return await KonsulSidecar.StartGatewayAsync(bin, setup.Folder, "web", server,
-            ["--kind", "ingress", "--service", "web", "--listen", "127.0.0.1",
-                "--cert-file", setup.Certificates.Server, "--key-file", setup.Certificates.ServerKey, .. arguments], setup.Time, cancel);
     }
 
     private static async Task DisposeAllAsync(params IAsyncDisposable?[] started)

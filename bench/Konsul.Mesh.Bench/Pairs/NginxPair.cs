@@ -46,6 +46,7 @@ internal sealed class NginxPair : PeerPair
                 keepalive_timeout 1h;
                 keepalive_requests 1000000000;
                 tcp_nodelay on;
+                large_client_header_buffers 4 16k;
                 client_body_temp_path {{folder}}/{{side}}-body;
                 proxy_temp_path {{folder}}/{{side}}-proxy;
                 fastcgi_temp_path {{folder}}/{{side}}-fastcgi;

@@ -27,9 +27,12 @@ internal abstract class ProxyPair : IAsyncDisposable
 
     public Topology Topology { get; init; }
 
+    /// <summary>Whether the load arrives over TLS, at a proxy that routes by host.</summary>
+    public bool IsEdge => Topology is Topology.Ingress or Topology.Gateway;
+
     public Uri Address(Body body) => Address(body.Path);
 
-    public Uri Address(string target) => new($"{(Topology == Topology.Ingress ? "https" : "http")}://127.0.0.1:{OutboundPort}{target}");
+    public Uri Address(string target) => new($"{(IsEdge ? "https" : "http")}://127.0.0.1:{OutboundPort}{target}");
 
     /// <summary>A certificate which the inbound proxy must accept, and the name to ask for; null when none can be had.</summary>
     public abstract Task<(X509Certificate2 Certificate, string ServerName)?> GoodClientAsync(CancellationToken cancel);

@@ -14,4 +14,13 @@ internal enum Topology
 
     /// <summary>Two sidecars with the <see cref="IncidentRules"/>, in front of an HTTP/1.1 app.</summary>
     Incident,
+
+    /// <summary>A Gateway that does the work of <see cref="Ingress"/> for an app without a sidecar. The inbound proxy idles.</summary>
+    Gateway,
+
+    /// <summary>A sidecar, and a terminating gateway in front of an external HTTP/1.1 service.</summary>
+    Egress,
+
+    /// <summary>Two sidecars in front of an app that echoes WebSocket messages.</summary>
+    WebSocket,
 }

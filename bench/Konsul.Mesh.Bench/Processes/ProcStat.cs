@@ -24,6 +24,12 @@ internal static partial class ProcStat
     /// <summary>RssShmem, in bytes. The runtime keeps compiled code and types there, although no other process shares it.</summary>
     public static long CompiledCodeBytes(int pid) => StatusBytes(pid, "RssShmem:");
 
+    /// <summary>How often the process's present threads have gone to sleep, and so were woken.</summary>
+    public static long Wakeups(int pid) => Directory.GetDirectories($"/proc/{pid}/task")
+        .SelectMany(task => ReadLines($"{task}/status"))
+        .Where(line => line.StartsWith("voluntary_ctxt_switches:", StringComparison.Ordinal))
+        .Sum(line => long.Parse(line.Split('\t')[^1], CultureInfo.InvariantCulture));
+
     private static long StatusBytes(int pid, string field) => Tree(pid).Sum(p =>
     {
         var line = ReadLines($"/proc/{p}/status").FirstOrDefault(l => l.StartsWith(field, StringComparison.Ordinal));

@@ -14,7 +14,7 @@ internal sealed class PairVerifier(TimeProvider time)
     {
         List<string> findings =
         [
-            pair.Topology == Topology.Ingress ? await IngressProbe.RunAsync(pair, Deadline, time, cancel) : await BodiesAsync(pair, cancel),
+            pair.IsEdge ? await IngressProbe.RunAsync(pair, Deadline, time, cancel) : await BodiesAsync(pair, cancel),
         ];
         findings.Add(await InboundAsync(pair, cancel));
         findings.Add($"without a certificate: {await RefusalProbe.RunAsync(pair.InboundPort, pair.HopProtocol, Deadline, cancel)}");

@@ -40,6 +40,9 @@ internal static class AppData
     public static byte[] Json(int length) =>
         length == 0 ? [] : Encoding.ASCII.GetBytes($$"""{"data":"{{Hex(new Random(length), length / 2)[..(length - 11)]}}"}""");
 
+    /// <summary>Text of that length that looks like an encrypted cookie.</summary>
+    public static string Opaque(int length) => Base64Url.EncodeToString(Bytes(new Random(length), length))[..length];
+
     /// <summary>An RS256 access token of about 1 KB, with a random signature.</summary>
     private static string Token(Random random)
     {

@@ -40,7 +40,7 @@ internal static class RequestProbe
         deadline.CancelAfter(TimeSpan.FromSeconds(10));
         using var client = new TcpClient(AddressFamily.InterNetwork) { NoDelay = true };
         await client.ConnectAsync(IPAddress.Loopback, pair.OutboundPort, deadline.Token);
-        await using Stream stream = pair.Topology == Topology.Ingress
+        await using Stream stream = pair.IsEdge
             ? new SslStream(client.GetStream(), false, (_, _, _, _) => true)
             : client.GetStream();
         if (stream is SslStream tls)

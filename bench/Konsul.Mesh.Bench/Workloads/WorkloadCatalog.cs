@@ -36,10 +36,14 @@ internal static class WorkloadCatalog
         .. Components,
         Get("close", 16, "Connection: close"),
         Get("get", Connections) with { IncludesPipeline = true },
+        Get("large-headers", Connections, $"Cookie: session={AppData.Opaque(8 * KB)}", $"X-Id-Token: {AppData.Opaque(3 * KB)}"),
         BareGet,
         new IncidentWorkload("incident") { Topology = Topology.Incident },
         Get("ingress", Connections) with { Topology = Topology.Ingress },
         new Http2Workload("ingress-h2", 4, 16) { Topology = Topology.Ingress },
+        Get("gateway", Connections) with { Topology = Topology.Gateway },
+        Get("egress", Connections) with { Topology = Topology.Egress },
+        new WebSocketWorkload("websocket", Connections) { Topology = Topology.WebSocket },
     ];
 
     public static readonly IReadOnlyList<Workload> All =
