@@ -4,7 +4,7 @@
 # The sdk and build stages are the same in the Dockerfiles of all programs, so the layer cache compiles them once.
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS sdk
 
-# The proxy needs a glibc as new as the one it is linked with. Debian 12's lets the release tarballs ship the same file as the image.
+# A native program needs a glibc as new as the one it is linked with. Debian 12's lets the tarballs ship the same files as the images.
 FROM --platform=$BUILDPLATFORM docker.io/library/debian:12-slim AS build
 ARG TARGETARCH
 COPY eng/images/toolchain.sh /
@@ -20,7 +20,7 @@ WORKDIR /src
 COPY . .
 # Shown by --version; the build context has no .git.
 ARG COMMIT
-# How the proxy is compiled: see eng/restore.sh.
+# How the programs are compiled: see eng/restore.sh.
 ARG AOT=on
 RUN --mount=type=cache,id=konsul-nuget,target=/root/.nuget/packages \
     ARCH=$TARGETARCH AOT=$AOT SourceRevisionId=$COMMIT eng/dist.sh && rm -r artifacts ui/node_modules

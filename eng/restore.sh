@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # restore.sh RID: restores the programs in the best form whose packages are available, and prints its MSBuild properties, one a line.
 # Directory.Build.props describes them. Each compromise draws a warning.
-#   AOT=auto     the proxy is native if it can be (default)
-#   AOT=on       the proxy is native, or the restore fails
-#   AOT=pinned   the same, and on the runtime of the other programs
+#   AOT=auto     all programs but the controller are native if they can be (default)
+#   AOT=on       they are native, or the restore fails
+#   AOT=pinned   the same, and on the controller's runtime
 #   AOT=sdk      the same, on the SDK's runtime
-#   AOT=off      the proxy is a ReadyToRun file like the others
+#   AOT=off      they are ReadyToRun files like the controller
 set -euo pipefail
 cd "$(dirname "$0")/.."
 rid=$1
@@ -52,10 +52,10 @@ update="Update the SDK to get its security fixes."
 if [ "$runtime" != "$newest" ]; then
   warn "the programs use .NET runtime $runtime, because $newest is unavailable. $update"
 elif [ "$aot" = sdk ] && [ "$bundled" != "$newest" ]; then
-  warn "konsul-proxy uses .NET runtime $bundled, because Native AOT for $newest is unavailable. $update"
+  warn "the native programs use .NET runtime $bundled, because Native AOT for $newest is unavailable. $update"
 fi
 if [ "$aot" = off ] && [ "$AOT" = auto ]; then
-  warn "Native AOT needs clang or gcc and the package Microsoft.NETCore.App.Runtime.NativeAOT; konsul-proxy will use more CPU and memory"
+  warn "Native AOT needs clang or gcc and the package Microsoft.NETCore.App.Runtime.NativeAOT; the programs will be larger and slower"
 fi
 if [ "$ready_to_run" = false ]; then
   warn "the ReadyToRun compiler (Microsoft.NETCore.App.Crossgen2) is unavailable; the programs will start more slowly"

@@ -85,7 +85,9 @@ contents() {
   done
   test -x "$work/konsul-server/opt/konsul/konsul-controller" -a -x "$work/konsul-server/opt/konsul/konsulctl"
   # Only Native AOT writes this section.
-  contains __managedcode "$(readelf -SW "$work/konsul-proxy/opt/konsul/konsul-proxy")"
+  for name in konsul-proxy konsul-server konsulctl; do
+    contains __managedcode "$(readelf -SW "$work/$name/opt/konsul/$name")"
+  done
   # The plugin runs on the node itself, so it may need no library.
   diff /dev/null <(readelf -dl "$work/konsul-cni/opt/konsul/konsul-cni" | grep -E 'NEEDED|INTERP')
   grep -q '^Yarp.ReverseProxy ' "$work/konsul-proxy/usr/share/doc/konsul-proxy/THIRD-PARTY-NOTICES.txt"

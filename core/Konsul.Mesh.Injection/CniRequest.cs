@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace Konsul.Mesh.Injection;
 
@@ -15,20 +14,11 @@ public static class CniRequest
     /// <summary>Linux starts no program with a longer variable.</summary>
     private const int MaxLength = 128 * 1024;
 
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
-    {
-        // A field of a later version may narrow or widen the capture, so it must not be ignored.
-        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-        NumberHandling = JsonNumberHandling.Strict,
-        RespectNullableAnnotations = true,
-        RespectRequiredConstructorParameters = true,
-    };
-
     public static string Format(RedirectRules rules)
     {
         var networks = rules.OpenNetworks.Select(network => network.ToString()).ToList();
         var fields = new Fields(rules.ProxyUser, rules.OpenInboundPorts, rules.OpenOutboundPorts, networks, rules.OpenUsers);
-        return JsonSerializer.Serialize(fields, Json);
+        return JsonSerializer.Serialize(fields, CniRequestJson.Default.Fields);
     }
 
     /// <exception cref="InjectionException">The text is not a valid request.</exception>
@@ -56,7 +46,7 @@ public static class CniRequest
             throw Invalid("it is too long");
         try
         {
-            return JsonSerializer.Deserialize<Fields>(text, Json) ?? throw Invalid("it is not an object");
+            return JsonSerializer.Deserialize(text, CniRequestJson.Default.Fields) ?? throw Invalid("it is not an object");
         }
         catch (JsonException)
         {
@@ -67,7 +57,7 @@ public static class CniRequest
     private static InjectionException Invalid(string reason) =>
         new($"the variable {Variable} of container {SidecarDefaults.ContainerName} is invalid: {reason}");
 
-    private sealed record Fields(
+    internal sealed record Fields(
         uint ProxyUid,
         IReadOnlyList<int> ExcludeInboundPorts,
         IReadOnlyList<int> ExcludeOutboundPorts,

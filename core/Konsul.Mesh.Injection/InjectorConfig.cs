@@ -1,84 +1,79 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
 using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Injection;
 
 /// <summary>The injector's settings: the file of <c>--injector-config</c>, with camel-case keys.</summary>
+/// <remarks>Its properties have setters, because the generated serializer drops the initializer of an <c>init</c> property.</remarks>
 public sealed record InjectorConfig
 {
     internal const int MaxPreStopSeconds = 3600;
     internal static readonly string[] LogLevels = ["trace", "debug", "info", "warn", "error", "off"];
 
     private static readonly string Version = typeof(InjectorConfig).Assembly.GetName().Version!.ToString(3);
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
-    {
-        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-        RespectNullableAnnotations = true,
-        AllowDuplicateProperties = false,
-    };
 
-    public string ProxyImage { get; init; } = $"konsul-mesh/konsul-proxy:{Version}";
+    public string ProxyImage { get; set; } = $"konsul-mesh/konsul-proxy:{Version}";
 
-    public string InitImage { get; init; } = $"konsul-mesh/konsul-init:{Version}";
+    public string InitImage { get; set; } = $"konsul-mesh/konsul-init:{Version}";
 
-    public string ImagePullPolicy { get; init; } = "IfNotPresent";
+    public string ImagePullPolicy { get; set; } = "IfNotPresent";
 
     /// <summary>Names of Secrets in the pod's namespace.</summary>
-    public IReadOnlyList<string> ImagePullSecrets { get; init; } = [];
+    public IReadOnlyList<string> ImagePullSecrets { get; set; } = [];
 
     /// <summary>As the proxy's <c>--server</c>.</summary>
-    public string Server { get; init; } = "konsul-server.konsul-system.svc:8503";
+    public string Server { get; set; } = "konsul-server.konsul-system.svc:8503";
 
     /// <summary>This cluster's name among those that share the servers. The controller reads it only at startup.</summary>
-    public string ClusterName { get; init; } = "";
+    public string ClusterName { get; set; } = "";
 
     /// <summary>Empty when ACLs are off.</summary>
-    public string AuthMethod { get; init; } = SidecarDefaults.AuthMethod;
+    public string AuthMethod { get; set; } = SidecarDefaults.AuthMethod;
 
     /// <summary>The requests and limits of a Kubernetes container. Never modified.</summary>
-    public JsonObject Resources { get; init; } = new()
+    public JsonObject Resources { get; set; } = new()
     {
         ["requests"] = new JsonObject { ["cpu"] = "100m", ["memory"] = "64Mi" },
         ["limits"] = new JsonObject { ["memory"] = "64Mi" },
     };
 
-    public string LogLevel { get; init; } = "info";
+    public string LogLevel { get; set; } = "info";
 
-    public string LogFormat { get; init; } = "json";
+    public string LogFormat { get; set; } = "json";
 
     /// <summary>The default of <see cref="Annotations.TransparentProxy"/>.</summary>
-    public bool TransparentProxy { get; init; } = true;
+    public bool TransparentProxy { get; set; } = true;
 
     /// <summary>Whether the nodes' CNI plugin captures traffic, in place of an init container.</summary>
-    public bool Cni { get; init; }
+    public bool Cni { get; set; }
 
     /// <summary>The default of <see cref="Annotations.PreStopSeconds"/>.</summary>
-    public int PreStopSeconds { get; init; } = 5;
+    public int PreStopSeconds { get; set; } = 5;
 
     /// <summary>Whether pods without prometheus.io annotations of their own get some for the sidecar's metrics.</summary>
-    public bool PrometheusAnnotations { get; init; }
+    public bool PrometheusAnnotations { get; set; }
 
     /// <summary>When false, the webhook injects nothing.</summary>
-    public bool Enabled { get; init; } = true;
+    public bool Enabled { get; set; } = true;
 
     /// <summary>When false, only a pod itself can request injection; its namespace and Services cannot.</summary>
-    public bool AutoInject { get; init; } = true;
+    public bool AutoInject { get; set; } = true;
 
-    public RedisConfig Redis { get; init; } = new();
+    public RedisConfig Redis { get; set; } = new();
 
-    public TracingConfig Tracing { get; init; } = new();
+    public TracingConfig Tracing { get; set; } = new();
 
     /// <summary>Further environment variables of the sidecar, and thus any proxy option.</summary>
-    public IReadOnlyDictionary<string, string> Env { get; init; } = new Dictionary<string, string>();
+    public IReadOnlyDictionary<string, string> Env { get; set; } = new Dictionary<string, string>();
 
     /// <exception cref="InjectionException">The text is not a valid configuration.</exception>
     public static InjectorConfig Parse(string json)
     {
         try
         {
-            return JsonSerializer.Deserialize<InjectorConfig>(json, Json)?.Validate() ?? throw new InjectionException("expected an object");
+            return JsonSerializer.Deserialize(json, InjectorJson.Default.InjectorConfig)?.Validate()
+                ?? throw new InjectionException("expected an object");
         }
         catch (JsonException e)
         {

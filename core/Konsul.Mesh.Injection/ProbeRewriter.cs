@@ -98,9 +98,9 @@ internal static class ProbeRewriter
     {
         try
         {
-            return json is null ? [] : JsonSerializer.Deserialize<JsonObject>(json) ?? [];
+            return json is null ? [] : JsonNode.Parse(json)?.AsObject() ?? [];
         }
-        catch (JsonException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             throw new InjectionException($"{source} is not a JSON object");
         }

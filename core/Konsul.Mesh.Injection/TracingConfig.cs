@@ -4,10 +4,10 @@ namespace Konsul.Mesh.Injection;
 public sealed record TracingConfig
 {
     /// <summary>As the proxy's <c>--trace-endpoint</c>. Empty for no tracing.</summary>
-    public string Endpoint { get; init; } = "";
+    public string Endpoint { get; set; } = "";
 
     /// <summary>As the proxy's <c>--trace-protocol</c>. Empty for its default.</summary>
-    public string Protocol { get; init; } = "";
+    public string Protocol { get; set; } = "";
 
-    public double SampleRatio { get; init; } = 0.01;
+    public double SampleRatio { get; set; } = 0.01;
 }

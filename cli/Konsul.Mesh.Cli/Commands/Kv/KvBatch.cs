@@ -18,7 +18,7 @@ internal sealed class KvBatch(Invocation run)
         var size = KvLimits.OperationSize(operation.Text("Key"), operation.Text("Value"));
         if (_operations.Count == KvLimits.MaxOperations || _bytes + size > KvLimits.MaxTransactionBytes)
             await FlushAsync();
-        _operations.Add(new JsonObject { ["KV"] = operation });
+        _operations.Add((JsonNode)new JsonObject { ["KV"] = operation });
         _bytes += size;
     }
 
