@@ -85,7 +85,14 @@ public sealed class StateStore
 
     /// <summary>Replaces everything by the content of a snapshot and wakes every watch. On an exception nothing has changed.</summary>
     /// <exception cref="SnapshotDamagedException">Names the offset.</exception>
-    public void Restore(Stream snapshot) => Publish(View, new(SnapshotReader.Read(StateView.Schema, snapshot)), [], restored: true);
+    public void Restore(Stream snapshot) => Restore(ReadSnapshot(snapshot));
+
+    /// <summary>Replaces everything by a view from <see cref="ReadSnapshot"/>, and wakes every watch.</summary>
+    public void Restore(StateView view) => Publish(View, view, [], restored: true);
+
+    /// <summary>May run on any thread while commands are applied.</summary>
+    /// <exception cref="SnapshotDamagedException">Names the offset.</exception>
+    public static StateView ReadSnapshot(Stream snapshot) => new(SnapshotReader.Read(StateView.Schema, snapshot));
 
     /// <summary>Writes a view; may run on any thread while commands are applied.</summary>
     public static void WriteSnapshot(StateView view, Stream destination) => StateView.Schema.WriteSnapshot(view.Tables, destination);

@@ -9,11 +9,19 @@ internal sealed class SnapshotInstaller(
     ConsensusLog log, ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, TimeProvider time)
 {
     private StagedSnapshot? _received;
+    private volatile SnapshotPreload? _preload;
     private bool _isClaimed;
 
+    /// <summary>Starts decoding a snapshot that is being received.</summary>
+    /// <returns>Null if the state machine cannot do that.</returns>
+    public SnapshotPreload? BeginPreload(SnapshotReceiver receiver) =>
+        machine is ISnapshotDecoder decoder ? new SnapshotPreload(decoder, receiver, options.Runner) : null;
+
     /// <summary>Holds a fully received snapshot until Raft accepts or rejects it.</summary>
-    public void Received(StagedSnapshot staged)
+    /// <param name="preload">That of the same transfer.</param>
+    public void Received(StagedSnapshot staged, SnapshotPreload? preload = null)
     {
+        _preload = preload;
         Volatile.Write(ref _isClaimed, false);
         Volatile.Write(ref _received, staged);
     }
@@ -29,7 +37,7 @@ internal sealed class SnapshotInstaller(
     {
         if (!Volatile.Read(ref _isClaimed))
         {
-            Volatile.Write(ref _received, null);
+            Forget();
         }
     }
 
@@ -48,8 +56,7 @@ internal sealed class SnapshotInstaller(
                 if (snapshot.Saved.Meta.Index > loop.Index)
                 {
                     var started = time.GetTimestamp();
-                    using var state = snapshot.OpenState();
-                    machine.Restore(state);
+                    Restore(snapshot);
                     options.Metrics?.SnapshotRestored(time.GetElapsedTime(started));
                     loop.Restored(snapshot.Saved.Meta);
                     log.Post(() =>
@@ -72,6 +79,29 @@ internal sealed class SnapshotInstaller(
         }
 
         options.Runner.Wait(done.Task, log.Closing);
+        Forget();
+    }
+
+    private void Restore(SnapshotReader snapshot)
+    {
+        if (_preload is { } preload && snapshot.Saved == Volatile.Read(ref _received)?.Saved)
+        {
+            options.Runner.Wait(preload.Restore, log.Closing);
+            if (preload.Restore.GetAwaiter().GetResult() is { } restore)
+            {
+                restore();
+                return;
+            }
+        }
+
+        using var state = snapshot.OpenState();
+        machine.Restore(state);
+    }
+
+    private void Forget()
+    {
+        _preload?.Abandon();
+        _preload = null;
         Volatile.Write(ref _received, null);
     }
 }

@@ -23,6 +23,14 @@ public sealed class SnapshotReader : IDisposable
     /// <exception cref="IOException">The disk fails or the file was cut.</exception>
     public int ReadChunk(long offset, Span<byte> into, out uint crc)
     {
+        var size = Read(offset, into);
+        crc = ~Checksum.Crc32C(into[..size]);
+        return size;
+    }
+
+    /// <summary>As <see cref="ReadChunk"/>, without the checksum.</summary>
+    public int Read(long offset, Span<byte> into)
+    {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(offset, Saved.Length);
         var size = (int)Math.Min(into.Length, Saved.Length - offset);
@@ -31,7 +39,6 @@ public sealed class SnapshotReader : IDisposable
             throw new IOException($"{_path} ends before byte {FileHeader.Size + offset + size}.");
         }
 
-        crc = ~Checksum.Crc32C(into[..size]);
         return size;
     }
 

@@ -128,6 +128,9 @@ public sealed class SnapshotReceiver : IDisposable
         }
     }
 
+    /// <summary>Opens the partial file once more, for reading what is received.</summary>
+    internal IncomingContent OpenContent(TimeSpan patience) => new(_directory.Files.Open(_path), _offered.Length, patience);
+
     internal static SnapshotReceiver Open(LogDirectory directory, SavedSnapshot offered, Action onClosed)
     {
         var meta = offered.Meta;

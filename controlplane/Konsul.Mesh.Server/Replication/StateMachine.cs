@@ -5,7 +5,7 @@ using Konsul.Mesh.Telemetry.Families;
 namespace Konsul.Mesh.Server.Replication;
 
 /// <summary>Applies committed log entries to the state store.</summary>
-internal sealed class StateMachine(StateStore store, LogMetrics metrics, TimeProvider time) : IReplicatedStateMachine
+internal sealed class StateMachine(StateStore store, LogMetrics metrics, TimeProvider time) : IReplicatedStateMachine, ISnapshotDecoder
 {
     public object? Apply(ulong index, ReadOnlyMemory<byte> command)
     {
@@ -23,6 +23,12 @@ internal sealed class StateMachine(StateStore store, LogMetrics metrics, TimePro
     public ICapturedSnapshot Capture() => new Captured(store.View);
 
     public void Restore(Stream snapshot) => store.Restore(snapshot);
+
+    public Action Decode(Stream snapshot)
+    {
+        var view = StateStore.ReadSnapshot(snapshot);
+        return () => store.Restore(view);
+    }
 
     private sealed class Captured(StateView view) : ICapturedSnapshot
     {

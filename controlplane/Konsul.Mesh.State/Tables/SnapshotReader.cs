@@ -1,4 +1,3 @@
-using System.Runtime.ExceptionServices;
 using System.Text.Json;
 using Konsul.Mesh.State.Snapshots;
 
@@ -27,25 +26,22 @@ internal sealed class SnapshotReader
         while (!next.IsLast)
         {
             (current, next) = (next, current);
-            Both(() => reader.Take(current), () => blocks.Read(current, next));
+
+            // The source may block until more of it has arrived, so it is read on this thread, and not on one of the pool.
+            var decoding = Task.Run(() => reader.Take(current));
+            try
+            {
+                blocks.Read(current, next);
+            }
+            finally
+            {
+                // If both fail, this error wins, because it is earlier in the snapshot.
+                decoding.GetAwaiter().GetResult();
+            }
         }
 
         reader.Take(next);
         return reader.Build(index, next.Offset + next.End);
-    }
-
-    /// <summary>Runs both in parallel. If both fail, throws the error that is earlier in the snapshot.</summary>
-    private static void Both(Action first, Action second)
-    {
-        try
-        {
-            Parallel.Invoke(first, second);
-        }
-        catch (AggregateException e)
-        {
-            var nearest = e.InnerExceptions.OfType<SnapshotDamagedException>().MinBy(d => d.Offset) ?? e.InnerExceptions[0];
-            ExceptionDispatchInfo.Throw(nearest);
-        }
     }
 
     private void Take(SnapshotBlock block)

@@ -12,7 +12,7 @@ internal sealed class ContentStream(SnapshotReader reader, long offset) : Sequen
 
     public override int Read(Span<byte> buffer)
     {
-        var read = buffer.IsEmpty ? 0 : reader.ReadChunk(_at, buffer, out _);
+        var read = buffer.IsEmpty ? 0 : reader.Read(_at, buffer);
         _at += read;
         return read;
     }

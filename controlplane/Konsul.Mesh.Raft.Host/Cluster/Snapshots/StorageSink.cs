@@ -9,12 +9,14 @@ namespace Konsul.Mesh.Raft.Host.Cluster.Snapshots;
 internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog> log) : ISnapshotSink
 {
     private SnapshotReceiver? _receiver;
+    private SnapshotPreload? _preload;
     private bool _isStale;
 
     public ValueTask<long> BeginAsync(ulong from, Peers.SnapshotOffer offer, CancellationToken cancellationToken)
     {
         _receiver?.Dispose();
-        _receiver = null;
+        _preload?.Abandon();
+        (_receiver, _preload) = (null, null);
         var target = storage() ?? throw new IOException("This server has no Raft log yet.");
         _isStale = offer.Snapshot.Index <= target.Snapshot.Index && target.Rules.HasFlag(HostRules.AnswerStaleSnapshot);
         if (_isStale)
@@ -32,6 +34,7 @@ internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog>
 
         var saved = new SavedSnapshot(offer.Snapshot, offer.Length, Convert.ToHexStringLower(offer.Hash.Span));
         _receiver = target.BeginReceive(new Host.Snapshots.SnapshotOffer(target.Identity.ClusterId, saved));
+        _preload = log().Installer.BeginPreload(_receiver);
         return ValueTask.FromResult(_receiver.Offset);
     }
 
@@ -39,6 +42,7 @@ internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog>
     {
         // The transport's checksum lacks the final inversion that the storage wants.
         Receiver.Write(offset, bytes.Span, ~crc);
+        _preload?.Arrived(Receiver.Offset);
         return ValueTask.CompletedTask;
     }
 
@@ -49,7 +53,8 @@ internal sealed class StorageSink(Func<RaftStorage?> storage, Func<ConsensusLog>
             return ValueTask.CompletedTask;
         }
 
-        log().Installer.Received(Receiver.Complete());
+        (var preload, _preload) = (_preload, null);
+        log().Installer.Received(Receiver.Complete(), preload);
         Receiver.Dispose();
         _receiver = null;
         return ValueTask.CompletedTask;

@@ -42,10 +42,10 @@ internal static class TransferFrames
         Frame.End(to, frame, FrameKind.TransferChunk);
     }
 
-    public static (long Offset, uint Crc, byte[] Bytes) ReadChunk(in ReadOnlySequence<byte> body)
+    public static (long Offset, uint Crc, ReadOnlySequence<byte> Bytes) ReadChunk(in ReadOnlySequence<byte> body)
     {
         var reader = new BodyReader(body);
-        return ((long)reader.U64(), reader.U32(), reader.Bytes((int)reader.Remaining));
+        return ((long)reader.U64(), reader.U32(), reader.Rest);
     }
 
     public static void WriteOffset(IBufferWriter<byte> to, FrameKind kind, long offset)

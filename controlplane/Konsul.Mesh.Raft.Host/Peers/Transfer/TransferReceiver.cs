@@ -1,3 +1,4 @@
+using System.Buffers;
 using Konsul.Mesh.Raft.Host.Format;
 using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
@@ -100,9 +101,10 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
             var offset = await ToSinkAsync(() => context.Sink.BeginAsync(session.Peer.NodeId, offer, cancellationToken));
             TransferFrames.WriteOffset(writer.Buffer, FrameKind.TransferResume, offset);
             await writer.FlushAsync();
+            var chunk = new ArrayBufferWriter<byte>();
             while (offset < offer.Length)
             {
-                offset = await ReceiveChunkAsync(session.Reader, offer, offset, cancellationToken);
+                offset = await ReceiveChunkAsync(session.Reader, offer, offset, chunk, cancellationToken);
                 TransferFrames.WriteOffset(writer.Buffer, FrameKind.TransferAck, offset);
                 await writer.FlushAsync();
             }
@@ -137,17 +139,21 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
         }
     }
 
-    private async Task<long> ReceiveChunkAsync(FrameReader reader, SnapshotOffer offer, long expected, CancellationToken cancellationToken)
+    /// <param name="buffer">Reused, because every few arrays of a chunk's size would start a full garbage collection.</param>
+    private async Task<long> ReceiveChunkAsync(
+        FrameReader reader, SnapshotOffer offer, long expected, ArrayBufferWriter<byte> buffer, CancellationToken cancellationToken)
     {
         await reader.ExpectAsync(FrameKind.TransferChunk, context.Options.Messages.MaxFrameBytes, cancellationToken);
-        var (offset, crc, bytes) = TransferFrames.ReadChunk(reader.Body);
+        var (offset, crc, received) = TransferFrames.ReadChunk(reader.Body);
+        var bytes = buffer.GetMemory((int)received.Length)[..(int)received.Length];
+        received.CopyTo(bytes.Span);
         if (offset != expected || bytes.Length == 0 || bytes.Length > offer.Length - offset)
         {
             throw new PeerProtocolException(PeerFault.Malformed,
                 $"Unexpected chunk of {bytes.Length} bytes at offset {offset}; received {expected} of {offer.Length} bytes so far.");
         }
 
-        if (Checksum.Crc32C(bytes) != crc)
+        if (Checksum.Crc32C(bytes.Span) != crc)
         {
             throw new PeerProtocolException(PeerFault.BadChecksum, $"Checksum mismatch in the chunk at offset {offset}.");
         }

@@ -25,6 +25,9 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
     /// <summary>Commands and reads wait for the next leader, however long a busy machine takes to elect it.</summary>
     public DriverTiming Timing { get; init; } = new() { NoQuorumTicks = 3000, MaxLeaderlessTicks = 3000 };
 
+    /// <summary>Set before the start, to give the log another machine around <see cref="Machine"/>.</summary>
+    public Func<RecordingMachine, IReplicatedStateMachine> Wrap { get; set; } = machine => machine;
+
     public RaftMetrics Metrics { get; } = new();
 
     public bool IsLeader => Log.Status.Role == LogRole.Leader;
@@ -41,7 +44,7 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
         _storage = RaftStorage.Open(options, TimeProvider.System, NullLogger.Instance, Files);
         Log = ConsensusLog.Start(
             new ConsensusLogOptions { Storage = options, Snapshots = new SnapshotSchedule { Entries = snapshotEvery, Growth = 0 }, Metrics = Metrics, Timing = Timing },
-            _storage, Machine, network.LinkOf(id), RandomSource.System(), TimeProvider.System, NullLogger.Instance);
+            _storage, Wrap(Machine), network.LinkOf(id), RandomSource.System(), TimeProvider.System, NullLogger.Instance);
         network.Join(this);
     }
 
@@ -69,14 +72,16 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
         try
         {
             using var receiver = _storage!.BeginReceive(new SnapshotOffer("test", snapshot.Saved));
+            var preload = Log.Installer.BeginPreload(receiver);
             var chunk = new byte[64 * 1024];
             while (!receiver.IsFull)
             {
                 var read = snapshot.ReadChunk(receiver.Offset, chunk, out var crc);
                 receiver.Write(receiver.Offset, chunk.AsSpan(0, read), crc);
+                preload?.Arrived(receiver.Offset);
             }
 
-            Log.Installer.Received(receiver.Complete());
+            Log.Installer.Received(receiver.Complete(), preload);
             Log.OnMessage(message);
             return true;
         }
