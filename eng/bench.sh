@@ -64,6 +64,12 @@ if [ -z "${KONSUL_BIN:-}" ] && { [ -z "${PAIRS:-}" ] || [[ "$PAIRS" == *konsul* 
 fi
 eng/dotnet.sh build bench/Konsul.Mesh.Bench -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
 [ "${1:-}" != library ] || eng/dotnet.sh build bench/Konsul.Mesh.Bench.App -c Release -v q -nologo -clp:"NoSummary;ErrorsOnly"
+# Callgrind needs the program itself, and not a launcher.
+if [[ "${1:-pairs}" =~ ^(pairs|all|sidecar)$ && -z "${COUNT:-}" ]]; then
+  # shellcheck source=eng/debian13-proxies.sh
+  . eng/debian13-proxies.sh
+  use_debian13_proxies "$PWD/artifacts/bench-launchers" || echo "HAProxy 3.0 is left out, and the proxies use this machine's OpenSSL"
+fi
 # The simulator holds the heaps of 10,000 sidecars. OpenSSL's own defaults choose the key exchange, as in the images.
 if [ "${1:-}" = control ]; then
   printf -v DOTNET_GCgen0size %x $(((2 << 30) / $(getconf _NPROCESSORS_ONLN)))

@@ -9,8 +9,8 @@ public sealed record BenchOptions
 {
     public static readonly IReadOnlyList<string> AllPairs =
     [
-        "konsul", "haproxy-tuned", "haproxy-h2", "konsul-rules", "konsul-pipeline", "haproxy-h1", "nginx-h1", "caddy-h2", "yarp-h2",
-        "traefik",
+        "konsul", "haproxy-tuned", "haproxy3-tuned", "haproxy-h2", "konsul-rules", "konsul-pipeline", "haproxy-h1", "nginx-h1", "caddy-h2",
+        "yarp-h2", "traefik",
     ];
 
     /// <summary>How often each pair is measured under each load; the pairs alternate within a round.</summary>
@@ -42,7 +42,7 @@ public sealed record BenchOptions
     /// <summary>The selected parts of the cluster benchmark.</summary>
     public IReadOnlyList<string> Parts { get; init; } = ["footprint", "comparison", "failover", "followers", "transfer", "state"];
 
-    public IReadOnlyList<string> Pairs { get; init; } = ["konsul", "haproxy-tuned", "konsul-pipeline", "traefik"];
+    public IReadOnlyList<string> Pairs { get; init; } = ["konsul", "haproxy-tuned", "haproxy3-tuned", "konsul-pipeline", "traefik"];
 
     /// <summary>Whether <c>PAIRS</c> is set.</summary>
     public bool HasNamedPairs { get; init; }
@@ -177,7 +177,7 @@ public sealed record BenchOptions
             Kills = Whole("KILLS", defaults.Kills),
             Signals = signals,
             Keys = Whole("KEYS", defaults.Keys, 100_000_000),
-            ValueBytes = Whole("VALUE_BYTES", defaults.ValueBytes, 512 * 1024),
+            ValueBytes = Whole("VALUE_BYTES", defaults.ValueBytes, 256 * 1024),
             Parts = environment("PARTS") is { Length: > 0 } parts ? parts.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) : defaults.Parts,
             RunRestore = what == "restore",
             Before = before,

@@ -17,7 +17,7 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
     public static readonly OrderedDictionary<string, Func<PartRun, CancellationToken, Task<IReadOnlyList<GoalRow>>>> GoalParts = new()
     {
         ["relay"] = RelayGoals.RunAsync,
-        ["memory"] = (run, cancel) => PairFigures.RunAsync(run, FootprintFigures.GoalsAsync, cancel),
+        ["memory"] = (run, cancel) => PairFigures.RunAsync(run, MemoryFigures.GoalsAsync, cancel),
     };
 
     public async Task<int> RunAsync(CancellationToken cancel)

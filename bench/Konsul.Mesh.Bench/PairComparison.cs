@@ -69,7 +69,7 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Benc
             });
         }
 
-        var reference = pairs.Exists(pair => pair.Name == RowBuilder.Reference) ? samples[RowBuilder.Reference] : null;
+        var reference = RowBuilder.ReferenceOf(pairs.ToDictionary(pair => pair.Name, pair => samples[pair.Name]));
         report.Rows.AddRange(pairs.Select(pair => RowBuilder.Build(load.Name, pair.Name, samples[pair.Name], reference)));
         if (options.ProfileFolder.Length > 0)
         {

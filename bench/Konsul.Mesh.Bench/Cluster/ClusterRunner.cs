@@ -54,15 +54,32 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
                 figures.AddRange(await new FollowerFigures(options, konsul, servers, part, time, output).RunAsync(cancel)), servers));
         }
 
-        await PartAsync("transfer", part => AloneAsync(part, async konsul =>
-            figures.AddRange(await new TransferFigures(options, konsul, part, time, output).RunAsync(cancel))));
+        await PartAsync("transfer", async part =>
+        {
+            var own = await TransferAsync(Path.Combine(part, "own"), options.KonsulBin);
+            figures.AddRange(own);
+            if (options.Before.Length > 0)
+            {
+                var before = await TransferAsync(Path.Combine(part, "before"), options.Before);
+                figures.AddRange(TransferFigures.Compare(own, before));
+            }
+        });
         await PartAsync("state", part => AloneAsync(part, async konsul =>
             figures.AddRange(await new StateFigures(options, konsul, part, time, output).RunAsync(cancel))));
         return new ClusterReport(time.GetUtcNow(), Machine.Describe(), options.Rounds, options.Duration.TotalSeconds, settings, failed, rows, figures);
 
-        async Task AloneAsync(string part, Func<KonsulCluster, Task> measure, int servers = IStoreCluster.Servers)
+        async Task<IReadOnlyList<FigureRow>> TransferAsync(string part, string bin)
         {
-            await using var konsul = await KonsulCluster.StartAsync(options.KonsulBin, part, requests, time, cancel, servers);
+            IReadOnlyList<FigureRow> measured = [];
+            await AloneAsync(
+                part, async konsul => measured = await new TransferFigures(options, konsul, part, time, output).RunAsync(cancel), bin: bin);
+            Directory.Delete(part, recursive: true);
+            return measured;
+        }
+
+        async Task AloneAsync(string part, Func<KonsulCluster, Task> measure, int servers = IStoreCluster.Servers, string? bin = null)
+        {
+            await using var konsul = await KonsulCluster.StartAsync(bin ?? options.KonsulBin, part, requests, time, cancel, servers);
             try
             {
                 await measure(konsul);

@@ -1,12 +1,17 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
 
 namespace Konsul.Mesh.Bench.Cluster;
 
-/// <summary>Writes many keys, each once.</summary>
+/// <summary>Writes many keys, each once, in transactions.</summary>
 internal sealed class KeyFiller(KonsulCluster cluster, int keys, int valueBytes, TimeProvider time)
 {
-    private const int Clients = 128;
+    private const int Clients = 8;
+
+    /// <summary>The server's limits for a transaction are 128 operations and 512 KiB of JSON.</summary>
+    private readonly int _batch = Math.Clamp(256 * 1024 / valueBytes, 1, 128);
     private int _next;
 
     public async Task<TimeSpan> RunAsync(int server, CancellationToken cancel)
@@ -19,17 +24,23 @@ internal sealed class KeyFiller(KonsulCluster cluster, int keys, int valueBytes,
 
     private async Task FillAsync(HttpClient client, int server, CancellationToken cancel)
     {
-        var value = new byte[valueBytes];
-        for (int key; (key = Interlocked.Increment(ref _next) - 1) < keys;)
+        for (int first; (first = Interlocked.Add(ref _next, _batch) - _batch) < keys;)
         {
-            // Values are distinct and incompressible.
-            new Random(key).NextBytes(value);
-            using var content = new ByteArrayContent(value);
-            using var answer = await client.PutAsync(new Uri(cluster.Api(server), string.Create(CultureInfo.InvariantCulture, $"kv/fill/{key:d9}")), content, cancel);
+            var operations = Enumerable.Range(first, Math.Min(_batch, keys - first)).Select(Operation);
+            using var answer = await client.PutAsJsonAsync(new Uri(cluster.Api(server), "txn"), new JsonArray([.. operations]), cancel);
             if (answer.StatusCode != HttpStatusCode.OK)
             {
                 throw new BenchException($"a key write failed: {(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync(cancel)}");
             }
         }
+    }
+
+    /// <summary>Values are distinct and incompressible.</summary>
+    private JsonObject Operation(int key)
+    {
+        var value = new byte[valueBytes];
+        Random.Shared.NextBytes(value);
+        var name = string.Create(CultureInfo.InvariantCulture, $"fill/{key:d9}");
+        return new() { ["KV"] = new JsonObject { ["Verb"] = "set", ["Key"] = name, ["Value"] = Convert.ToBase64String(value) } };
     }
 }

@@ -16,7 +16,7 @@ internal sealed class StateFigures(BenchOptions options, KonsulCluster cluster, 
         var leader = await cluster.LeaderAsync(cancel);
         var empty = Memory();
         var filled = await new KeyFiller(cluster, options.Keys, options.ValueBytes, time).RunAsync(leader, cancel);
-        await ReportAsync("keys written per second while filling, 1 client process", "/s", [options.Keys / filled.TotalSeconds], null);
+        await ReportAsync("keys written per second while filling, in transactions", "/s", [options.Keys / filled.TotalSeconds], null);
         await Task.Delay(TimeSpan.FromSeconds(10), time, cancel);
         var full = Memory();
         await ReportAsync(

@@ -39,7 +39,7 @@ internal sealed class TransferFigures(BenchOptions options, KonsulCluster cluste
             $"{(double)options.Keys * options.ValueBytes / 1e6:N0} MB snapshot transfer to an empty server under load");
         FigureRow[] figures =
         [
-            new($"{state}: time to ready", "s", Spread.Of(took), "<= 15 s"),
+            new($"{state}: time to ready", "s", Spread.Of(took), null),
             new($"write p99 without a transfer, {WriteClients} clients", "us", Spread.Of(quiet), null),
             new("write p99 during the transfer", "us", Spread.Of(busy), null),
             new("write p99 ratio, with a transfer to without", "", Spread.Of(quiet.Zip(busy, (q, b) => b / q)), "<= 1.5"),
@@ -52,6 +52,18 @@ internal sealed class TransferFigures(BenchOptions options, KonsulCluster cluste
         }
 
         return figures;
+    }
+
+    /// <summary>The time of another build, and the ratio to it. Both lists are results of <see cref="RunAsync"/>.</summary>
+    public static FigureRow[] Compare(IReadOnlyList<FigureRow> own, IReadOnlyList<FigureRow> before)
+    {
+        var (ownTime, timeBefore) = (own[0], before[0]);
+        var ratio = Spread.Of([ownTime.Value.Median / timeBefore.Value.Median]);
+        return
+        [
+            timeBefore with { Name = $"{timeBefore.Name}, the build BEFORE" },
+            new("time to ready, ratio to the build BEFORE", "", ratio, "<= 0.5 of 0.2.0"),
+        ];
     }
 
     private Task<H2Load> WriteWhileAsync(StoreTarget target, Task other, CancellationToken cancel) =>

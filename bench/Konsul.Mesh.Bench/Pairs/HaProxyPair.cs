@@ -23,11 +23,12 @@ internal sealed class HaProxyPair : PeerPair
 
     public const string Tuned = "tuned";
 
+    private readonly string _program;
     private readonly string _hop;
 
-    private HaProxyPair(PairSetup setup, string hop) : base(setup) => _hop = hop;
+    private HaProxyPair(PairSetup setup, string hop) : base(setup) => (_program, _hop) = (setup.HaProxy, hop);
 
-    public override string Name => $"haproxy-{_hop}";
+    public override string Name => $"{_program}-{_hop}";
 
     public override string Settings => "1 process x nbthread 1 per side, http-reuse always, idle connections kept, TLS session cache off, "
         + (_hop == Tuned ? $"edge-triggered polling, HTTP/2 windows of 1 MiB, buffers of 32 KiB, {PoolTuning}" : "otherwise default settings");
@@ -77,7 +78,7 @@ internal sealed class HaProxyPair : PeerPair
         {Frontend(setup, listen, hop)}
         backend peer
           {(setup.Topology == Topology.Incident ? IncidentRules.HaProxyOutbound : "")}
-          server peer {(setup.Topology == Topology.Gateway ? $"127.0.0.1:{setup.AppPort}" : Peer(setup.Certificates, peer, hop))}
+          server peer {(setup.Topology is Topology.Gateway or Topology.Authorizer ? $"127.0.0.1:{setup.AppPort}" : Peer(setup.Certificates, peer, hop))}
         """);
 
     private static string Peer(MeshCertificates certificates, int port, string hop) =>
@@ -88,7 +89,7 @@ internal sealed class HaProxyPair : PeerPair
     /// The ingress frontend edits the same headers as a Konsul Mesh gateway, including those that it always replaces. The HTTP/1.1
     /// frontend ignores offers to upgrade to h2c, which HAProxy 2.6 would turn into a tunnel and confirm with a false 101.
     /// </summary>
-    private static string Frontend(PairSetup setup, int listen, string hop) => setup.Topology is Topology.Ingress or Topology.Gateway
+    private static string Frontend(PairSetup setup, int listen, string hop) => setup.Topology.IsEdge()
         ? $$"""
             backend unknown
               http-request return status 404
@@ -103,6 +104,7 @@ internal sealed class HaProxyPair : PeerPair
               http-request del-header forwarded
               http-request set-header x-gateway edge
               http-request del-header baggage
+              {{(setup.Topology == Topology.Authorizer ? AuthorizerRules.HaProxyFrontend : "")}}
               http-response set-header strict-transport-security max-age=31536000
               http-response del-header server
               use_backend peer if { req.hdr(host),field(1,:) -i {{MeshCertificates.ServerName}} }
@@ -121,8 +123,10 @@ internal sealed class HaProxyPair : PeerPair
         File.WriteAllText(path, $"""
             global
               nbthread 1
-              maxconn 4096
+              maxconn {setup.MaxConnections}
+              no strict-limits
               {(hop == Tuned ? Tuning : "")}
+              {(setup.Topology == Topology.Authorizer ? AuthorizerRules.WriteHaProxyScript(setup) : "")}
               tune.ssl.cachesize 0
               ssl-default-bind-options ssl-min-ver TLSv1.3 no-tls-tickets
               ssl-default-server-options ssl-min-ver TLSv1.3 no-tls-tickets
@@ -137,6 +141,6 @@ internal sealed class HaProxyPair : PeerPair
 
             """);
         return ProgramProcess.StartMeasured(
-            $"haproxy {side}", "haproxy", ["-db", "-q", .. hop == Tuned ? [PoolTuning] : Array.Empty<string>(), "-f", path]);
+            $"{setup.HaProxy} {side}", setup.HaProxy, ["-db", "-q", .. hop == Tuned ? [PoolTuning] : Array.Empty<string>(), "-f", path]);
     }
 }

@@ -31,6 +31,11 @@ internal sealed class KonsulGateways(string bin, PairSetup setup, KonsulServer s
     /// <summary>With the entries that the Kubernetes controller writes for a Gateway and an HTTPRoute to pods without sidecars.</summary>
     public async Task<KonsulSidecar> StartGatewayAsync(int port, CancellationToken cancel)
     {
+        if (setup.Topology == Topology.Authorizer)
+        {
+            await PutAsync(AuthorizerRules.ConfigEntry(setup.AppPort), cancel);
+        }
+
         await PutAsync($$"""
             {"Kind": "attached-listeners", "Name": "web", {{Parent}},
               "Listeners": [{"Name": "https", "Port": {{port}}, "CertFiles": ["{{setup.Certificates.Server}}"]}]}

@@ -69,7 +69,7 @@ internal sealed class KonsulPair : ProxyPair
             web = setup.Topology switch
             {
                 Topology.Ingress => await gateways.StartIngressAsync(outbound, cancel),
-                Topology.Gateway => await gateways.StartGatewayAsync(outbound, cancel),
+                Topology.Gateway or Topology.Authorizer => await gateways.StartGatewayAsync(outbound, cancel),
                 _ => await StartSidecarAsync("web", FreePorts.Next(), "--upstream", $"api:{outbound}"),
             };
             var settings = setup.Topology == Topology.Incident ? "a route with a retry, an L7 intention, a rate limit"

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Bench.Pairs;
 /// <summary>The app behind every pair: one nginx worker that answers static bodies. Its CPU is counted for no pair.</summary>
 internal sealed class NginxApp : IAsyncDisposable
 {
-    /// <summary>Makes the app return what it received: the <c>request</c>, or the <c>headers</c> that a gateway edits.</summary>
+    /// <summary>Makes the app return what it received: the <c>request</c>, its <c>user</c>, or the <c>headers</c> that a gateway edits.</summary>
     public const string EchoHeader = "X-Bench-Echo";
 
     /// <summary>nginx's <c>stub_status</c>, whose third line ends with the number of requests.</summary>
@@ -51,10 +51,12 @@ internal sealed class NginxApp : IAsyncDisposable
                     log_not_found off;
                     location {{Body.Api.Path}} { mirror /mirror; error_page 404 405 = @api; }
                     location = {{StatusPath}} { stub_status; }
+                    {{AuthorizerRules.NginxLocations}}
                     location = /mirror { internal; return 204; }
                     location @api {
                         default_type application/json;
                         if ($http_x_bench_echo = request) { return 200 "$request_method $request_uri $http_authorization $request_body"; }
+                        if ($http_x_bench_echo = user) { return 200 "$http_x_user"; }
                         if ($http_x_bench_echo = headers) {
                             return 200 "{{EditedHeaders}}";
                         }

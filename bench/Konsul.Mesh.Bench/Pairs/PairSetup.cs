@@ -7,6 +7,12 @@ internal sealed record PairSetup(string Folder, MeshCertificates Certificates, i
 {
     public Topology Topology { get; init; }
 
+    /// <summary>One of <see cref="HaProxyBuild"/>.</summary>
+    public string HaProxy { get; init; } = HaProxyBuild.Host;
+
+    /// <summary>HAProxy's limit on client connections.</summary>
+    public int MaxConnections { get; init; } = 4096;
+
     public PairSetup For(string pair)
     {
         var folder = Path.Combine(Folder, pair);

@@ -8,7 +8,7 @@ internal static class PairStarter
         var program = pair.Split('-')[0];
         return program == "konsul" ? WhyNotKonsul(pair == KonsulPair.NameBefore ? options.Before : options.KonsulBin)
             : pair == "traefik" && topology != Topology.Ingress ? "configured only for ingress loads"
-            : topology != Topology.Http && pair is not ("haproxy-tuned" or "haproxy-h2" or "traefik")
+            : topology != Topology.Http && pair is not ("haproxy-tuned" or "haproxy3-tuned" or "haproxy-h2" or "traefik")
                 ? "configured only for HTTP/1.1 sidecar loads"
             : program == "yarp" || options.HasProgram(program) ? null
             : $"{program} is not installed";
@@ -28,6 +28,7 @@ internal static class PairStarter
         KonsulPair.NameBefore => await KonsulPair.StartAsync(options.Before, setup.For(pair), null, cancel, pair),
         "haproxy-h2" => HaProxyPair.Start(setup.For(pair), "h2"),
         "haproxy-tuned" => HaProxyPair.Start(setup.For(pair), "tuned"),
+        "haproxy3-tuned" => HaProxyPair.Start(setup.For(pair) with { HaProxy = HaProxyBuild.Version3 }, "tuned"),
         "haproxy-h1" => HaProxyPair.Start(setup.For(pair), "h1"),
         "nginx-h1" => NginxPair.Start(setup.For(pair)),
         "caddy-h2" => CaddyPair.Start(setup.For(pair)),

@@ -27,8 +27,7 @@ internal abstract class ProxyPair : IAsyncDisposable
 
     public Topology Topology { get; init; }
 
-    /// <summary>Whether the load arrives over TLS, at a proxy that routes by host.</summary>
-    public bool IsEdge => Topology is Topology.Ingress or Topology.Gateway;
+    public bool IsEdge => Topology.IsEdge();
 
     public Uri Address(Body body) => Address(body.Path);
 

@@ -18,6 +18,9 @@ internal enum Topology
     /// <summary>A Gateway that does the work of <see cref="Ingress"/> for an app without a sidecar. The inbound proxy idles.</summary>
     Gateway,
 
+    /// <summary>A <see cref="Gateway"/> that asks an HTTP authorizer about each request, by the <see cref="AuthorizerRules"/>.</summary>
+    Authorizer,
+
     /// <summary>A sidecar, and a terminating gateway in front of an external HTTP/1.1 service.</summary>
     Egress,
 

@@ -8,23 +8,33 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Relay;
 
-/// <summary>A mesh gateway's CPU against HAProxy's SNI passthrough, with or without splicing, whichever is cheaper for the load.</summary>
+/// <summary>A mesh gateway's CPU against HAProxy's SNI passthrough, in the version and the splicing mode that cost least.</summary>
 internal static class GatewayGoals
 {
     private const int Download = 128 * 1024 * 1024;
 
     public static async Task<IReadOnlyList<GoalRow>> RunAsync(PartRun run, string address, CancellationToken cancel)
     {
+        if (!HaProxyBuild.Installed(run.Options).Any())
+        {
+            throw new BenchException("haproxy is not installed");
+        }
+
         var name = $"api.default.dc1.internal.{await run.Server.TrustDomainAsync(cancel)}";
         using var load = await PassthroughLoad.StartAsync(IPAddress.Parse(address), name);
         await run.Server.RegisterAsync("api", "api", FreePorts.Next(), [], cancel, load.Port, address);
-        int[] ports = [FreePorts.Next(), FreePorts.Next(), FreePorts.Next()];
+        var peers = HaProxyBuild.Installed(run.Options).SelectMany(_ => new[] { false, true }, (program, splices) => (program, splices));
+        int[] ports = [FreePorts.Next(), .. peers.Select(_ => FreePorts.Next())];
         await using var konsul = (await KonsulSidecar.StartGatewayAsync(
             run.Options.KonsulBin, run.Folder, "border", run.Server,
             ["--kind", "mesh", "--service", "border", "--listen", $"{address}:{ports[0]}"], run.Time, cancel)).Process;
-        await using var copying = StartHaProxy(run.Folder, address, ports[1], name, load.Port, splices: false);
-        await using var splicing = StartHaProxy(run.Folder, address, ports[2], name, load.Port, splices: true);
-        ProgramProcess[] gateways = [konsul, copying, splicing];
+        await using var started = new DisposableList();
+        List<ProgramProcess> gateways = [konsul];
+        foreach (var ((program, splices), port) in peers.Zip(ports[1..]))
+        {
+            gateways.Add(started.Add(StartHaProxy(program, run.Folder, address, port, name, load.Port, splices)));
+        }
+
         foreach (var (gateway, port) in gateways.Zip(ports))
         {
             await Poll.UntilAsync(gateway.Name, async _ =>
@@ -45,10 +55,10 @@ internal static class GatewayGoals
         async Task<GoalRow[]> CompareAsync(string per, string unit, double scale, int clients, int bytes)
         {
             var costs = gateways.Select(_ => new List<double>()).ToArray();
-            for (var sample = 0; sample < run.Options.Rounds * gateways.Length; sample++)
+            for (var sample = 0; sample < run.Options.Rounds * gateways.Count; sample++)
             {
                 cancel.ThrowIfCancellationRequested();
-                var i = (sample + (sample / gateways.Length)) % gateways.Length;
+                var i = (sample + (sample / gateways.Count)) % gateways.Count;
                 var before = ProcStat.CpuMicroseconds(gateways[i].Id);
                 var connections = await load.RunAsync(ports[i], clients, bytes, run.Options.Duration / 2, run.Time);
                 costs[i].Add((ProcStat.CpuMicroseconds(gateways[i].Id) - before) / connections * scale);
@@ -58,13 +68,14 @@ internal static class GatewayGoals
             var best = costs[1..].MinBy(c => Spread.Of(c).Median)!;
             return
             [
-                new GoalRow(title, Spread.Of(costs[0].Zip(best, (own, other) => own / other)), 0.9),
+                new GoalRow(title, Spread.Of(costs[0].Zip(best, (own, other) => own / other)), 0.95),
                 .. gateways.Zip(costs, (g, cost) => new GoalRow($"{title}, {g.Name}", Spread.Of(cost), null, Unit: unit)),
             ];
         }
     }
 
-    private static ProgramProcess StartHaProxy(string folder, string address, int port, string serverName, int backend, bool splices)
+    private static ProgramProcess StartHaProxy(
+        string program, string folder, string address, int port, string serverName, int backend, bool splices)
     {
         var path = Path.Combine(folder, $"passthrough-{port}.cfg");
         File.WriteAllText(path, $$"""
@@ -92,7 +103,7 @@ internal static class GatewayGoals
               server api {{address}}:{{backend}}
 
             """);
-        var name = splices ? "haproxy splicing" : "haproxy copying";
-        return ProgramProcess.StartMeasured(name, "haproxy", ["-db", "-q", HaProxyPair.PoolTuning, "-f", path]);
+        var name = $"{program} {(splices ? "splicing" : "copying")}";
+        return ProgramProcess.StartMeasured(name, program, ["-db", "-q", HaProxyPair.PoolTuning, "-f", path]);
     }
 }

@@ -27,7 +27,8 @@ internal static class RelayGoals
             return await MeasureAsync(run, isInNamespace: false, cancel);
         }
 
-        var settings = JsonSerializer.Serialize(new Settings(options.KonsulBin, run.Folder, options.Rounds, options.Duration));
+        var settings = JsonSerializer.Serialize(
+            new Settings(options.KonsulBin, run.Folder, options.Rounds, options.Duration, options.SearchPath));
         var result = await Tool.RunAsync(
             "unshare", ["--net", "dotnet", typeof(RelayGoals).Assembly.Location, Command, settings], deadline, cancel);
         return result.ExitCode == 0
@@ -40,7 +41,13 @@ internal static class RelayGoals
     {
         var settings = JsonSerializer.Deserialize<Settings>(json)!;
         var (time, folder) = (TimeProvider.System, Path.Combine(settings.Folder, "namespace"));
-        var options = new BenchOptions { KonsulBin = settings.KonsulBin, Rounds = settings.Rounds, Duration = settings.Duration };
+        var options = new BenchOptions
+        {
+            KonsulBin = settings.KonsulBin,
+            Rounds = settings.Rounds,
+            Duration = settings.Duration,
+            SearchPath = settings.SearchPath,
+        };
         if ((await Tool.RunAsync("ip", ["-oneline", "address"], TimeSpan.FromSeconds(10), default)).Output.Length > 0)
         {
             throw new BenchException($"{Command} changes network settings and must run in a new network namespace");
@@ -68,5 +75,5 @@ internal static class RelayGoals
         .. await WanGoals.RunAsync(run, isInNamespace, cancel),
     ];
 
-    private sealed record Settings(string KonsulBin, string Folder, int Rounds, TimeSpan Duration);
+    private sealed record Settings(string KonsulBin, string Folder, int Rounds, TimeSpan Duration, IReadOnlyList<string> SearchPath);
 }

@@ -2,7 +2,7 @@ using Konsul.Mesh.Bench.Pairs;
 
 namespace Konsul.Mesh.Bench.Report;
 
-/// <summary>One pair under one load; ratios are to <see cref="RowBuilder.Reference"/> in the same round and absent when it was not measured.</summary>
+/// <summary>One pair under one load; ratios are to the cheaper tuned HAProxy in the same round, if one was measured.</summary>
 internal sealed record ReportRow(
     string Load, string Pair, Spread RequestsPerSecond, Spread CpuPerRequest, Spread P50, Spread P99, Spread OutboundBytes, Spread InboundBytes,
     Spread? CpuRatio, Spread? RateRatio, Spread? P99Ratio, Spread? OutboundCpuRatio, PathReport? OutboundPaths, PathReport? InboundPaths);

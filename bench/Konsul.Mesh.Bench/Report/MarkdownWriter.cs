@@ -19,7 +19,7 @@ internal static class MarkdownWriter
         if (report.Rows.Count > 0)
         {
             text.Append(Plain, $"\nMedian of {report.Rounds} rounds of {report.DurationSeconds:0} s (min-max); brief loads get half of each. ");
-            text.Append(Plain, $"CPU is the sum of both proxies; ratios are relative to {RowBuilder.Reference} in the same round.\n\n");
+            text.Append("CPU is the sum of both proxies; ratios are relative to the cheaper tuned HAProxy in the same round.\n\n");
             string[] columns =
             [
                 "load", "pair", "requests/s", "CPU us/req", "p50 us", "p99 us", "RssAnon MB out+in", "CPU ratio", "rate ratio", "p99 ratio",

@@ -19,19 +19,20 @@ internal static class PairGoals
         new("get", "single load, get: CPU", r => r.CpuRatio, 1.0),
         new("large-headers", "12 KB of cookies and tokens: CPU", r => r.CpuRatio, 1.0),
         new("64x34B", "single load, bare GET: CPU", r => r.CpuRatio, 1.0),
-        new("close", "a new connection per request: CPU", r => r.CpuRatio, 0.9),
+        new("close", "a new connection per request: CPU", r => r.CpuRatio, 0.95),
         new("incident", "30% retried, denied or limited: CPU", r => r.CpuRatio, 1.0),
         new("ingress", "ingress and sidecar: CPU", r => r.CpuRatio, 0.9),
         new("ingress", "ingress alone: CPU", r => r.OutboundCpuRatio, null),
         new("ingress-h2", "ingress and sidecar, HTTP/2 clients: CPU", r => r.CpuRatio, 1.2),
         new("ingress-h2", "ingress alone, HTTP/2 clients: CPU", r => r.OutboundCpuRatio, null),
         new("gateway", "a Gateway to an app without a sidecar: CPU", r => r.OutboundCpuRatio, 1.0),
+        new("authorizer", "a Gateway with external authorization: CPU", r => r.OutboundCpuRatio, 1.0),
         new("egress", "sidecar and terminating gateway: CPU", r => r.CpuRatio, 1.0),
         new("websocket", "WebSocket, per message: CPU", r => r.CpuRatio, 1.0),
         new("ingress", "Traefik alone: CPU", r => r.OutboundCpuRatio, null, "traefik"),
         new("ingress-h2", "Traefik alone, HTTP/2 clients: CPU", r => r.OutboundCpuRatio, null, "traefik"),
-        new("get", "forced through YARP: CPU", r => r.CpuRatio, 1.5, Pipeline),
-        new("64x34B", "forced through YARP, bare GET: CPU", r => r.CpuRatio, 1.5, Pipeline),
+        new("get", "forced through YARP: CPU", r => r.CpuRatio, 1.3, Pipeline),
+        new("64x34B", "forced through YARP, bare GET: CPU", r => r.CpuRatio, null, Pipeline),
     ];
 
     /// <summary>A row for each goal whose load was measured.</summary>

@@ -5,9 +5,16 @@ namespace Konsul.Mesh.Bench.Report;
 
 internal static class RowBuilder
 {
-    public const string Reference = "haproxy-tuned";
+    private static readonly string[] References = ["haproxy-tuned", "haproxy3-tuned"];
 
-    /// <param name="reference">The samples of <see cref="Reference"/> in the same rounds, if it was measured.</param>
+    /// <summary>The samples of the tuned HAProxy that took less CPU; null if neither was measured.</summary>
+    /// <param name="samples">By the names of the pairs that completed every round.</param>
+    public static List<Sample>? ReferenceOf(IReadOnlyDictionary<string, List<Sample>> samples) => References
+        .Where(samples.ContainsKey)
+        .Select(name => samples[name])
+        .MinBy(rounds => Spread.Of(rounds.Select(s => s.CpuPerRequest)).Median);
+
+    /// <param name="reference">From <see cref="ReferenceOf"/>.</param>
     public static ReportRow Build(string load, string pair, List<Sample> own, List<Sample>? reference)
     {
         return new ReportRow(

@@ -18,9 +18,9 @@ internal static class HandshakeFigures
 {
     private const int Peers = 300;
     private const int Clients = 4;
-    private const string Goal = "at most 1.5";
+    private const string Goal = "at most 1.2";
 
-    /// <summary>Reported apart: they include the server's JIT compilation, which a first wave of reconnects pays too.</summary>
+    /// <summary>Reported apart: they include the growth of heaps and pools, which a first wave of reconnects pays too.</summary>
     private const int ColdRounds = 3;
 
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
@@ -32,11 +32,14 @@ internal static class HandshakeFigures
         await IssueAsync(run, "api", files.Server, cancel);
         await IssueAsync(run, "web", files.Client, cancel);
         var setup = new PairSetup(run.Folder, files, FreePorts.Next(), run.Time);
-        await using var haproxy = HaProxyPair.Start(setup.For("haproxy"), "tuned");
+        await using var started = new DisposableList();
+        var haproxies = HaProxyBuild.Installed(run.Options)
+            .Select(program => started.Add(HaProxyPair.Start(setup.For(program) with { HaProxy = program }, "tuned")))
+            .ToArray();
         await using var konsul = await KonsulPair.StartAsync(run.Options.KonsulBin, setup.For("konsul"), run.Server, cancel);
         Subject[] subjects =
         [
-            new(haproxy.Name, haproxy.Inbound.Id, haproxy.InboundPort, "h2"),
+            .. haproxies.Select(pair => new Subject(pair.Name, pair.Inbound.Id, pair.InboundPort, "h2") { IsReference = true }),
             new("sidecar", konsul.Inbound.Id, konsul.InboundPort, "kmux/1"),
             new("server", run.Server.Pid, IPEndPoint.Parse(run.Server.Grpc).Port, "h2"),
         ];
@@ -81,14 +84,18 @@ internal static class HandshakeFigures
         return (ProcStat.CpuMicroseconds(subject.Pid) - before) / peers.Length;
     }
 
-    private static FigureRow[] Rows(Subject[] subjects, string load, Func<Subject, List<double>> costs, string? goal) =>
-    [
-        .. subjects.Select(s => new FigureRow(
-            $"CPU per handshake, {load}, {s.Name} ({string.Join(", ", s.Negotiated)})", "us", Spread.Of(costs(s)), null)),
-        .. subjects[1..].Select(s => new FigureRow(
-            $"CPU per handshake, {load}, {s.Name} / {subjects[0].Name}", "x",
-            Spread.Of(costs(s).Zip(costs(subjects[0]), (own, other) => own / other)), goal)),
-    ];
+    private static FigureRow[] Rows(Subject[] subjects, string load, Func<Subject, List<double>> costs, string? goal)
+    {
+        var reference = subjects.Where(s => s.IsReference).MinBy(s => Spread.Of(costs(s)).Median)!;
+        return
+        [
+            .. subjects.Select(s => new FigureRow(
+                $"CPU per handshake, {load}, {s.Name} ({string.Join(", ", s.Negotiated)})", "us", Spread.Of(costs(s)), null)),
+            .. subjects.Where(s => !s.IsReference).Select(s => new FigureRow(
+                $"CPU per handshake, {load}, {s.Name} / {reference.Name}", "x",
+                Spread.Of(costs(s).Zip(costs(reference), (own, other) => own / other)), goal)),
+        ];
+    }
 
     private static async Task IssueAsync(PartRun run, string service, string path, CancellationToken cancel)
     {
@@ -98,6 +105,8 @@ internal static class HandshakeFigures
 
     private sealed record Subject(string Name, int Pid, int Port, string Protocol)
     {
+        public bool IsReference { get; init; }
+
         public List<double> FirstSeen { get; } = [];
 
         public List<double> Repeated { get; } = [];

@@ -13,24 +13,24 @@ namespace Konsul.Mesh.Bench.Sidecar;
 /// <summary>Connections on which nothing happens: of apps to their sidecar after one request each, and of peers after their handshake.</summary>
 internal static class IdleFigures
 {
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
+    /// <summary>Long enough for an idle proxy to have returned its garbage.</summary>
+    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(25);
 
     [SuppressMessage("ApiDesign", "RS0030", Justification = "The benchmarks run on Linux, whose TLS can use a key in memory.")]
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PairFigures pairs, CancellationToken cancel)
     {
         var (options, konsul) = (pairs.Run.Options, pairs.Konsul);
-        var address = new Uri($"http://127.0.0.1:{konsul.OutboundPort}/");
         List<IDisposable> open = [];
         try
         {
-            var plain = await EachAsync(konsul.Outbound.Id, async () =>
+            var plain = await EachAppConnectionAsync(konsul);
+            List<FigureRow> rows = [Row("idle application connection", plain)];
+            if (pairs.Peer is { } peer)
             {
-                var connection = await RawConnection.OpenAsync(address, cancel);
-                open.Add(connection);
-                await connection.GetAsync(Body.Small.Path, cancel);
-            });
-            open.ForEach(c => c.Dispose());
-            open.Clear();
+                var reference = await EachAppConnectionAsync(peer);
+                rows.Add(Row($"idle application connection, {peer.Name}", reference));
+                rows.Add(new($"private memory per idle application connection / {peer.Name}", "x", Spread.Of([plain / reference]), "<= 2"));
+            }
 
             var (certificate, serverName) = await konsul.GoodClientAsync(cancel)
                 ?? throw new BenchException("the server returned no private key");
@@ -52,11 +52,24 @@ internal static class IdleFigures
                 }, cancel);
                 await stream.WriteAsync(new byte[8], cancel); // HELLO
             });
-            return [Row("idle application connection", plain), Row("idle inbound mTLS connection", mutual)];
+            return [.. rows, Row("idle inbound mTLS connection", mutual)];
         }
         finally
         {
             open.ForEach(c => c.Dispose());
+        }
+
+        async Task<double> EachAppConnectionAsync(ProxyPair pair)
+        {
+            var bytes = await EachAsync(pair.Outbound.Id, async () =>
+            {
+                var connection = await RawConnection.OpenAsync(pair.Address("/"), cancel);
+                open.Add(connection);
+                await connection.GetAsync(Body.Small.Path, cancel);
+            });
+            open.ForEach(c => c.Dispose());
+            open.Clear();
+            return bytes;
         }
 
         async Task<double> EachAsync(int pid, Func<Task> connect)

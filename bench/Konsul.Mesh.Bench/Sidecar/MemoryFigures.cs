@@ -5,7 +5,7 @@ using Konsul.Mesh.Bench.Workloads;
 namespace Konsul.Mesh.Bench.Sidecar;
 
 /// <summary>Private memory of a pair: idle, with more and more connections that all ask without a pause, and when they have gone.</summary>
-internal static class FootprintFigures
+internal static class MemoryFigures
 {
     /// <summary>Well after a proxy has returned the memory of a peak.</summary>
     private static readonly TimeSpan Afterwards = TimeSpan.FromSeconds(70);

@@ -21,7 +21,7 @@ internal sealed record PairFigures(PartRun Run, NginxApp App, string AppFolder, 
         var certificates = await MeshCertificates.CreateAsync(Path.Combine(run.Folder, "certificates"), cancel);
         var folder = Path.Combine(run.Folder, "app");
         await using var app = await NginxApp.StartAsync(folder, run.Time, cancel);
-        var setup = new PairSetup(run.Folder, certificates, app.Port, run.Time);
+        var setup = new PairSetup(run.Folder, certificates, app.Port, run.Time) { MaxConnections = run.Options.Connections + 100 };
         await using var konsul = await KonsulPair.StartAsync(run.Options.KonsulBin, setup.For("konsul"), run.Server, cancel, protocol: isTcp ? "tcp" : "http", arguments: arguments);
         await using var peer = run.Options.HasProgram("haproxy") ? HaProxyPair.Start(setup.For("haproxy"), isTcp ? "tcp" : "tuned") : null;
         var figures = new PairFigures(run, app, folder, konsul, peer);

@@ -42,6 +42,7 @@ internal static class WorkloadCatalog
         Get("ingress", Connections) with { Topology = Topology.Ingress },
         new Http2Workload("ingress-h2", 4, 16) { Topology = Topology.Ingress },
         Get("gateway", Connections) with { Topology = Topology.Gateway },
+        new AuthorizedWorkload("authorizer", Connections) { Topology = Topology.Authorizer },
         Get("egress", Connections) with { Topology = Topology.Egress },
         new WebSocketWorkload("websocket", Connections) { Topology = Topology.WebSocket },
     ];
