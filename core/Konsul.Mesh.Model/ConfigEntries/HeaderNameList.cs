@@ -36,8 +36,19 @@ public sealed class HeaderNameList
     public bool Matches(string name)
     {
         var hyphenated = name.Replace('_', '-');
-        return _plain.Exists(m => m.Matches(hyphenated))
-            || Array.Exists(Compile(), m => m.Matches(name) || m.Matches(hyphenated) || m.Matches(name.Replace('-', '_')));
+        foreach (var matcher in _plain)
+        {
+            if (matcher.Matches(hyphenated))
+                return true;
+        }
+
+        foreach (var pattern in Compile())
+        {
+            if (pattern.Matches(name) || pattern.Matches(hyphenated) || pattern.Matches(name.Replace('-', '_')))
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>Separate from reading, which happens before a write is authorized.</summary>

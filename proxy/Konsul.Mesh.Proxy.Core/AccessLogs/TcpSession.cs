@@ -10,7 +10,7 @@ using Konsul.Mesh.Telemetry.Families;
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
 /// <summary>Records one proxied TCP connection in the metrics, the traffic report, the access log and taps.</summary>
-internal sealed class TcpSession
+internal sealed class TcpSession : IRelayTraffic
 {
     private readonly RequestReporter _reporter;
     private readonly TrafficRecorders _recorders;

@@ -49,6 +49,9 @@ internal sealed class EndpointState(
 
     public PeerTarget Target => target;
 
+    /// <inheritdoc cref="PeerTarget.RewrittenHost"/>
+    public string? RewrittenHost { get; } = target.RewrittenHost;
+
     public EndpointLoad Load => load;
 
     /// <summary>Created on first use, since most endpoints of a large mesh are never called.</summary>

@@ -58,6 +58,8 @@ internal sealed class CheckCall(ProxyRequest original, CheckMessage message, boo
 
     public override void RewriteTarget(string target) => _target = target;
 
+    public override void EditSentTarget(Func<string, string> edit) => RewriteTarget(edit(_target));
+
     public override void EditResponse(Action<IHeaderEditor> edit)
     {
         // An affinity cookie has no client to keep it.
@@ -102,7 +104,7 @@ internal sealed class CheckCall(ProxyRequest original, CheckMessage message, boo
 
     protected override void AbortClient() => ((Requests.IActiveRequest)original).Abort();
 
-    private static async Task<byte[]?> ReadAsync(HttpContent content, CancellationToken cancellation)
+    private static async PooledTask<byte[]?> ReadAsync(HttpContent content, CancellationToken cancellation)
     {
         await using var stream = await content.ReadAsStreamAsync(cancellation);
         var (buffer, length) = (new byte[512], 0);

@@ -5,6 +5,7 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 
@@ -19,7 +20,7 @@ internal sealed class CheckSender(
     private static readonly TimeSpan RoutePoll = TimeSpan.FromMilliseconds(10);
 
     /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">The reply is malformed.</exception>
-    public async Task<CheckResult> SendAsync(ExternalCheck check, CheckCall call)
+    public async PooledTask<CheckResult> SendAsync(ExternalCheck check, CheckCall call)
     {
         var failure = await (check.Uri is null ? ToServiceAsync(check, call) : ToUriAsync(check, call));
         if (call.Reply is not { } reply)
@@ -33,7 +34,7 @@ internal sealed class CheckSender(
         return isRefused ? CheckResult.Invalid(reason) : CheckResult.Unavailable(reason);
     }
 
-    private async Task<string?> ToServiceAsync(ExternalCheck check, CheckCall call)
+    private async PooledTask<string?> ToServiceAsync(ExternalCheck check, CheckCall call)
     {
         // A new check arrives just before its route.
         var left = check.Timeout;
@@ -52,7 +53,7 @@ internal sealed class CheckSender(
         return (await sender.SendAsync(call, plan.Policy with { RequestTimeout = left }))?.Reason;
     }
 
-    private async Task<string?> ToUriAsync(ExternalCheck check, CheckCall call)
+    private async PooledTask<string?> ToUriAsync(ExternalCheck check, CheckCall call)
     {
         using var timeouts = RequestTimeouts.Of(check.Timeout, default, time.OnCurrentLoop());
         timeouts?.Begin();

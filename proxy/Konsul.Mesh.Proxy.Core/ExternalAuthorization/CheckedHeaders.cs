@@ -14,15 +14,15 @@ internal sealed class CheckedHeaders
 
     public const string PartialBody = "x-envoy-auth-partial-body";
 
-    private readonly HashSet<string> _edited = new(StringComparer.OrdinalIgnoreCase);
+    /// <summary>Lists, because they have a few names and are made for every request.</summary>
+    private readonly List<string> _edited = [];
 
     /// <summary>Those whose values come from the proxy or from an authorizer.</summary>
-    private readonly HashSet<string> _trusted = new(StringComparer.OrdinalIgnoreCase);
+    private readonly List<string> _trusted;
 
     public CheckedHeaders(ProxyRequest request)
     {
-        foreach (var (name, values) in request.Headers.Where(h => HttpSyntax.IsToken(h.Key)))
-            Fields.AddRange(values.Select(value => new HeaderField(name, value ?? "")));
+        request.CopyHeadersTo(Fields);
 
         // RFC 9113 section 8.2.3.
         if (request.Header("Cookie") is { Count: > 1 } cookies)
@@ -34,10 +34,10 @@ internal sealed class CheckedHeaders
         HeaderRules.Set(editor, Principal, request.Connection.Peer?.ToString());
         HeaderRules.Set(editor, PartialBody, null);
         RequestTokens.Apply(request.Services.Tokens, request.Tokens, editor);
-        _trusted.UnionWith(request.Connection.Peer is null ? [ForwardedHeaders.For, ForwardedHeaders.Proto] : []);
+        _trusted = request.Connection.Peer is null ? [ForwardedHeaders.For, ForwardedHeaders.Proto] : [];
     }
 
-    public FieldList Fields { get; } = new(16);
+    public FieldList Fields { get; } = new(24);
 
     /// <summary>Whether the header belongs to the connection or the proxies, so that no authorizer may set or remove it.</summary>
     public static bool IsReserved(string name) => HeaderRules.IsHopByHop(name) || HttpSyntax.IsFraming(name)
@@ -53,16 +53,23 @@ internal sealed class CheckedHeaders
     /// <summary>Removes the client's values of every header that the check may set, then makes the result's edits.</summary>
     public void Apply(ExternalCheck check, CheckResult result)
     {
-        var removed = result.Remove.Concat(result.Set.Select(h => h.Name)).Select(Hyphenated).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        _edited.UnionWith(Fields.Select(h => h.Name).Where(IsRemoved));
-        Fields.RemoveAll(h => IsRemoved(h.Name));
+        List<string> removed = [.. result.Remove.Select(Hyphenated), .. result.Set.Select(h => Hyphenated(h.Name))];
+        for (var i = Fields.Count - 1; i >= 0; i--)
+        {
+            if (IsRemoved(Fields[i].Name))
+            {
+                _edited.Add(Fields[i].Name);
+                Fields.RemoveAt(i);
+            }
+        }
+
         foreach (var field in result.Set.Concat(result.Append).Where(h => IsEditable(h.Name)))
         {
             Fields.Add(field);
             _edited.Add(field.Name);
         }
 
-        _trusted.UnionWith(result.Set.Select(h => h.Name));
+        _trusted.AddRange(result.Set.Select(h => h.Name));
 
         // Only announced trailers are forwarded, and some apps read them as headers.
         if (Fields.ValueOf("Trailer") is { } announced)
@@ -74,15 +81,39 @@ internal sealed class CheckedHeaders
         bool IsOwn(string name) => check.AllowedUpstreamHeaders?.Matches(name) == true;
 
         bool IsRemoved(string name) =>
-            (removed.Contains(Hyphenated(name)) || (IsOwn(name) && !_trusted.Contains(name))) && IsEditable(name);
+            (Contains(removed, Hyphenated(name)) || (IsOwn(name) && !Contains(_trusted, name))) && IsEditable(name);
     }
 
     public void CopyEditsTo(IHeaderEditor headers)
     {
         foreach (var name in _edited)
             headers.Remove(name);
-        foreach (var (name, value) in Fields.Where(h => _edited.Contains(h.Name)))
-            headers.Append(name, value);
+
+        // An app reads only one Cookie line (RFC 6265 section 5.4).
+        string? cookies = null;
+        foreach (var (name, value) in Fields.AsSpan())
+        {
+            if (!Contains(_edited, name))
+                continue;
+            if (HttpSyntax.IsSameName(name, "Cookie"))
+                cookies = cookies is null ? value : $"{cookies}; {value}";
+            else
+                headers.Append(name, value);
+        }
+
+        if (cookies is not null)
+            headers.Append("Cookie", cookies);
+    }
+
+    private static bool Contains(List<string> names, string name)
+    {
+        foreach (var other in names)
+        {
+            if (HttpSyntax.IsSameName(name, other))
+                return true;
+        }
+
+        return false;
     }
 
     private static string Hyphenated(string name) => name.Replace('_', '-');

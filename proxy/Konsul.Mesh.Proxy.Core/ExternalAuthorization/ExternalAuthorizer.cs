@@ -30,27 +30,31 @@ internal sealed class ExternalAuthorizer(
         set => _ingressChecks = value is { Count: > 0 } ? value : null;
     }
 
-    /// <summary>A check may read the start of the request body, which only the general path can do without consuming it.</summary>
+    /// <summary>Only the general path can read the start of a body without consuming it, and withdraw an announced trailer.</summary>
     /// <param name="checks">Null for none.</param>
-    public static bool NeedsGeneralPath(IReadOnlyList<ExternalCheck>? checks) => checks is not null;
+    public static bool NeedsGeneralPath(IReadOnlyList<ExternalCheck>? checks, ProxyRequest request) =>
+        checks is not null && request.BodyLength != 0 && (checks.Any(c => c.MaxRequestBytes > 0) || request.Header("Trailer").Count > 0);
 
-    /// <summary>The checks of a request at an ingress gateway. One on the fast path has none, because it arrived before they did.</summary>
-    public IReadOnlyList<ExternalCheck>? IngressChecksFor(ProxyRequest request) => GeneralPath.Serves(request) ? IngressChecks : null;
+    /// <summary>The checks of a request at an ingress gateway. It has none if it is on the wrong path, having arrived before them.</summary>
+    public IReadOnlyList<ExternalCheck>? IngressChecksFor(ProxyRequest request) =>
+        IngressChecks is { } checks && CanRun(checks, request) ? checks : null;
 
     /// <returns>Null if every check allows the request.</returns>
-    public async Task<LocalReply?> AuthorizeAsync(ProxyRequest request, IReadOnlyList<ExternalCheck> checks)
+    public async PooledTask<LocalReply?> AuthorizeAsync(ProxyRequest request, IReadOnlyList<ExternalCheck> checks)
     {
-        // A peer's request is on the fast path only if it raced with the first check's arrival. The flag lets its sidecar retry.
-        if (!GeneralPath.Serves(request))
+        // A peer's request is on the wrong path only if it raced with the check's arrival. The flag lets its sidecar retry.
+        if (!CanRun(checks, request))
             return LocalReply.Unavailable(ResponseFlag.UO, "the authorization settings have changed");
 
-        var context = GeneralPath.Require(request, "External authorization");
         var loop = EventLoop.Current;
-        var (body, reply) = await ReadBodyAsync(context, checks);
-        reply ??= await RunAsync(context, checks, body);
+        var (body, reply) = request is RequestContext context ? await ReadBodyAsync(context, checks) : default;
+        reply ??= await RunAsync(request, checks, body);
         await new LoopSwitch(loop);
         return reply;
     }
+
+    private static bool CanRun(IReadOnlyList<ExternalCheck> checks, ProxyRequest request) =>
+        GeneralPath.Serves(request) || !NeedsGeneralPath(checks, request);
 
     private async ValueTask<(ReadOnlyMemory<byte>, LocalReply?)> ReadBodyAsync(RequestContext request, IReadOnlyList<ExternalCheck> checks)
     {
@@ -72,7 +76,7 @@ internal sealed class ExternalAuthorizer(
             : null;
     }
 
-    private async Task<LocalReply?> RunAsync(RequestContext request, IReadOnlyList<ExternalCheck> checks, ReadOnlyMemory<byte> body)
+    private async PooledTask<LocalReply?> RunAsync(ProxyRequest request, IReadOnlyList<ExternalCheck> checks, ReadOnlyMemory<byte> body)
     {
         var headers = new CheckedHeaders(request);
         List<(string Name, string? Value)> query = [];
@@ -94,7 +98,8 @@ internal sealed class ExternalAuthorizer(
         return null;
     }
 
-    private async Task<CheckResult> CheckAsync(ExternalCheck check, ProxyRequest request, CheckedHeaders headers, ReadOnlyMemory<byte> body)
+    private async PooledTask<CheckResult> CheckAsync(
+        ExternalCheck check, ProxyRequest request, CheckedHeaders headers, ReadOnlyMemory<byte> body)
     {
         var external = request.Connection.ExternalService;
         if (check.Error is { } error)
@@ -147,10 +152,10 @@ internal sealed class ExternalAuthorizer(
     }
 
     /// <summary>A gateway routes by the edited headers. A peer's request keeps its own, by which a changed intention judges it.</summary>
-    private static void Forward(RequestContext request, CheckedHeaders headers, List<(string Name, string? Value)> query)
+    private static void Forward(ProxyRequest request, CheckedHeaders headers, List<(string Name, string? Value)> query)
     {
-        if (request.RequestHeaders.Trailer.Count > 0)
-            request.RequestHeaders.Trailer = headers.Fields.ValueOf("Trailer");
+        if (request is RequestContext { RequestHeaders.Trailer.Count: > 0 } context)
+            context.RequestHeaders.Trailer = headers.Fields.ValueOf("Trailer");
         if (request.Connection.Peer is null)
         {
             RequestTokens.Apply(request.Services.Tokens, request.Tokens, request.EditHeaders());
@@ -163,7 +168,7 @@ internal sealed class ExternalAuthorizer(
 
         // After a route's rewrite, which starts from the client's target.
         if (query.Count > 0)
-            request.BeforeSend += _ => request.RewriteTarget(EditQuery(request.RawTarget, query));
+            request.EditSentTarget(target => EditQuery(target, query));
     }
 
     private static string EditQuery(string target, List<(string Name, string? Value)> edits)

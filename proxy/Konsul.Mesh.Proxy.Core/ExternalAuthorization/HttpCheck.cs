@@ -14,12 +14,12 @@ internal static class HttpCheck
     public static CheckMessage Encode(ExternalCheck check, ProxyRequest request, FieldList headers, ReadOnlyMemory<byte> body)
     {
         var fields = new FieldList(8) { { "Host", headers.ValueOf("Host") ?? "localhost" } };
-        fields.AddRange(headers.Where(h => h.Name.ToLowerInvariant() switch
+        foreach (var header in headers.AsSpan())
         {
-            "authorization" or CheckedHeaders.Principal or CheckedHeaders.PartialBody => true,
-            HeaderRules.ForwardedClientCertificate or HeaderRules.Session => Has(check.AllowedHeaders, h.Name),
-            _ => Has(check.AllowedHeaders, h.Name) && CheckedHeaders.IsEditable(h.Name),
-        }));
+            if (ReachesAuthorizer(check, header.Name))
+                fields.Add(header);
+        }
+
         foreach (var (name, value) in check.HeadersToAdd)
             HeaderRules.Set(new FieldListEditor(fields), name, value);
 
@@ -46,6 +46,17 @@ internal static class HttpCheck
             < 200 or >= 500 => CheckResult.Unavailable($"HTTP status {reply.Status}"),
             _ => CheckResult.Denied(reply.Status, fields.Where(h => ReachesClient(check, h.Name)), reply.Body ?? []),
         };
+    }
+
+    private static bool ReachesAuthorizer(ExternalCheck check, string name)
+    {
+        if (Is("authorization") || Is(CheckedHeaders.Principal) || Is(CheckedHeaders.PartialBody))
+            return true;
+
+        return Has(check.AllowedHeaders, name)
+            && (CheckedHeaders.IsEditable(name) || Is(HeaderRules.ForwardedClientCertificate) || Is(HeaderRules.Session));
+
+        bool Is(string other) => HttpSyntax.IsSameName(name, other);
     }
 
     private static bool ReachesClient(ExternalCheck check, string name) => check.AllowedClientHeaders?.Matches(name) != false

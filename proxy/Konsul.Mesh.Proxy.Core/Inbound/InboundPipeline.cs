@@ -28,7 +28,7 @@ internal sealed class InboundPipeline(
 
     public override FallbackReason? NeedsGeneralPath(ProxyRequest request)
     {
-        if (ExternalAuthorizer.NeedsGeneralPath(request.Connection.Decision?.Checks))
+        if (ExternalAuthorizer.NeedsGeneralPath(request.Connection.Decision?.Checks, request))
         {
             return FallbackReason.Route;
         }

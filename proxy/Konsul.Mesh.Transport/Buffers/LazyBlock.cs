@@ -10,10 +10,13 @@ public sealed class LazyBlock(BlockPool pool) : MemoryManager<byte>
 {
     private Block? _block;
 
-    /// <summary><see cref="BlockPool.SmallBlock"/> bytes, unless it has grown.</summary>
-    public override Memory<byte> Memory => _block?.Memory ?? CreateMemory(BlockPool.SmallBlock);
+    /// <summary>The size of the next block that is rented. It may change only while no read is pending.</summary>
+    public int Size { get; set; } = BlockPool.SmallBlock;
 
-    private Block Rented => _block ??= pool.RentBlock(BlockPool.SmallBlock);
+    /// <summary><see cref="Size"/> bytes, unless it has grown.</summary>
+    public override Memory<byte> Memory => _block?.Memory ?? CreateMemory(Size);
+
+    private Block Rented => _block ??= pool.RentBlock(Size);
 
     public override Span<byte> GetSpan() => Rented.Bytes;
 

@@ -5,11 +5,31 @@ namespace Konsul.Mesh.Transport.Connections;
 /// <summary>Handles the end of input, whether the peer or the parser ends it.</summary>
 internal sealed partial class PrefetchPipeReader
 {
+    private volatile bool _isPrefetching = true;
+
+    /// <summary>Whether it receives while nobody is reading.</summary>
+    public bool IsPrefetching => _isPrefetching;
+
     /// <summary>Notified of every receive; null if the end of input ends the connection.</summary>
     public HalfClose? HalfClose { get; init; }
 
     /// <summary>Reported only without new data: Kestrel treats a body that arrives together with the end as truncated.</summary>
     private bool IsCompleted => _finished && _allExamined;
+
+    /// <summary>A receive that is pending still completes.</summary>
+    public void StopPrefetching() => _isPrefetching = false;
+
+    /// <summary>After <see cref="StopPrefetching"/>, leaves the stream to the caller. The parser then sees the end of input.</summary>
+    /// <returns>False while there is something to read here: bytes, a pending receive or the end.</returns>
+    public bool TryDetach()
+    {
+        lock (_lock)
+        {
+            var isDrained = !_receiving && !_finished && _unread.Bytes.IsEmpty;
+            _finished |= isDrained;
+            return isDrained;
+        }
+    }
 
     public override void Complete(Exception? exception = null)
     {

@@ -174,6 +174,12 @@ internal sealed partial class PrefetchPipeReader
         {
             isForParser = taking == InterceptResult.Declined || (taking == InterceptResult.Incomplete && _canceled);
 
+            if (taking == InterceptResult.Accepted && !_receiving)
+            {
+                // A client's requests tend to be alike, and a head that arrives in one block is neither copied nor parsed twice.
+                _lazy?.Size = bytes.Length > BlockPool.SmallBlock ? BlockPool.LargeBlock : BlockPool.SmallBlock;
+            }
+
             // Keep a receive pending to detect a disconnect while the request is served.
             start = !isForParser && _isTaken && !_finished && BeginReceive();
             _isTaken &= isForParser || taking == InterceptResult.Accepted;

@@ -13,7 +13,7 @@ internal sealed partial class PrefetchPipeReader
         /// <summary>Only waits, so that the block can be sized once data is available.</summary>
         ZeroByte,
 
-        /// <summary>Into a small block that is rented when data arrives.</summary>
+        /// <summary>Into a block that is rented when data arrives.</summary>
         Lazy,
     }
 

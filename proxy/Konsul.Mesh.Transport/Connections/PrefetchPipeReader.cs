@@ -61,6 +61,8 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
     /// <summary>Set if the connection may migrate to another event loop between requests.</summary>
     public LoopStream? Movable { get; init; }
 
+    public Stream Stream => _stream;
+
     /// <summary>Whether a receive may be appending to the last block.</summary>
     private bool IsFilling => _receiving && _kind == ReceiveKind.Append;
 
@@ -111,7 +113,7 @@ internal sealed partial class PrefetchPipeReader : PipeReader, IValueTaskSource<
         {
             _unread.ReleaseUntil(consumed, IsFilling);
             _allExamined = _unread.EndsAt(examined);
-            start = _allExamined && !_finished && !_completed && BeginReceive();
+            start = IsPrefetching && _allExamined && !_finished && !_completed && BeginReceive();
         }
 
         if (start)

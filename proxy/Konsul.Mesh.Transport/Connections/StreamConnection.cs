@@ -37,7 +37,6 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     private WriteBehindPipeWriter? _output;
     private int _ended;
     private int _aborted;
-    private volatile bool _isTunnel;
 
     /// <param name="socket">The connection itself; owned.</param>
     /// <param name="stream">The plaintext or decrypted stream; owned.</param>
@@ -121,6 +120,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     public Stream Stream => _stream;
 
+    /// <summary>What <see cref="Input"/> reads. Nothing else may read it before <see cref="TryDetachInput"/> has succeeded.</summary>
+    public Stream InputStream => _input.Stream;
+
     /// <summary>Completes when the connection has been disposed.</summary>
     public Task Done => _done.Task;
 
@@ -141,8 +143,11 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         }
     }
 
-    /// <summary>From now on only the reader learns of a FIN or a reset, after the data that preceded it.</summary>
-    public void BeginTunnel() => _isTunnel = true;
+    /// <summary>From now on only the reader learns of a FIN or a reset, after the data that preceded it, and nothing is prefetched.</summary>
+    public void BeginTunnel() => _input.StopPrefetching();
+
+    /// <inheritdoc cref="PrefetchPipeReader.TryDetach"/>
+    public bool TryDetachInput() => _input.TryDetach();
 
     public void EndRequest() => _input.HalfClose?.EndRequest();
 
@@ -265,7 +270,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     private void OnInputEnded(Exception? error)
     {
-        if (!_isTunnel)
+        if (_input.IsPrefetching)
         {
             OnEnded(error);
         }

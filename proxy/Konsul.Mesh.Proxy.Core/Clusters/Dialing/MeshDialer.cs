@@ -133,7 +133,7 @@ internal sealed class MeshDialer(
             SocketTuning.DetectVanishedPeer(plain, ackTimeout);
             if (isPlaintext)
             {
-                return plain;
+                return LoopAffinity.Stay(plain);
             }
 
             if (EventLoop.Current is not null)
@@ -144,7 +144,9 @@ internal sealed class MeshDialer(
 
             if (target.Outside is not null)
             {
-                return await outside!.SecureAsync(plain, plain.Budget, target, protocol, either.Token);
+                var secured = await outside!.SecureAsync(plain, plain.Budget, target, protocol, either.Token);
+                LoopAffinity.Stay(plain);
+                return secured;
             }
 
             var bundle = target.Peering.Length > 0 ? credentials.Peerings.BundleOf(target.Peering) : credentials.Bundle;

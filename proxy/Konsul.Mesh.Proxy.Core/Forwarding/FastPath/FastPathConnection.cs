@@ -22,14 +22,27 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     /// <summary>How long the rest of an unwanted request body is read. Kestrel allows as long.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>A check drops the objects of the last request if the connection has been idle for so long.</summary>
+    private static readonly TimeSpan SpareLifetime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Early, because many connections are idle from their first response on.</summary>
+    private static readonly TimeSpan FirstCheck = 2 * SpareLifetime;
+
     private readonly StreamConnection _client;
+    private readonly ConnectionState _connection;
+    private readonly RequestPipeline _pipeline;
     private readonly PendingConnections.Entry _alone;
     private readonly ProxyEngineOptions _options;
     private readonly DrainState _drain;
     private readonly TimeProvider _time;
-    private readonly FastPathRequest _request;
     private readonly IdleTimer _keepAlive;
     private readonly ITimer _timer;
+
+    /// <summary>Null between requests.</summary>
+    private volatile FastPathRequest? _request;
+
+    /// <summary>The previous request's object, for the next one. The timer may drop it at any time.</summary>
+    private volatile FastPathRequest? _spare;
     private ITimer? _gathering;
     private Http1RequestBody? _body;
     private FallbackReason _declined = FallbackReason.Pipelined;
@@ -48,11 +61,13 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     {
         var (options, time) = (pipeline.Services.Options, pipeline.Services.Time);
         (_client, _alone, _options, _drain, _time) = (client, alone, options, pipeline.Services.Drain, time);
-        _request = new FastPathRequest(this, connection, pipeline);
+        (_connection, _pipeline) = (connection, pipeline);
         _keepAlive = new IdleTimer(time);
         _keepAlive.Start(options.ClientKeepAlive, time.GetTimestamp());
-        _timer = time.OnCurrentLoop().CreateTimer(
-            static c => ((FastPathConnection)c!).CheckTimeouts(), this, IdleTimer.CheckInterval(options), Timeout.InfiniteTimeSpan);
+        var interval = IdleTimer.CheckInterval(options);
+        var due = interval < FirstCheck ? interval : FirstCheck;
+        _timer = time.OnCurrentLoop()
+            .CreateTimer(static c => ((FastPathConnection)c!).CheckTimeouts(), this, due, Timeout.InfiniteTimeSpan);
     }
 
     bool IFastPathClient.IsHttp2 => false;
@@ -72,7 +87,8 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
         }
 
         var received = bytes.IsSingleSegment ? bytes.First : CopyStart(bytes);
-        var isPlain = _request.TryParse(received.Span, hasHttp2Body: false, out var plain, out var reason);
+        var request = _request = _spare ??= new FastPathRequest(this, _connection, _pipeline);
+        var isPlain = request.TryParse(received.Span, hasHttp2Body: false, out var plain, out var reason);
         if (isPlain is not true)
         {
             return isPlain is null ? Gather() : Decline(reason);
@@ -80,14 +96,14 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 
         var isWhole = !plain.Head.IsChunked && plain.BodyLength <= received.Length - plain.Head.Read;
         var head = isWhole || _head is not null ? received[..plain.Head.Read] : CopyHead(bytes.Slice(0, plain.Head.Read));
-        if (_request.TryStart(plain, head) is { } refusal)
+        if (request.TryStart(plain, head) is { } refusal)
         {
             return Decline(refusal);
         }
 
         StopTimers();
         _client.BeginRequest(plain.Head.Closes ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
-        _request.Serve(isWhole ? received.Slice(plain.Head.Read, (int)plain.BodyLength) : default(ReadOnlyMemory<byte>?));
+        request.Serve(isWhole ? received.Slice(plain.Head.Read, (int)plain.BodyLength) : default(ReadOnlyMemory<byte>?));
         return InterceptResult.Accepted;
     }
 
@@ -114,13 +130,13 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     IRequestBodyReader IFastPathClient.BeginBody()
     {
         _isStreaming = true;
-        (_body ??= new Http1RequestBody(_client)).Begin(_request.Plain);
+        (_body ??= new Http1RequestBody(_client)).Begin(_request!.Plain);
         return _body;
     }
 
     void IFastPathClient.EditResponseHead(MessageBuffer head, bool closes)
     {
-        _isLast = closes || _request.Plain.Head.Closes || _drain.ClosesConnections;
+        _isLast = closes || _request!.Plain.Head.Closes || _drain.ClosesConnections;
         head.Append(_isLast ? "Connection: close\r\n"u8 : default);
     }
 
@@ -159,7 +175,7 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     private void Complete(bool isAborted, long now)
     {
         var isLast = _isLast || isAborted || (_isStreaming && !_body!.HasEnded);
-        var unconsumed = _isStreaming || isAborted ? 0 : _request.Plain.Head.Read + _request.Plain.BodyLength;
+        var unconsumed = _isStreaming || isAborted ? 0 : _request!.Plain.Head.Read + _request.Plain.BodyLength;
         EndRequest();
         _keepAlive.Start(_options.ClientKeepAlive, now);
         _client.EndRequest();
@@ -198,7 +214,13 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 
     private void CheckTimeouts()
     {
-        var (idle, request, interval) = (_keepAlive.TimeLeft(), _request.CheckIdle(), IdleTimer.CheckInterval(_options));
+        var (idle, interval) = (_keepAlive.TimeLeft(), IdleTimer.CheckInterval(_options));
+        var request = _request?.CheckIdle() ?? TimeSpan.MaxValue;
+        if (idle <= _options.ClientKeepAlive - SpareLifetime)
+        {
+            _spare = null;
+        }
+
         var next = idle > TimeSpan.Zero && idle < request ? idle : request;
         _timer.Change(next < interval ? next : interval, Timeout.InfiniteTimeSpan);
         if (idle <= TimeSpan.Zero)
@@ -226,6 +248,7 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     private void EndRequest()
     {
         _head?.Dispose();
+        _request = null;
         (_head, _isStreaming, _declined) = (null, false, FallbackReason.Pipelined);
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Konsul.Mesh.Http.Http1;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
@@ -58,7 +59,7 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
             List<KeyValuePair<string, StringValues>> all = [];
             for (var fields = Fields; fields.MoveNext();)
             {
-                all.Add(new(Encoding.ASCII.GetString(fields.Name), Encoding.ASCII.GetString(fields.Value)));
+                all.Add(new(Encoding.ASCII.GetString(fields.Name), Encoding.Latin1.GetString(fields.Value)));
             }
 
             return all;
@@ -104,6 +105,14 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
 
     public override string? QueryValue(string name) => QueryText.First(Target.Query, name);
 
+    public override void CopyHeadersTo(FieldList fields)
+    {
+        for (var lines = Fields; lines.MoveNext();)
+        {
+            fields.Add(Encoding.ASCII.GetString(lines.Name), Encoding.Latin1.GetString(lines.Value));
+        }
+    }
+
     public override IHeaderEditor EditHeaders()
     {
         _isEdited = true;
@@ -115,6 +124,8 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
         _isEdited = true;
         Message.SetTarget(target);
     }
+
+    public override void EditSentTarget(Func<string, string> edit) => BeforeSend += head => ((MessageBuffer)head).EditTarget(edit);
 
     /// <summary>Writes the head of one attempt.</summary>
     /// <param name="to"><see cref="Message"/> as the pipeline has left it, or an empty buffer.</param>

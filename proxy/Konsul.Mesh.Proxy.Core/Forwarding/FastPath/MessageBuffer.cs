@@ -148,8 +148,14 @@ internal sealed class MessageBuffer(BufferBudget budget) : IHeaderEditor
     /// <summary>Replaces the target in the request line.</summary>
     public void SetTarget(string target)
     {
-        var start = Written.Span.IndexOf((byte)' ') + 1;
-        Replace(start, start + Written.Span[start..].IndexOf((byte)' '), target);
+        var (start, end) = FindTarget();
+        Replace(start, end, target);
+    }
+
+    public void EditTarget(Func<string, string> edit)
+    {
+        var (start, end) = FindTarget();
+        Replace(start, end, edit(Encoding.Latin1.GetString(Written.Span[start..end])));
     }
 
     public void Replace(int start, int end, string text)
@@ -219,6 +225,12 @@ internal sealed class MessageBuffer(BufferBudget budget) : IHeaderEditor
         _block?.Dispose();
         (_block, _memory, _headLength, _trailersAt, Count) = (null, default, 0, -1, 0);
         (HasUnderscores, Names, _chunkSize) = (false, ulong.MaxValue, 0);
+    }
+
+    private (int Start, int End) FindTarget()
+    {
+        var start = Written.Span.IndexOf((byte)' ') + 1;
+        return (start, start + Written.Span[start..].IndexOf((byte)' '));
     }
 
     private bool MayContain(string name) => name.Length > 0 && (Names & (1UL << SlotOf(name.Length, name[0], name[^1]))) != 0;

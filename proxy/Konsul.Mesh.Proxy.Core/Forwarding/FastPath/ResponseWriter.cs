@@ -66,7 +66,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         var body = reply.Render(Message, request.IsGrpc);
         var grpcStatus = request.IsGrpc ? Message.Header(GrpcStatus.Header) : default;
         HeadGrpcStatus = grpcStatus.Count > 0 ? GrpcStatus.Parse(grpcStatus.ToString()) : null;
-        if (body is not null)
+        if (body is not null && Status != StatusCodes.Status204NoContent)
         {
             Message.Append("Content-Length", body.Length.ToString(CultureInfo.InvariantCulture));
         }
@@ -192,7 +192,9 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
     private void EndHead(bool hasDate, bool closes)
     {
         Edits?.Invoke(Message);
-        if (!hasDate)
+
+        // An authorizer's headers may include a date.
+        if (!hasDate && Message.Header("Date").Count == 0)
         {
             Utf8.TryWrite(Message.GetSpan(DateLineLength), CultureInfo.InvariantCulture, $"Date: {Time.GetUtcNow():R}\r\n", out var count);
             Message.Advance(count);

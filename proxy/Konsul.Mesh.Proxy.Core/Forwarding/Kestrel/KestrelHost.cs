@@ -6,6 +6,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Mux;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.Logging;
@@ -140,7 +141,7 @@ internal sealed class KestrelHost : IAsyncDisposable
 
     /// <summary>Waits in Kestrel's place while the fast path serves requests.</summary>
     /// <returns>False when the connection is over, was idle for too long, or is to be closed.</returns>
-    private async ValueTask<bool> NeedsKestrelAsync(StreamConnection connection)
+    private async PooledTask<bool> NeedsKestrelAsync(StreamConnection connection)
     {
         using var closing = _closing.Token.UnsafeRegister(static c => ((StreamConnection)c!).Input.CancelPendingRead(), connection);
         using var cutting = _aborting.Token.UnsafeRegister(static c => ((StreamConnection)c!).Abort(), connection);

@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Headers;
@@ -150,11 +151,26 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     public virtual ReadOnlySpan<char> GetPath(Span<char> scratch) => Target.Text.AsSpan(0, Target.Text.Length - Target.Query.Length);
 
+    /// <summary>Adds one field for each value of <see cref="Headers"/>, without pseudo-headers.</summary>
+    public virtual void CopyHeadersTo(FieldList fields)
+    {
+        foreach (var (name, values) in Headers)
+        {
+            foreach (var value in HttpSyntax.IsToken(name) ? values : default)
+            {
+                fields.Add(name, value ?? "");
+            }
+        }
+    }
+
     /// <summary>The headers to forward. Later stages and the access log see the edits.</summary>
     public abstract IHeaderEditor EditHeaders();
 
     /// <summary>Replaces the target that is forwarded, but not <see cref="Target"/>.</summary>
     public abstract void RewriteTarget(string target);
+
+    /// <summary>Edits the target of each attempt, after any <see cref="RewriteTarget"/>. The edit must be idempotent.</summary>
+    public abstract void EditSentTarget(Func<string, string> edit);
 
     /// <summary>Edits the headers of the response, whether it is relayed or local. The edit that was added last runs first.</summary>
     public abstract void EditResponse(Action<IHeaderEditor> edit);
@@ -182,7 +198,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
             Http2Hint.AddTo(headers);
         }
 
-        if (Cluster is not null && Attempts.Endpoint.Target.RewrittenHost is { } host)
+        if (Cluster is not null && Attempts.Endpoint.RewrittenHost is { } host)
         {
             HeaderRules.Set(headers, "Host", host);
         }

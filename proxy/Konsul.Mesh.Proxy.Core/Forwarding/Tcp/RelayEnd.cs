@@ -1,8 +1,8 @@
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
@@ -16,6 +16,7 @@ internal sealed class RelayEnd(Stream stream)
     private static readonly TimeSpan LastPoll = TimeSpan.FromMilliseconds(64);
 
     private readonly Stream _carrier = CarrierOf(stream);
+    private Task? _flushed;
     private volatile Exception? _writeError;
     private volatile bool _isWriting;
 
@@ -23,7 +24,8 @@ internal sealed class RelayEnd(Stream stream)
 
     public bool CanHalfClose => _carrier is SslStream or MuxStream or SocketStream;
 
-    public bool IsPlainSocket => _carrier is LoopStream && stream is not UpgradedStream;
+    /// <summary>Whether it can be half-closed, and <see cref="Reset"/> fails its pending reads and writes.</summary>
+    public bool IsCanceledByReset => _carrier is MuxStream or LoopStream;
 
     public bool HasWriteFailed => _writeError is not null;
 
@@ -35,20 +37,26 @@ internal sealed class RelayEnd(Stream stream)
     /// <summary>Takes over reading, for the direction towards <paramref name="destination"/>.</summary>
     public IRelayReader CreateReader(RelayEnd destination, bool isClient, bool maySplice, BufferBudget budget)
     {
-        var peekable = stream as PeekableStream;
-        if ((peekable is { HasEnded: false } ? peekable.Inner : stream) is not LoopStream socket)
-        {
-            return new StreamRelayReader(stream, budget);
-        }
+        return stream is UpgradedStream { Connection: var upgraded }
+            ? new HandoverRelayReader(upgraded, () => ReaderOf(upgraded.InputStream))
+            : ReaderOf(stream);
 
-        var peeked = peekable?.Peeked.ToArray() ?? [];
-        peekable?.Skip(peeked.Length);
-        return new SocketRelayReader(socket, destination._carrier as LoopStream, isClient, maySplice, peeked);
+        IRelayReader ReaderOf(Stream input)
+        {
+            var peekable = input as PeekableStream;
+            if ((peekable is { HasEnded: false } ? peekable.Inner : input) is not LoopStream socket)
+            {
+                return new StreamRelayReader(input, budget);
+            }
+
+            var peeked = peekable?.Peeked.ToArray() ?? [];
+            peekable?.Skip(peeked.Length);
+            return new SocketRelayReader(socket, destination._carrier as LoopStream, isClient, maySplice, peeked);
+        }
     }
 
     /// <summary>Writes the current chunk of <paramref name="source"/>.</summary>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<bool> TryWriteAsync(IRelayReader source, CancellationToken cancellation)
+    public async PooledTask<bool> TryWriteAsync(IRelayReader source, CancellationToken cancellation)
     {
         _isWriting = true;
         try
@@ -140,11 +148,12 @@ internal sealed class RelayEnd(Stream stream)
 
     private static Stream CarrierOf(Stream stream) => stream switch
     {
-        UpgradedStream upgraded => CarrierOf(upgraded.Below),
+        UpgradedStream upgraded => CarrierOf(upgraded.Connection.Stream),
         PeekableStream peekable => CarrierOf(peekable.Inner),
         _ => stream,
     };
 
+    /// <summary>Kestrel writes nothing after the relay has begun, so one wait for its output is enough.</summary>
     private Task FlushAsync(CancellationToken cancellation) =>
-        stream is UpgradedStream ? stream.FlushAsync(cancellation) : Task.CompletedTask;
+        _flushed ??= stream is UpgradedStream ? stream.FlushAsync(cancellation) : Task.CompletedTask;
 }

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
@@ -33,7 +34,7 @@ internal sealed class TcpRelay : IDisposable
     /// <param name="pace">Awaited with the byte count before each write; null for no throttling.</param>
     /// <returns>The bytes relayed in both directions.</returns>
     public static async Task<long> BetweenAsync(
-        Stream client, Stream upstream, BufferBudget budget, TcpSession? traffic, CancellationToken cancellation,
+        Stream client, Stream upstream, BufferBudget budget, IRelayTraffic? traffic, CancellationToken cancellation,
         Func<int, CancellationToken, ValueTask>? pace = null)
     {
         using var relay = new TcpRelay(client, upstream, budget, pace);
@@ -44,14 +45,23 @@ internal sealed class TcpRelay : IDisposable
         near.StayOnLoop();
         far.StayOnLoop();
         var (there, back) = (relay.CopyAsync(near, far, traffic), relay.CopyAsync(far, near, traffic));
-        await Task.WhenAll(there, (Task)back);
+        var total = 0L;
+        try
+        {
+            total += await there;
+        }
+        finally
+        {
+            total += await back;
+        }
+
         if (relay._isAborted || (!relay._ended.IsCancellationRequested && (near.HasWriteFailed || far.HasWriteFailed)))
         {
             // Even if Abort has begun: the caller must not close either side with a FIN before it is done.
             await relay.AbortAfterDrainAsync(near.HasWriteFailed ? far : near);
         }
 
-        return await there + await back;
+        return total;
     }
 
     public void Dispose()
@@ -61,13 +71,13 @@ internal sealed class TcpRelay : IDisposable
     }
 
     /// <returns>The bytes that were delivered.</returns>
-    private async Task<long> CopyAsync(RelayEnd from, RelayEnd to, TcpSession? traffic)
+    private async PooledTask<long> CopyAsync(RelayEnd from, RelayEnd to, IRelayTraffic? traffic)
     {
         var total = 0L;
         bool isReset;
 
-        // Only an abort ends a relay between two sockets early, and closing them cancels their operations without a registration.
-        var cancellation = from.IsPlainSocket && to.IsPlainSocket ? default : _ended.Token;
+        // Between such ends, only an abort ends the relay early, and its resets cancel their operations without a registration.
+        var cancellation = from.IsCanceledByReset && to.IsCanceledByReset ? default : _ended.Token;
         try
         {
             // A rate limit would turn large chunks into long pauses.

@@ -74,8 +74,8 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
         }
     }
 
-    /// <summary>After a 101, reads what follows the request on its connection.</summary>
-    public void ContinueWith(PipeReader connection) => (_body, _ended, Output, MaxBytes) = (connection, false, null, long.MaxValue);
+    /// <summary>Counts the bytes that the client has sent after an upgrade.</summary>
+    public void EndWithTunnel(long received) => Count += received;
 
     /// <summary>Puts back everything that was read before the first attempt, and disposes it once it has been read again.</summary>
     public void Unread(MemoryStream bytes)

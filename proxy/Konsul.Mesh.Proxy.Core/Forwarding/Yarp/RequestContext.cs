@@ -176,6 +176,8 @@ internal sealed class RequestContext : ProxyRequest
 
     public override void RewriteTarget(string target) => _request.RawTarget = target;
 
+    public override void EditSentTarget(Func<string, string> edit) => BeforeSend += _ => RewriteTarget(edit(RawTarget));
+
     public override void EditResponse(Action<IHeaderEditor> edit) => Http.Response.OnStarting(() =>
     {
         edit(new HeaderDictionaryEditor(Http.Response.Headers));

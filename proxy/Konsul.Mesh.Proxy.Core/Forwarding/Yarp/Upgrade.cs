@@ -78,33 +78,26 @@ internal static class Upgrade
     {
         var http = context.Http;
         using var owned = upstream;
-        using var idle = new CancellationTokenSource(idleTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, idle.Token);
-        var (isHttp2, uploaded, bothWays) = (IsWebSocketOverHttp2(http), context.Body.Count, (long)upstream.Received.Length);
+        using var activity = new TunnelActivity(idleTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, activity.Idle);
         try
         {
-            var client = await (isHttp2 ? AcceptStreamAsync(http) : SwitchProtocolsAsync(context));
+            var client = await (IsWebSocketOverHttp2(http) ? AcceptStreamAsync(http) : SwitchProtocolsAsync(http));
             context.EndResponse();
             await client.WriteAsync(upstream.Received, either.Token);
-            await TcpRelay.BetweenAsync(client, upstream.Connection, context.Services.Options.Buffers, null, either.Token, ResetIdleAsync);
+            activity.AddSent(upstream.Received.Length);
+            await TcpRelay.BetweenAsync(client, upstream.Connection, context.Services.Options.Buffers, activity, either.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             http.Abort();
         }
 
-        // Only an HTTP/1.1 client is read through the request body, which tells the two directions apart.
-        context.BytesRelayed = isHttp2 ? 0 : Math.Max(0, bothWays - (context.Body.Count - uploaded));
-        if (idle.IsCancellationRequested && context.Flag == ResponseFlag.None)
+        context.Body.EndWithTunnel(activity.BytesReceived);
+        context.BytesRelayed = activity.BytesSent;
+        if (activity.Idle.IsCancellationRequested && context.Flag == ResponseFlag.None)
         {
             context.Flag = ResponseFlag.UT;
-        }
-
-        ValueTask ResetIdleAsync(int bytes, CancellationToken cancellation)
-        {
-            Interlocked.Add(ref bothWays, bytes);
-            idle.CancelAfter(idleTimeout);
-            return ValueTask.CompletedTask;
         }
     }
 
@@ -121,14 +114,13 @@ internal static class Upgrade
     }
 
     /// <summary>Does not use <see cref="IHttpUpgradeFeature"/>, which Kestrel refuses for a request with a body.</summary>
-    private static async Task<Stream> SwitchProtocolsAsync(RequestContext context)
+    private static async Task<Stream> SwitchProtocolsAsync(HttpContext http)
     {
-        var response = context.Http.Response;
-        var carrier = context.Http.Features.GetRequiredFeature<StreamConnection>();
+        var response = http.Response;
+        var carrier = http.Features.GetRequiredFeature<StreamConnection>();
         carrier.BeginTunnel();
         response.Headers.Connection = "Upgrade";
         await response.Body.FlushAsync();
-        context.Body.ContinueWith(carrier.Input);
-        return new UpgradedStream(context.Body, response.Body, carrier.Stream, () => carrier.Written);
+        return new UpgradedStream(carrier, response.Body);
     }
 }

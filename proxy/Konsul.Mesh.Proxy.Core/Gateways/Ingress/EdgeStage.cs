@@ -1,4 +1,5 @@
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Routing;
@@ -17,8 +18,9 @@ internal sealed class EdgeStage(ProxyEngineOptions options)
     /// <summary>Whether the stage applies to requests without a policy.</summary>
     public bool HasDefaults { get; } = options.MaxRequestBytes > 0 || options.CompressesResponses;
 
-    /// <summary>Only the general path counts a body of unknown length, compresses, or asks an authorizer.</summary>
-    public bool NeedsGeneralPath(EdgeModel? edge, ProxyRequest request) => edge?.Checks is not null
+    /// <summary>Only the general path counts a body of unknown length, compresses, or shows an authorizer the body.</summary>
+    public bool NeedsGeneralPath(EdgeModel? edge, ProxyRequest request) =>
+        ExternalAuthorizer.NeedsGeneralPath(edge?.Checks, request)
         || (LimitOf(edge) > 0 && request.BodyLength is null)
         || (Compresses(edge) && ResponseCompressor.IsAcceptedBy(request));
 

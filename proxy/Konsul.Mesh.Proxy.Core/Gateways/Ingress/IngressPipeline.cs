@@ -49,7 +49,7 @@ internal sealed class IngressPipeline(
         }
 
         var isNeeded = GatewaySessions.NeedsGeneralPath(sessions)
-            || ExternalAuthorizer.NeedsGeneralPath(authorizer.IngressChecks)
+            || ExternalAuthorizer.NeedsGeneralPath(authorizer.IngressChecks, request)
             || ResponseCache.NeedsGeneralPath(cache, request, service)
             || service is { RequestHeaders.IsVerbatim: false } or { ResponseHeaders.IsVerbatim: false }
             || ((_edge.HasDefaults || service.Edge is not null) && _edge.NeedsGeneralPath(service.Edge, request))

@@ -4,6 +4,7 @@ using System.Text;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
 using Konsul.Mesh.Proxy.Core.Tests.Tracing;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
@@ -70,6 +71,8 @@ public class FastPathFuzzTests(ITestOutputHelper output)
         }
     }
 
+    private protected virtual Task GuardAsync(Sidecar destination) => Task.CompletedTask;
+
     private static string CountsOf(LanePair pair) => string.Join('\n', new[] { pair.Web, pair.Api }.SelectMany(s => Counted.SelectMany(s.MetricLines)));
 
     private async Task<LanePair> StartAsync(int index, (Lane Source, Lane Destination) lanes, bool hasRules, TracingOptions? tracing)
@@ -112,6 +115,7 @@ public class FastPathFuzzTests(ITestOutputHelper output)
                 });
         }
 
+        await GuardAsync(pair.Api);
         return pair;
     }
 
@@ -172,5 +176,14 @@ public class FastPathFuzzTests(ITestOutputHelper output)
     public sealed class AtATerminatingGateway(ITestOutputHelper output) : FastPathFuzzTests(output)
     {
         protected override bool IsTerminating => true;
+    }
+
+    public sealed class WithAnAuthorizer(ITestOutputHelper output) : FastPathFuzzTests(output), IDisposable
+    {
+        private readonly ScriptedAuthorizer _authorizer = new();
+
+        public void Dispose() => _authorizer.Dispose();
+
+        private protected override Task GuardAsync(Sidecar destination) => _authorizer.GuardAsync(destination);
     }
 }

@@ -33,6 +33,25 @@ public sealed class FastPathIdleTimeoutTests
         }
     }
 
+    /// <summary>An idle connection drops its request object, and a later request gets a new one with timeouts of its own.</summary>
+    [Fact]
+    public async Task SilentApp_OnAConnectionThatWasIdle_Gets504()
+    {
+        await using var run = await StartAsync(1);
+        await run.ForwardAsync("GET /");
+        run.WebTime.Advance(TimeSpan.FromSeconds(3));
+        await run.ForwardAsync("POST /", "streamed");
+        var client = await run.SendAsync("GET /");
+        await run.AcceptAsync(client);
+
+        for (var i = 0; i < 20 && client.Head is null; i++)
+        {
+            await run.PassAsync(Timeout / 6, run.WebTime);
+        }
+
+        Assert.Equal(504, (await client.HeadAsync()).Status);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

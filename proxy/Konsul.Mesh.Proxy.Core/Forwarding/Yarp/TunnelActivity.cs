@@ -1,0 +1,65 @@
+using Konsul.Mesh.Proxy.Core.AccessLogs;
+
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+
+/// <summary>Counts a tunnel's bytes and detects that it is idle. A message costs one timestamp, and does not reset a timer.</summary>
+internal sealed class TunnelActivity : IRelayTraffic, IDisposable
+{
+    private readonly CancellationTokenSource _idle = new();
+    private readonly TimeSpan _timeout;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+    private long _lastActive;
+
+    /// <param name="timeout">May be infinite.</param>
+    public TunnelActivity(TimeSpan timeout, TimeProvider time)
+    {
+        (_timeout, _time, _lastActive) = (timeout, time, time.GetTimestamp());
+        _timer = time.CreateTimer(static a => ((TunnelActivity)a!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer.Change(timeout, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Canceled when nothing was relayed for the timeout.</summary>
+    public CancellationToken Idle => _idle.Token;
+
+    public long BytesReceived { get; private set; }
+
+    public long BytesSent { get; private set; }
+
+    public void Establish() => Touch();
+
+    public void AddReceived(int bytes)
+    {
+        BytesReceived += bytes;
+        Touch();
+    }
+
+    public void AddSent(int bytes)
+    {
+        BytesSent += bytes;
+        Touch();
+    }
+
+    public void RecordUpstreamReset()
+    {
+        // The upstream has answered the request, so a reset is only how it ends the tunnel.
+    }
+
+    /// <summary>The token's source stays undisposed, because a check may be running. It has no timer or wait handle.</summary>
+    public void Dispose() => _timer.Dispose();
+
+    private void Touch() => Volatile.Write(ref _lastActive, _time.GetTimestamp());
+
+    private void Check()
+    {
+        var left = _timeout - _time.GetElapsedTime(Volatile.Read(ref _lastActive));
+        if (left > TimeSpan.Zero)
+        {
+            _timer.Change(left, Timeout.InfiniteTimeSpan);
+        }
+        else
+        {
+            _idle.Cancel();
+        }
+    }
+}
