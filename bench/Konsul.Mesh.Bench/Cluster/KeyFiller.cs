@@ -39,7 +39,7 @@ internal sealed class KeyFiller(KonsulCluster cluster, int keys, int valueBytes,
     private JsonObject Operation(int key)
     {
         var value = new byte[valueBytes];
-        Random.Shared.NextBytes(value);
+        new Random(key).NextBytes(value);
         var name = string.Create(CultureInfo.InvariantCulture, $"fill/{key:d9}");
         return new() { ["KV"] = new JsonObject { ["Verb"] = "set", ["Key"] = name, ["Value"] = Convert.ToBase64String(value) } };
     }

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Raft.Host.Consensus;
 /// </summary>
 internal sealed class SnapshotPreload
 {
-    /// <summary>A sender gives up after as long without progress. The half-built state must not stay in memory until the next offer.</summary>
+    /// <summary>A sender gives up after as long. The half-built state must not stay in memory until the next offer.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly IncomingContent _content;

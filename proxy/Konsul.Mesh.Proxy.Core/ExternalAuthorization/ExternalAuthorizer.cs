@@ -35,7 +35,7 @@ internal sealed class ExternalAuthorizer(
     public static bool NeedsGeneralPath(IReadOnlyList<ExternalCheck>? checks, ProxyRequest request) =>
         checks is not null && request.BodyLength != 0 && (checks.Any(c => c.MaxRequestBytes > 0) || request.Header("Trailer").Count > 0);
 
-    /// <summary>The checks of a request at an ingress gateway. It has none if it is on the wrong path, having arrived before them.</summary>
+    /// <summary>The checks of a request at an ingress gateway. One on the wrong path has none, having arrived before them.</summary>
     public IReadOnlyList<ExternalCheck>? IngressChecksFor(ProxyRequest request) =>
         IngressChecks is { } checks && CanRun(checks, request) ? checks : null;
 
