@@ -19,6 +19,9 @@ namespace Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 internal sealed class ExternalAuthorizer(
     CheckSender sender, BodyBuffers bodies, IdentityState identity, AuthorizationMetrics metrics, TimeProvider time, ILogger log)
 {
+    private static readonly LocalReply Canceled =
+        new(StatusCodes.Status499ClientClosedRequest, ResponseFlag.DC, "the client canceled the request") { Body = [] };
+
     private readonly LogThrottle _failureLog = new(TimeSpan.FromSeconds(10), time);
     private readonly CheckSlots _slots = new();
     private volatile IReadOnlyList<ExternalCheck>? _ingressChecks;
@@ -84,7 +87,7 @@ internal sealed class ExternalAuthorizer(
         {
             var result = await CheckAsync(check, request, headers, body);
             if (request.Aborted.IsCancellationRequested)
-                return new(check.StatusOnError, ResponseFlag.DC, "the client canceled the request");
+                return Canceled;
             if (Conclude(check, result, request.Connection.Service) is { } reply)
                 return reply;
 

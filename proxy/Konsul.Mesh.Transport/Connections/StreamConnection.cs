@@ -37,6 +37,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     private WriteBehindPipeWriter? _output;
     private int _ended;
     private int _aborted;
+    private volatile bool _isRelaying;
 
     /// <param name="socket">The connection itself; owned.</param>
     /// <param name="stream">The plaintext or decrypted stream; owned.</param>
@@ -144,7 +145,14 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     }
 
     /// <summary>From now on only the reader learns of a FIN or a reset, after the data that preceded it, and nothing is prefetched.</summary>
-    public void BeginTunnel() => _input.StopPrefetching();
+    public void BeginTunnel()
+    {
+        _isRelaying = true;
+        _input.StopPrefetching();
+    }
+
+    /// <summary>Both directions of the tunnel have ended.</summary>
+    public void EndTunnel() => _isRelaying = false;
 
     /// <inheritdoc cref="PrefetchPipeReader.TryDetach"/>
     public bool TryDetachInput() => _input.TryDetach();
@@ -160,7 +168,14 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     {
         if (Interlocked.Exchange(ref _aborted, 1) == 0)
         {
-            // Close without linger 0, whose reset could discard a response that the peer is still reading.
+            if (_isRelaying)
+            {
+                // A tunnel has no framing that would show the peer that it was cut short.
+                _socket?.Reset();
+                (_stream as MuxStream)?.Reset();
+            }
+
+            // Otherwise close without linger 0, whose reset could discard a response that the peer is still reading.
             Close();
             OnEnded(null);
         }

@@ -87,6 +87,7 @@ internal static class Upgrade
             await client.WriteAsync(upstream.Received, either.Token);
             activity.AddSent(upstream.Received.Length);
             await TcpRelay.BetweenAsync(client, upstream.Connection, context.Services.Options.Buffers, activity, either.Token);
+            (client as UpgradedStream)?.Connection.EndTunnel();
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -1,4 +1,6 @@
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
@@ -75,6 +77,23 @@ public sealed class AuthorizerComparisonTests : IDisposable
 
             Assert.Empty(app.Trailers!);
         });
+
+    [Theory]
+    [InlineData(Lane.Fast)]
+    [InlineData(Lane.Pipeline)]
+    public async Task Client_ThatLeavesDuringTheCheck_IsLoggedAs499(Lane lane)
+    {
+        using var certs = new CertFactory();
+        await using var run = await LaneRun.StartAsync(certs, new LaneSetup(), lane, lane);
+        await _authorizer.GuardAsync(run.Pair.Api);
+        var client = await run.SendAsync("GET /hang");
+        await _authorizer.HangsAsync();
+
+        client.Abort();
+
+        await Eventually.TrueAsync(() => run.LogOf(run.Pair.Api).Length == 2, () => "the request is not logged");
+        Assert.Matches(@"^\d+ 0 0 GET .* 499 .* DC$", run.LogOf(run.Pair.Api)[1]);
+    }
 
     public void Dispose() => _authorizer.Dispose();
 

@@ -1,7 +1,10 @@
+using System.Net.Sockets;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
+using Konsul.Mesh.Proxy.Core.Tests.Forwarding.Tcp;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.Yarp;
@@ -40,6 +43,24 @@ public sealed class TunnelTests : IDisposable
         Assert.All([pair.Web, pair.Api], proxy => Assert.Equal(total + 2, Sum(proxy, "konsul_mesh_response_body_size_bytes_sum")));
 
         static int Sum(Sidecar proxy, string metric) => proxy.MetricLines(metric).Sum(line => int.Parse(line.Split(' ')[^1]));
+    }
+
+    /// <summary>A FIN would tell the client that it has received everything.</summary>
+    [Theory]
+    [InlineData("kmux upgrade")]
+    [InlineData("tls upgrade")]
+    public async Task Tunnel_ThatAnIntentionEnds_IsResetAtBothEnds(string kind)
+    {
+        await using var path = await TcpPath.StartAsync(_certs, kind);
+        var (client, server) = await path.ConnectAsync();
+        await TcpPath.PassAsync(client, server, "hello");
+
+        await path.Api.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("api", IntentionAction.Deny) });
+
+        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(client));
+        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(server));
+        client.Dispose();
+        server.Dispose();
     }
 
     [Fact]

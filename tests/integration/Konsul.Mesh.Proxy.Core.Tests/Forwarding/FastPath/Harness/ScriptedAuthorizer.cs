@@ -3,6 +3,7 @@ using System.Text;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Tests.Tracing;
+using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
 
@@ -23,7 +24,13 @@ internal sealed class ScriptedAuthorizer : IDisposable
         ["/fail"] = ("500 Oops", ""),
     };
 
-    private readonly RawApp _app = RawApp.Start(ServeAsync);
+    private readonly SemaphoreSlim _hanging = new(0);
+    private readonly RawApp _app;
+
+    public ScriptedAuthorizer() => _app = RawApp.Start(ServeAsync);
+
+    /// <summary>Waits for a check of the path /hang, which gets no reply.</summary>
+    public async Task HangsAsync() => Assert.True(await _hanging.WaitAsync(Eventually.DefaultTimeout));
 
     /// <param name="readsBodies">Whether the check gets the start of each request body.</param>
     public ExternalCheck Check(bool readsBodies = false) => ExternalCheckReader.Compile(
@@ -50,14 +57,24 @@ internal sealed class ScriptedAuthorizer : IDisposable
         ? s with { Gateway = gateway with { Checks = [Check(readsBodies)] } }
         : s with { Intentions = s.Intentions.With([Check(readsBodies)]) });
 
-    public void Dispose() => _app.Dispose();
+    public void Dispose()
+    {
+        _app.Dispose();
+        _hanging.Dispose();
+    }
 
-    private static async Task ServeAsync(RawApp.Connection connection)
+    private async Task ServeAsync(RawApp.Connection connection)
     {
         var proxy = new MessageStream(connection.Stream);
         while (await proxy.ReadAsync() is { } check)
         {
             var (method, path) = (check.Head.Split(' ')[0], check.Head.Split(' ')[1]);
+            if (path == "/hang")
+            {
+                _hanging.Release();
+                continue;
+            }
+
             var (head, body) = Replies.GetValueOrDefault(method == "DELETE" ? "/deny" : path, ("200 OK\r\nx-user: alice", ""));
             var text = TracingComparisonTests.MaskIds($"{check}");
             var seen = Convert.ToHexString(SHA256.HashData(Encoding.Latin1.GetBytes(text)))[..16];
