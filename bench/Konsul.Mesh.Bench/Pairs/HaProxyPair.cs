@@ -23,6 +23,9 @@ internal sealed class HaProxyPair : PeerPair
 
     public const string Tuned = "tuned";
 
+    /// <summary>Tests for the offer's settings, because 3.0 has removed its Upgrade header by then.</summary>
+    private const string IgnoreH2c = "http-request del-header connection if { req.hdr(http2-settings) -m found }";
+
     private readonly string _program;
     private readonly string _hop;
 
@@ -87,7 +90,7 @@ internal sealed class HaProxyPair : PeerPair
 
     /// <summary>
     /// The ingress frontend edits the same headers as a Konsul Mesh gateway, including those that it always replaces. The HTTP/1.1
-    /// frontend ignores offers to upgrade to h2c, which HAProxy 2.6 would turn into a tunnel and confirm with a false 101.
+    /// frontend ignores offers to upgrade to h2c, which HAProxy would turn into a tunnel and confirm with a false 101.
     /// </summary>
     private static string Frontend(PairSetup setup, int listen, string hop) => setup.Topology.IsEdge()
         ? $$"""
@@ -113,7 +116,7 @@ internal sealed class HaProxyPair : PeerPair
         : $"""
             frontend plain
               bind 127.0.0.1:{listen} {(setup.Topology == Topology.Grpc ? "proto h2" : "")}
-              {(setup.Topology == Topology.Grpc || hop == "tcp" ? "" : "http-request del-header connection if { req.hdr(upgrade) h2c }")}
+              {(setup.Topology == Topology.Grpc || hop == "tcp" ? "" : IgnoreH2c)}
               default_backend peer
             """;
 
