@@ -18,12 +18,15 @@ internal static class FairnessFigures
 
         // Into the page cache, else the app is what makes small requests wait.
         await StreamFigures.FetchAsync(pairs, pairs.App.Port, Size, cancel);
+
+        // Before any crowd, because closing its connections and collecting their garbage would raise the baseline.
+        await LatencyFigures.AskAsync(pairs, small.Port, Requests, options.Duration, cancel);
+        var alone = await LatencyFigures.AskAsync(pairs, small.Port, Requests, options.Duration, cancel);
+        var controlAlone = pairs.Peer is null ? default : await AskControlAsync();
         await CrowdAsync();
         for (var round = 0; round < options.Rounds; round++)
         {
             var crowdAlone = await CrowdAsync();
-            var alone = await LatencyFigures.AskAsync(pairs, small.Port, Requests, options.Duration, cancel);
-            var controlAlone = pairs.Peer is null ? default : await AskControlAsync();
             var stream = StreamFigures.FetchAsync(pairs, small.Port, Size, cancel);
             var crowd = await CrowdAsync();
             var controlBeside = pairs.Peer is null ? default : await AskControlAsync();
