@@ -8,6 +8,8 @@
   <assembly fullname="KubernetesClient">
     <type fullname="k8s.Models.*" />
     <type fullname="k8s.KubeConfigModels.*" />
+    <!-- Each event of a watch is first read as one of these, to see whether it is an error. -->
+    <type fullname="k8s.KubernetesObject" />
     <type fullname="k8s.Watcher*" />
     <type fullname="k8s.WatchEventType" />
     <type fullname="k8s.KubernetesJson*" />
