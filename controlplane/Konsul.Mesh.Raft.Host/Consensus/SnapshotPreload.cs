@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Raft.Host.Consensus;
 /// </summary>
 internal sealed class SnapshotPreload
 {
-    /// <summary>A sender gives up after as long. The half-built state must not stay in memory until the next offer.</summary>
+    /// <summary>How long a preload waits for more data before it frees its half-built state. A sender waits as long.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly IncomingContent _content;

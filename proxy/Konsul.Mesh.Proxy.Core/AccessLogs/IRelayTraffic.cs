@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
-/// <summary>Is told what a relay delivers. Each direction makes one call at a time, but the two may call at once.</summary>
+/// <summary>An observer of the bytes that a relay delivers. Each direction calls in order, but the two may call at once.</summary>
 internal interface IRelayTraffic
 {
     /// <summary>The relay begins.</summary>

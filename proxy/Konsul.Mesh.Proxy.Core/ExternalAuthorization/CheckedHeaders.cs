@@ -14,7 +14,7 @@ internal sealed class CheckedHeaders
 
     public const string PartialBody = "x-envoy-auth-partial-body";
 
-    /// <summary>Lists, because they have a few names and are made for every request.</summary>
+    /// <summary>The names of the edited headers. A list is cheaper than a set for the few names that a request has.</summary>
     private readonly List<string> _edited = [];
 
     /// <summary>Those whose values come from the proxy or from an authorizer.</summary>

@@ -7,7 +7,7 @@ internal sealed partial class PrefetchPipeReader
 {
     private volatile bool _isPrefetching = true;
 
-    /// <summary>Whether it receives while nobody is reading.</summary>
+    /// <summary>Whether this reader keeps receiving from the connection while no read is pending.</summary>
     public bool IsPrefetching => _isPrefetching;
 
     /// <summary>Notified of every receive; null if the end of input ends the connection.</summary>

@@ -22,10 +22,10 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     /// <summary>How long the rest of an unwanted request body is read. Kestrel allows as long.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>A check drops the objects of the last request if the connection has been idle for so long.</summary>
+    /// <summary>How long an idle connection keeps the objects of its last request for reuse.</summary>
     private static readonly TimeSpan SpareLifetime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Early, because many connections are idle from their first response on.</summary>
+    /// <summary>The delay of the first idle check. It is short because many connections are idle after one response.</summary>
     private static readonly TimeSpan FirstCheck = 2 * SpareLifetime;
 
     private readonly StreamConnection _client;

@@ -24,7 +24,7 @@ internal sealed class RelayEnd(Stream stream)
 
     public bool CanHalfClose => _carrier is SslStream or MuxStream or SocketStream;
 
-    /// <summary>Whether it can be half-closed, and <see cref="Reset"/> fails its pending reads and writes.</summary>
+    /// <summary>Whether this end can be half-closed, and <see cref="Reset"/> fails its pending reads and writes.</summary>
     public bool IsCanceledByReset => _carrier is MuxStream or LoopStream;
 
     public bool HasWriteFailed => _writeError is not null;

@@ -76,7 +76,7 @@ internal sealed class TcpRelay : IDisposable
         var total = 0L;
         bool isReset;
 
-        // Between such ends, only an abort ends the relay early, and its resets cancel their operations without a registration.
+        // If a reset cancels both ends, they need no token: only an abort ends such a relay early, and an abort resets them.
         var cancellation = from.IsCanceledByReset && to.IsCanceledByReset ? default : _ended.Token;
         try
         {
