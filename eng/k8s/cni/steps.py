@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import threading
 import time
@@ -10,7 +11,7 @@ from pathlib import Path
 
 from gateway_api import kube
 from gateway_api.kube import Json, eventually, expect, run
-from scenarios import CHART, REFUSED, SHOP, SYSTEM, cluster, helm, matches, meshed_namespace, output_of, set_api_intentions, shop
+from scenarios import CHART, REFUSED, SHOP, SYSTEM, cluster, helm, matches, meshed_namespace, output_of, set_api_intentions, shop, system
 
 from . import node, workloads
 
@@ -91,6 +92,14 @@ def restricted_pods_are_captured() -> None:
     matches(REFUSED, output_of("curl", "-sS", "-m", "5", f"http://{address}:8080"))
     matches("^api $", output_of("curl", "-sS", "-m", "5", f"http://{address}:8081"))
     expect("without the plugin" not in node.daemon_logs(), "the daemon had to repair a pod that the plugin should have captured")
+
+
+def watches_deliver_events() -> None:
+    """A failed watch falls back to listing, which hides it from most steps. Only the trimmed programs can lack a type that it needs."""
+    controller_logs = system("logs", "-l", "app.kubernetes.io/component=controller", "--tail=-1")
+    expect(controller_logs, "the controller has logged nothing")
+    failures = re.findall("Watching .* failed.*", controller_logs + node.daemon_logs())
+    expect(not failures, f"the controller or the daemon logged {failures[:3]}")
 
 
 def plugin_missing() -> str:
@@ -230,6 +239,6 @@ def uninstall() -> None:
 
 
 ALL = [
-    install, restricted_pods_are_captured, plugin_missing, plugin_late, plugin_overwritten, kubelet_restarts, sandbox_is_lost,
-    forged_request, wrong_directory, turned_off_and_on, uninstall,
+    install, restricted_pods_are_captured, watches_deliver_events, plugin_missing, plugin_late, plugin_overwritten, kubelet_restarts,
+    sandbox_is_lost, forged_request, wrong_directory, turned_off_and_on, uninstall,
 ]
