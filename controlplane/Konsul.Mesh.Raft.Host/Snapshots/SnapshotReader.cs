@@ -18,17 +18,8 @@ public sealed class SnapshotReader : IDisposable
     /// <summary>One chunk of the content, from any offset, for sending.</summary>
     /// <param name="offset">In the content; from 0 to its length.</param>
     /// <param name="into">At least one byte.</param>
-    /// <param name="crc">CRC-32C (RFC 3720) of the bytes.</param>
     /// <returns>How many bytes; less than asked for only at the end, 0 there.</returns>
     /// <exception cref="IOException">The disk fails or the file was cut.</exception>
-    public int ReadChunk(long offset, Span<byte> into, out uint crc)
-    {
-        var size = Read(offset, into);
-        crc = ~Checksum.Crc32C(into[..size]);
-        return size;
-    }
-
-    /// <summary>As <see cref="ReadChunk"/>, without the checksum.</summary>
     public int Read(long offset, Span<byte> into)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
@@ -6,15 +7,14 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 internal sealed class TunnelActivity : IRelayTraffic, IDisposable
 {
     private readonly CancellationTokenSource _idle = new();
-    private readonly TimeSpan _timeout;
-    private readonly TimeProvider _time;
+    private readonly IdleTimer _idleTimer;
     private readonly ITimer _timer;
-    private long _lastActive;
 
     /// <param name="timeout">May be infinite.</param>
     public TunnelActivity(TimeSpan timeout, TimeProvider time)
     {
-        (_timeout, _time, _lastActive) = (timeout, time, time.GetTimestamp());
+        _idleTimer = new IdleTimer(time);
+        _idleTimer.Start(timeout, time.GetTimestamp());
         _timer = time.CreateTimer(static a => ((TunnelActivity)a!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _timer.Change(timeout, Timeout.InfiniteTimeSpan);
     }
@@ -26,18 +26,18 @@ internal sealed class TunnelActivity : IRelayTraffic, IDisposable
 
     public long BytesSent { get; private set; }
 
-    public void Establish() => Touch();
+    public void Establish() => _idleTimer.Touch();
 
     public void AddReceived(int bytes)
     {
         BytesReceived += bytes;
-        Touch();
+        _idleTimer.Touch();
     }
 
     public void AddSent(int bytes)
     {
         BytesSent += bytes;
-        Touch();
+        _idleTimer.Touch();
     }
 
     public void RecordUpstreamReset()
@@ -48,11 +48,9 @@ internal sealed class TunnelActivity : IRelayTraffic, IDisposable
     /// <summary>The token's source stays undisposed, because a check may be running. It has no timer or wait handle.</summary>
     public void Dispose() => _timer.Dispose();
 
-    private void Touch() => Volatile.Write(ref _lastActive, _time.GetTimestamp());
-
     private void Check()
     {
-        var left = _timeout - _time.GetElapsedTime(Volatile.Read(ref _lastActive));
+        var left = _idleTimer.TimeLeft();
         if (left > TimeSpan.Zero)
         {
             _timer.Change(left, Timeout.InfiniteTimeSpan);

@@ -94,7 +94,7 @@ internal static class Upgrade
             http.Abort();
         }
 
-        context.Body.EndWithTunnel(activity.BytesReceived);
+        context.Body.CountTunneled(activity.BytesReceived);
         context.BytesRelayed = activity.BytesSent;
         if (activity.Idle.IsCancellationRequested && context.Flag == ResponseFlag.None)
         {

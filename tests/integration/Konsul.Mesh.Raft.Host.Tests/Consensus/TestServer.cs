@@ -76,8 +76,8 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
             var chunk = new byte[64 * 1024];
             while (!receiver.IsFull)
             {
-                var read = snapshot.ReadChunk(receiver.Offset, chunk, out var crc);
-                receiver.Write(receiver.Offset, chunk.AsSpan(0, read), crc);
+                var read = chunk.AsSpan(0, snapshot.Read(receiver.Offset, chunk));
+                receiver.Write(receiver.Offset, read, Storage.StorageFixture.Crc(read));
                 preload?.Arrived(receiver.Offset);
             }
 

@@ -91,7 +91,7 @@ internal static class StorageFixture
 
         using var reader = storage.OpenSnapshot()!;
         var content = new byte[reader.Saved.Length];
-        Assert.Equal(content.Length, reader.ReadChunk(0, content, out _));
+        Assert.Equal(content.Length, reader.Read(0, content));
         return (new SnapshotOffer(Identity.ClusterId, reader.Saved), content);
     }
 

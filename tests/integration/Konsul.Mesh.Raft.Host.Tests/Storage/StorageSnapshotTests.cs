@@ -139,12 +139,11 @@ public sealed class StorageSnapshotTests
         for (long at = 0; at < content.Length; at += 777)
         {
             var into = content.AsSpan((int)at, (int)Math.Min(777, content.Length - at));
-            Assert.Equal(into.Length, reader.ReadChunk(at, into, out var crc));
-            Assert.Equal(Crc(into), crc);
+            Assert.Equal(into.Length, reader.Read(at, into));
         }
 
-        Assert.Equal(0, reader.ReadChunk(content.Length, new byte[9], out _));
-        Assert.Throws<ArgumentOutOfRangeException>(() => reader.ReadChunk(content.Length + 1, new byte[9], out _));
+        Assert.Equal(0, reader.Read(content.Length, new byte[9]));
+        Assert.Throws<ArgumentOutOfRangeException>(() => reader.Read(content.Length + 1, new byte[9]));
         Assert.EndsWith(state, Encoding.UTF8.GetString(content), StringComparison.Ordinal);
         Assert.Equal(Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData(content)), reader.Saved.Sha256);
         reader.Verify();

@@ -63,6 +63,25 @@ public sealed class TunnelTests : IDisposable
         server.Dispose();
     }
 
+    [Theory]
+    [InlineData("kmux upgrade", true)]
+    [InlineData("kmux upgrade", false)]
+    [InlineData("tls upgrade", true)]
+    [InlineData("tls upgrade", false)]
+    public async Task Tunnel_ThatOutlastsADrain_IsResetAtBothEnds(string kind, bool drainsSource)
+    {
+        await using var path = await TcpPath.StartAsync(_certs, kind);
+        var (client, server) = await path.ConnectAsync();
+        await TcpPath.PassAsync(client, server, "hello");
+
+        await (drainsSource ? path.Web : path.Api).Engine.DrainAsync(TimeSpan.Zero);
+
+        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(client));
+        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(server));
+        client.Dispose();
+        server.Dispose();
+    }
+
     [Fact]
     public void Activity_InEitherDirection_PostponesTheIdleTimeout()
     {

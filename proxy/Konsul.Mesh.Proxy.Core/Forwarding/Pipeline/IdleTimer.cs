@@ -1,6 +1,6 @@
 using Konsul.Mesh.Proxy.Core.Configuration;
 
-namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 /// <summary>
 /// An idle timeout that costs a timestamp per use and no timer of its own. A timer of the connection calls <see cref="TimeLeft"/>.
