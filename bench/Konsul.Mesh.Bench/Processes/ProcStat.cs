@@ -24,6 +24,9 @@ internal static partial class ProcStat
     /// <summary>RssShmem, in bytes. The runtime keeps compiled code and types there, although no other process shares it.</summary>
     public static long CompiledCodeBytes(int pid) => StatusBytes(pid, "RssShmem:");
 
+    /// <summary>VmSize, in bytes: all that is mapped or only reserved.</summary>
+    public static long AddressSpaceBytes(int pid) => StatusBytes(pid, "VmSize:");
+
     /// <summary>How often the process's present threads have gone to sleep, and so were woken.</summary>
     public static long Wakeups(int pid) => Directory.GetDirectories($"/proc/{pid}/task")
         .SelectMany(task => ReadLines($"{task}/status"))

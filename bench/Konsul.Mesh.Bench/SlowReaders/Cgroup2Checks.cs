@@ -3,7 +3,6 @@ using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
-using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.SlowReaders;
 
@@ -20,6 +19,7 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
     private const int GatewayMebibytes = 256;
     private const int ServerMebibytes = 512;
     private const int Mebibyte = 1024 * 1024;
+    private const long UnlimitedHeapReservation = 256L * 1024 * Mebibyte;
 
     private int _failures;
 
@@ -28,9 +28,9 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
         var tests = names.Select(Find).ToList();
         var folder = Directory.CreateTempSubdirectory("konsul-cgroup2-").FullName;
         using var cgroup = new MemoryCgroup(options.KonsulBin, folder, ServerMebibytes, "konsul-server");
-        await CheckAsync("the server finds its limit", () => CheckHeapLimitAsync(cgroup));
-
         await using var server = await KonsulServer.StartAsync(cgroup.Bin, folder, time, cancel);
+        await CheckAsync("the server finds its limit", () => Task.FromResult(CheckHeapLimit(server)));
+
         var run = new PartRun(options, server, folder, time, output);
         foreach (var test in tests)
         {
@@ -63,14 +63,14 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
             ?? throw new BenchException($"unknown case '{name}'; valid cases are {string.Join(", ", cases.Keys)}", 64);
     }
 
-    /// <summary>The server leaves its limit to the runtime, which gives the heap three quarters of it.</summary>
-    private static async Task<List<string>> CheckHeapLimitAsync(MemoryCgroup cgroup)
+    /// <summary>
+    /// The server leaves its limit to the runtime, and a native program cannot be asked what that found. Its address space shows it: the
+    /// collector reserves a few times its heap limit, and without one at least 256 GiB.
+    /// </summary>
+    private static List<string> CheckHeapLimit(KonsulServer server)
     {
-        var hook = ("DOTNET_STARTUP_HOOKS", typeof(StartupHook).Assembly.Location);
-        await using var server = ProgramProcess.StartMeasured("konsul-server", $"{cgroup.Bin}/konsul-server", ["--version"], hook);
-        await server.WaitForExitAsync();
-        var expected = StartupHook.Describe(cgroup.LimitBytes * 3 / 4);
-        return server.Lines.Contains(expected) ? [] : [$"expected \"{expected}\" in: {server.Output}"];
+        var reserved = ProcStat.AddressSpaceBytes(server.Pid);
+        return reserved is > 0 and < UnlimitedHeapReservation ? [] : [$"it has reserved {Size(reserved)} MiB of address space"];
     }
 
     private async Task<List<string>> CheckSlowReadersAsync(PartRun run, SlowReaderCase test, string peerAddress, CancellationToken cancel)
