@@ -21,6 +21,9 @@ internal sealed class DotnetClient(string host, Func<SocketsHttpHandler, HttpMes
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
     private static readonly byte[] Large = DotnetServer.Pattern(1 << 20);
 
+    /// <summary>No binary key is repeated: HttpClient would join its values with ", ", which servers reject as invalid base64.</summary>
+    private static Metadata RequestMetadata => [.. DotnetServer.SampleMetadata.Where(entry => !entry.IsBinary), new("x-raw-bin", [0, 255])];
+
     private delegate Task Case(HttpMessageHandler handler, Fields seen, CancellationToken cancel);
 
     /// <returns>The observations by case and field, as the other peers report them.</returns>
@@ -115,7 +118,7 @@ internal sealed class DotnetClient(string host, Func<SocketsHttpHandler, HttpMes
         ["gRPC without messages"] = Call([End]),
         ["gRPC large messages"] = Call(["", Encoding.Latin1.GetString(Large), End]),
         ["gRPC gzip"] = Call([new string('a', 100_000), End], new() { { "grpc-internal-encoding-request", "gzip" } }),
-        ["gRPC metadata"] = Call(["metadata", End], DotnetServer.SampleMetadata),
+        ["gRPC metadata"] = Call(["metadata", End], RequestMetadata),
         ["gRPC initial metadata"] = Call([AwaitHeaders, "a", End], new() { { "x-greet", "1" } }),
         ["gRPC trailers-only"] = Call(["fail 9"]),
         ["gRPC error after a message"] = Call(["a", Read, "fail 9"]),
@@ -224,9 +227,14 @@ internal sealed class DotnetClient(string host, Func<SocketsHttpHandler, HttpMes
         }
 
         if (steps.Contains("metadata"))
+        {
+            Assert.Equal(StatusCode.OK, status.StatusCode);
             RecordMetadata(seen, "request", replies.Select(reply => Encoding.UTF8.GetString(reply)));
+        }
         else
+        {
             seen["replies"] = string.Join(" | ", replies.Select(Describe));
+        }
 
         async Task<bool> ReadAsync()
         {
