@@ -17,7 +17,9 @@ internal sealed class MixedSidecars(PreviousRelease release, string grpcAddress)
     private readonly Dictionary<string, string[]> _options = [];
     private readonly Dictionary<string, SidecarProcess> _sidecars = [];
     private readonly Dictionary<string, int> _upstreamPorts = Services.ToDictionary(service => service, _ => FreePorts.Next());
-    private readonly HttpClient _client = new();
+
+    /// <summary>A connection that opens before its sidecar learns of a change from tcp to http stays a TCP relay, without routes.</summary>
+    private readonly HttpClient _client = new(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromSeconds(1) });
 
     public SidecarProcess this[string service] => _sidecars[service];
 
