@@ -64,8 +64,8 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
     }
 
     /// <summary>
-    /// The server leaves its limit to the runtime, and a native program cannot be asked what that found. Its address space shows it: the
-    /// collector reserves a few times its heap limit, and without one at least 256 GiB.
+    /// The runtime derives the server's heap limit from its cgroup, but a Native AOT program does not report that limit.
+    /// Its address space shows whether it has one: without a limit, the garbage collector reserves at least 256 GiB.
     /// </summary>
     private static List<string> CheckHeapLimit(KonsulServer server)
     {

@@ -21,7 +21,7 @@ internal sealed class DotnetClient(string host, Func<SocketsHttpHandler, HttpMes
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
     private static readonly byte[] Large = DotnetServer.Pattern(1 << 20);
 
-    /// <summary>No binary key is repeated: HttpClient would join its values with ", ", which servers reject as invalid base64.</summary>
+    /// <summary>No binary key is repeated, because a call with one fails between .NET apps even without the mesh.</summary>
     private static Metadata RequestMetadata => [.. DotnetServer.SampleMetadata.Where(entry => !entry.IsBinary), new("x-raw-bin", [0, 255])];
 
     private delegate Task Case(HttpMessageHandler handler, Fields seen, CancellationToken cancel);
