@@ -10,7 +10,10 @@ namespace Konsul.Mesh.Proxy.Xds.Ads;
 /// <summary>The subscriptions of one stream. Only its properties may be read concurrently.</summary>
 internal sealed class AdsSession(WorkloadState state, TargetResolver targets, bool reportsLoad, TimeProvider time)
 {
-    /// <summary>Node does not drain a connection during its handshake, so callers get this long to reconnect between two drains.</summary>
+    /// <summary>
+    /// How long callers get to reconnect between two drains of a Node server. It does not drain a connection during its handshake, and a
+    /// client repeats a call that a drain refuses only once.
+    /// </summary>
     private static readonly TimeSpan ListenerSpacing = TimeSpan.FromSeconds(1);
 
     private readonly Subscription _listeners = new(TypeUrls.Listener);
@@ -23,7 +26,8 @@ internal sealed class AdsSession(WorkloadState state, TargetResolver targets, bo
     /// <summary>The access rules that the client is offered. They may lag behind the snapshot; null before the first response.</summary>
     private Rbac? _rules;
 
-    private long _adoptedAt;
+    /// <summary>When <see cref="_rules"/> were adopted, or when Node switched to their listener, which a busy server does later.</summary>
+    private long _changedAt;
 
     /// <summary>The error with which the client rejected <see cref="_rules"/>.</summary>
     private string? _intentionsNack;
@@ -35,6 +39,8 @@ internal sealed class AdsSession(WorkloadState state, TargetResolver targets, bo
 
     public bool IsServer => _listeners.Names.Any(name => name.StartsWith(Bootstrap.ServerListenerPrefix, StringComparison.Ordinal));
 
+    private int GateCount => _routes.Names.Count(ListenerTranslator.IsGate);
+
     /// <summary>Records the names that the client subscribes to, and whether it has rejected the last response.</summary>
     public void Take(DiscoveryRequest request)
     {
@@ -43,7 +49,12 @@ internal sealed class AdsSession(WorkloadState state, TargetResolver targets, bo
         if (subscription is null)
             return;
 
+        var gatesBefore = GateCount;
         var isRejection = subscription.Take(request);
+
+        // Node unsubscribes from a listener's gate when it drains that listener.
+        if (GateCount < gatesBefore)
+            _changedAt = time.GetTimestamp();
         if (!isRejection)
             return;
 
@@ -127,13 +138,13 @@ internal sealed class AdsSession(WorkloadState state, TargetResolver targets, bo
     {
         if (_rules is not null)
         {
-            var isTooSoon = _client.IsNode() && time.GetElapsedTime(_adoptedAt) < ListenerSpacing;
+            var isTooSoon = _client.IsNode() && time.GetElapsedTime(_changedAt) < ListenerSpacing;
             if (wanted.Equals(_rules) || isTooSoon)
                 return _rules;
         }
 
         _rules = wanted;
-        _adoptedAt = time.GetTimestamp();
+        _changedAt = time.GetTimestamp();
         _intentionsNack = null;
         return wanted;
     }

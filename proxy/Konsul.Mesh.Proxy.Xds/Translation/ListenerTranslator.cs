@@ -57,6 +57,8 @@ internal static class ListenerTranslator
     /// <summary>The name of the route configuration of a listener that contains these rules.</summary>
     public static string GateOf(Rbac rules) => $"{InboundRoutes}:{Convert.ToHexStringLower(SHA256.HashData(rules.ToByteArray()), 0, 8)}";
 
+    public static bool IsGate(string routesName) => routesName.StartsWith($"{InboundRoutes}:", StringComparison.Ordinal);
+
     /// <summary>A closed gate fails every call on the connections of its listener.</summary>
     public static RouteConfiguration Gate(string name, bool isOpen) => CoreTypes.Routes(name, isOpen ? [ToApp()] : []);
 
