@@ -94,7 +94,7 @@ def restricted_pods_are_captured() -> None:
     expect("without the plugin" not in node.daemon_logs(), "the daemon had to repair a pod that the plugin should have captured")
 
 
-def watches_deliver_events() -> None:
+def no_watch_has_failed() -> None:
     """A failed watch falls back to listing, which hides it from most steps. Only the trimmed programs can lack a type that it needs."""
     controller_logs = system("logs", "-l", "app.kubernetes.io/component=controller", "--tail=-1")
     expect(controller_logs, "the controller has logged nothing")
@@ -239,6 +239,6 @@ def uninstall() -> None:
 
 
 ALL = [
-    install, restricted_pods_are_captured, watches_deliver_events, plugin_missing, plugin_late, plugin_overwritten, kubelet_restarts,
+    install, restricted_pods_are_captured, no_watch_has_failed, plugin_missing, plugin_late, plugin_overwritten, kubelet_restarts,
     sandbox_is_lost, forged_request, wrong_directory, turned_off_and_on, uninstall,
 ]

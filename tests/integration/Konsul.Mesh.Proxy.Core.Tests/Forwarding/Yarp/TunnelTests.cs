@@ -45,42 +45,19 @@ public sealed class TunnelTests : IDisposable
         static int Sum(Sidecar proxy, string metric) => proxy.MetricLines(metric).Sum(line => int.Parse(line.Split(' ')[^1]));
     }
 
-    /// <summary>A FIN would tell the client that it has received everything.</summary>
     [Theory]
     [InlineData("kmux upgrade")]
     [InlineData("tls upgrade")]
-    public async Task Tunnel_ThatAnIntentionEnds_IsResetAtBothEnds(string kind)
-    {
-        await using var path = await TcpPath.StartAsync(_certs, kind);
-        var (client, server) = await path.ConnectAsync();
-        await TcpPath.PassAsync(client, server, "hello");
-
-        await path.Api.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("api", IntentionAction.Deny) });
-
-        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(client));
-        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(server));
-        client.Dispose();
-        server.Dispose();
-    }
+    public Task Tunnel_ThatAnIntentionEnds_IsResetAtBothEnds(string kind) =>
+        AssertResetAsync(kind, path => path.Api.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("api", IntentionAction.Deny) }));
 
     [Theory]
     [InlineData("kmux upgrade", true)]
     [InlineData("kmux upgrade", false)]
     [InlineData("tls upgrade", true)]
     [InlineData("tls upgrade", false)]
-    public async Task Tunnel_ThatOutlastsADrain_IsResetAtBothEnds(string kind, bool drainsSource)
-    {
-        await using var path = await TcpPath.StartAsync(_certs, kind);
-        var (client, server) = await path.ConnectAsync();
-        await TcpPath.PassAsync(client, server, "hello");
-
-        await (drainsSource ? path.Web : path.Api).Engine.DrainAsync(TimeSpan.Zero);
-
-        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(client));
-        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(server));
-        client.Dispose();
-        server.Dispose();
-    }
+    public Task Tunnel_ThatOutlastsADrain_IsResetAtBothEnds(string kind, bool drainsSource) =>
+        AssertResetAsync(kind, path => (drainsSource ? path.Web : path.Api).Engine.DrainAsync(TimeSpan.Zero));
 
     [Fact]
     public void Activity_InEitherDirection_PostponesTheIdleTimeout()
@@ -108,5 +85,20 @@ public sealed class TunnelTests : IDisposable
         {
             await sidecar.WriteAsync($"{await sidecar.UntilAsync(".")}.");
         }
+    }
+
+    /// <summary>A FIN would tell the client that it has received everything.</summary>
+    private async Task AssertResetAsync(string kind, Func<TcpPath, Task> endTunnel)
+    {
+        await using var path = await TcpPath.StartAsync(_certs, kind);
+        var (client, server) = await path.ConnectAsync();
+        await TcpPath.PassAsync(client, server, "hello");
+
+        await endTunnel(path);
+
+        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(client));
+        Assert.Equal(("", SocketError.ConnectionReset), await TcpPath.ReadToEndAsync(server));
+        client.Dispose();
+        server.Dispose();
     }
 }
