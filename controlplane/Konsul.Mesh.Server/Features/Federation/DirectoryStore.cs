@@ -5,7 +5,8 @@ using Konsul.Mesh.Log;
 namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>
-/// Keeps the known datacenters and their gateways in the log: the leader writes what it learns, and every server reads it.
+/// Keeps the known datacenters and their gateways in the log: the leader writes what it learns, and every server reads it. A follower
+/// writes only a datacenter that the stored addresses do not reach, because a mesh gateway may relay none of its greetings to the leader.
 /// </summary>
 internal sealed class DirectoryStore(ReplicatedState state, DatacenterDirectory directory, RemoteServices services, StatusClient statuses)
     : IDisposable
@@ -30,11 +31,14 @@ internal sealed class DirectoryStore(ReplicatedState state, DatacenterDirectory 
         var isLeader = state.Log.Status.Role == LogRole.Leader;
         using (_following)
             _following = isLeader ? services.Follow(directory.Others.Select(d => RemoteService.GatewaysOf(d.Name)).ToHashSet()) : null;
-        if (!isLeader)
-            return;
         foreach (var datacenter in directory.Others.Where(d => d.IsReachable))
         {
             var old = FederationJson.Datacenters.Read(state.View, datacenter.Name);
+            var responding = datacenter.Servers.Except(datacenter.Silent);
+            var storedAddressResponds = responding.Intersect(old?.Servers ?? []).Any();
+            if (!isLeader && storedAddressResponds)
+                continue;
+
             var gateways = services.View.Services.GetValueOrDefault(RemoteService.GatewaysOf(datacenter.Name));
             var record = new StoredDatacenter(
                 [.. datacenter.Servers], gateways.IsDefault ? old?.Gateways : [.. gateways.Select(g => g.Authority()).Distinct()],
@@ -45,6 +49,8 @@ internal sealed class DirectoryStore(ReplicatedState state, DatacenterDirectory 
             await FederationJson.Datacenters.SaveAsync(state, record, datacenter.Name, cancellation);
         }
 
+        if (!isLeader)
+            return;
         foreach (var expired in _loaded.Where(name => directory.Find(name) is null))
             await state.ProposeAsync(FederationJson.Datacenters.Delete(expired), cancellation);
     }
