@@ -3,15 +3,19 @@
 # Prints the value for PREVIOUS_DIST: COMMIT=FOLDER for each release, separated by colons.
 # A commit that the history lacks is left out, and its upgrade tests are skipped.
 #   eng/previous-release.sh [COMMIT...]           default: all releases, which PreviousRelease.cs lists too
-#   eng/previous-release.sh --kubernetes COMMIT   the controller and konsulctl instead, into a folder of their own
+#   eng/previous-release.sh --kubernetes [COMMIT] the controller and konsulctl instead; default: the newest release
+#   eng/previous-release.sh --newest              only prints the commit of the newest release
 set -euo pipefail
 cd "$(dirname "$0")/.."
+releases=(64895f8 5846d51e 86b630d1 c2c15a61)
+newest=${releases[-1]}
+[ "${1:-}" != --newest ] || { echo "$newest"; exit 0; }
 prefix=release projects=(controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy)
 if [ "${1:-}" = --kubernetes ]; then
   prefix=kubernetes-release projects=(controlplane/Konsul.Mesh.Kubernetes cli/Konsul.Mesh.Cli)
-  shift
+  set -- "${2:-$newest}"
 fi
-[ $# -gt 0 ] || set -- 64895f8 5846d51e 86b630d1
+[ $# -gt 0 ] || set -- "${releases[@]}"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh
 
 # COMMIT FOLDER

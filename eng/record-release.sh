@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the programs of a released commit, records what they store in tests/support/Konsul.Mesh.Releases/Data/COMMIT, and lists that
-# folder in Data/SHA256SUMS. Needs etcd.
+# folder in Data/SHA256SUMS. Needs etcd and Vault.
 #   eng/record-release.sh [--replace] COMMIT   spelled as in eng/previous-release.sh
 #   --replace       records a release again; without it, existing recordings are an error
 #   PREVIOUS_DIST   the release's programs, as COMMIT=FOLDER (default: built by eng/previous-release.sh)

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# previous-images.sh DIR: loads the images of release 0.2.0 into the local cluster in DIR, and prints the folder of its chart.
+# previous-images.sh DIR: loads the images of the newest release into the local cluster in DIR, and prints the folder of its chart.
 # Prints nothing if the git history lacks that release. Run it after images.sh.
 # The programs and the chart come from the release's commit. Its base images need a registry, so today's libraries stand in for them.
+#   PREVIOUS_RELEASE   the commit of another release, from 0.2.0 on
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=eng/images/common.sh
 . eng/images/common.sh
-dir=$1 work=$1/previous commit=86b630d1 tag=0.2.0
+dir=$1 work=$1/previous commit=${PREVIOUS_RELEASE:-$(eng/previous-release.sh --newest)}
 cluster() { eng/k8s/cluster.sh "$1" "$dir" "${@:2}" >/dev/null; }
 
 # NAME [PROGRAMS...]: today's image with its settings, and with these folders in place of its programs.
@@ -25,10 +26,11 @@ load_image() {
 }
 
 git cat-file -e "$commit^{commit}" 2>/dev/null || exit 0
-server_and_proxy=$(eng/previous-release.sh $commit)
-controller_and_cli=$(eng/previous-release.sh --kubernetes $commit)
+tag=$(git show "$commit:deploy/k8s/chart/Chart.yaml" | sed -n 's/^appVersion: //p')
+server_and_proxy=$(eng/previous-release.sh "$commit")
+controller_and_cli=$(eng/previous-release.sh --kubernetes "$commit")
 load_image konsul-server "${server_and_proxy#*=}" "${controller_and_cli#*=}"
 load_image konsul-proxy "${server_and_proxy#*=}"
 load_image konsul-init # holds only nft, as it did then
-git archive $commit deploy/k8s/chart | tar -x -C "$work"
+git archive "$commit" deploy/k8s/chart | tar -x -C "$work"
 echo "$work/deploy/k8s/chart"

@@ -16,8 +16,11 @@ public sealed record PreviousRelease(string Commit)
     /// <summary>0.2.0.</summary>
     public const string Third = "86b630d1";
 
+    /// <summary>0.3.0.</summary>
+    public const string Fourth = "c2c15a61";
+
     /// <summary>The commits, oldest first.</summary>
-    public static ImmutableArray<string> All { get; } = [First, Second, Third];
+    public static ImmutableArray<string> All { get; } = [First, Second, Third, Fourth];
 
     public static IReadOnlyList<string> ServerOptions { get; } =
         ["--acl-enabled", "--initial-management-token", AdminClient.ManagementToken, "--ca-publish-wait", "3s"];

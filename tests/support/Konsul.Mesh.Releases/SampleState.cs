@@ -48,6 +48,8 @@ public sealed partial class SampleState(string commit)
 
         if (Release.IsAtLeast(PreviousRelease.Third))
             await WriteThirdReleaseAsync(api, set);
+        if (Release.IsAtLeast(PreviousRelease.Fourth))
+            Paths.AddRange(await new FourthReleaseSamples(api, set).WriteAsync());
 
         await api.PutAsync($"/v1/event/fire/{set}", "payload");
         await api.PutAsync("/v1/operator/autopilot/configuration", $$"""{"MaxTrailingLogs": {{300 + Credentials.Count}}}""");
@@ -77,6 +79,16 @@ public sealed partial class SampleState(string commit)
         ApiDump.AssertContains(dump, await DumpAsync(api));
         await AssertUsableAsync(api, time);
         await AssertRolloutsUndoAsync(api);
+        await AssertReleasesRollBackAsync(api);
+    }
+
+    /// <summary>Rolls back the named release of each set. It can succeed only once.</summary>
+    public async Task AssertReleasesRollBackAsync(AdminClient api)
+    {
+        if (!Release.IsAtLeast(PreviousRelease.Fourth))
+            return;
+        foreach (var set in Credentials.Keys)
+            await new FourthReleaseSamples(api, set).AssertReleaseRollsBackAsync();
     }
 
     /// <summary>Checks what a dump cannot show: stored tokens authorize, auth methods log in, and the sealed CA key signs.</summary>

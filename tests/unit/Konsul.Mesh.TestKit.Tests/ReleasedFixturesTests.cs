@@ -43,7 +43,7 @@ public sealed class ReleasedFixturesTests
         var script = File.ReadAllText(Path.Combine(Programs.Root, "eng", "previous-release.sh"));
 
         Assert.Equal(PreviousRelease.All.Order(StringComparer.Ordinal), folders.Order(StringComparer.Ordinal));
-        Assert.Contains($"set -- {string.Join(' ', PreviousRelease.All)}\n", script, StringComparison.Ordinal);
+        Assert.Contains($"releases=({string.Join(' ', PreviousRelease.All)})\n", script, StringComparison.Ordinal);
     }
 
     private static TemporaryFolder CopyFixtures()

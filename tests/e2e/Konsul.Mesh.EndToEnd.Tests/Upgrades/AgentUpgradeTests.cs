@@ -12,6 +12,8 @@ public sealed class AgentUpgradeTests
     [InlineData(PreviousRelease.Second, "current")]
     [InlineData(PreviousRelease.Third, "previous")]
     [InlineData(PreviousRelease.Third, "current")]
+    [InlineData(PreviousRelease.Fourth, "previous")]
+    [InlineData(PreviousRelease.Fourth, "current")]
     public async Task Agent_UpgradedWhileOffline_KeepsItsNodeAndDrainsItsQueue(string commit, string server)
     {
         var release = new PreviousRelease(commit);

@@ -13,6 +13,7 @@ public sealed class FederationUpgradeTests
     [InlineData(PreviousRelease.First, "s2 gateway2 api s1 gateway1 web")]
     [InlineData(PreviousRelease.Second, "s1 web s2 gateway1 gateway2 api")]
     [InlineData(PreviousRelease.Third, "s1 web s2 gateway1 gateway2 api")]
+    [InlineData(PreviousRelease.Fourth, "s1 web s2 gateway1 gateway2 api")]
     public async Task RollingUpgrade_FromThePreviousRelease_CallsAndReplicationWorkAfterEachStep(string commit, string order)
     {
         var previous = new PreviousRelease(commit).Folder;

@@ -17,6 +17,8 @@ public sealed partial class MixedClusterTests
     [InlineData(PreviousRelease.Second, LogEngine.Etcd)]
     [InlineData(PreviousRelease.Third, LogEngine.Raft)]
     [InlineData(PreviousRelease.Third, LogEngine.Etcd)]
+    [InlineData(PreviousRelease.Fourth, LogEngine.Raft)]
+    [InlineData(PreviousRelease.Fourth, LogEngine.Etcd)]
     public async Task RollingUpgrade_WithAcls_StatesStayEqualAndSidecarsKeepWorking(string commit, LogEngine engine)
     {
         var release = new PreviousRelease(commit);
@@ -66,6 +68,7 @@ public sealed partial class MixedClusterTests
 
         await state.AssertUsableAsync(first);
         await state.AssertRolloutsUndoAsync(first);
+        await state.AssertReleasesRollBackAsync(first);
         await MetricNames.AssertExposedAsync(metrics, () => ScrapeAsync(servers));
     }
 
@@ -85,6 +88,8 @@ public sealed partial class MixedClusterTests
         "datacenter_failover" or "extended_ca" or "key_rotation" or "login_methods" or "namespaces" or "secrets" => PreviousRelease.Second,
         "config_history" or "egress" or "external_authorization" or "gateway_api" or "kubernetes_clusters" or "peering" or "proxyless" =>
             PreviousRelease.Third,
+        "ca_issuer" or "config_sets" or "edge" or "history_budgets" or "large_values" or "re2_patterns" or "rollout_outcomes" =>
+            PreviousRelease.Fourth,
         _ => null,
     };
 

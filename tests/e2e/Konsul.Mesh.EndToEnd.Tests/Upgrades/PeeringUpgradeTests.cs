@@ -8,6 +8,8 @@ public sealed class PeeringUpgradeTests
     [Theory]
     [InlineData(PreviousRelease.Third, "dialer acceptor")]
     [InlineData(PreviousRelease.Third, "acceptor dialer")]
+    [InlineData(PreviousRelease.Fourth, "dialer acceptor")]
+    [InlineData(PreviousRelease.Fourth, "acceptor dialer")]
     public async Task RollingUpgrade_FromThePreviousRelease_ServicesCrossBothWaysAfterEachStep(string commit, string order)
     {
         var release = new PreviousRelease(commit);

@@ -13,6 +13,8 @@ public sealed partial class SidecarUpgradeTests
     [InlineData(PreviousRelease.Second, "current")]
     [InlineData(PreviousRelease.Third, "previous")]
     [InlineData(PreviousRelease.Third, "current")]
+    [InlineData(PreviousRelease.Fourth, "previous")]
+    [InlineData(PreviousRelease.Fourth, "current")]
     public async Task OldAndNewSidecars_CallEachOtherAndExposeTheSameMetrics(string commit, string server)
     {
         var release = new PreviousRelease(commit);
@@ -49,7 +51,7 @@ public sealed partial class SidecarUpgradeTests
     /// <summary>The oldest and the newest release. RecordedProxyTests opens the cache of each.</summary>
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Third)]
+    [InlineData(PreviousRelease.Fourth)]
     public async Task Cache_OfThePreviousRelease_ServesWithoutAServer(string commit)
     {
         var release = new PreviousRelease(commit);

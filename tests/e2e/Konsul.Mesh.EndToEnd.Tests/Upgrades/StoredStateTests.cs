@@ -15,6 +15,7 @@ public sealed class StoredStateTests
     [InlineData(PreviousRelease.First, LogEngine.Etcd)]
     [InlineData(PreviousRelease.Second, LogEngine.Etcd)]
     [InlineData(PreviousRelease.Third, LogEngine.Etcd)]
+    [InlineData(PreviousRelease.Fourth, LogEngine.Etcd)]
     public async Task DataDirectory_WithSnapshotAndLogTail_OpensWhole(string commit, LogEngine engine)
     {
         var release = new PreviousRelease(commit);
@@ -43,7 +44,7 @@ public sealed class StoredStateTests
 
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Third)]
+    [InlineData(PreviousRelease.Fourth)]
     public async Task EtcdLog_ReadByAServerWithoutLocalData_OpensWhole(string commit)
     {
         var release = new PreviousRelease(commit);
@@ -62,7 +63,7 @@ public sealed class StoredStateTests
 
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Third)]
+    [InlineData(PreviousRelease.Fourth)]
     public async Task SnapshotArchive_RestoredIntoANewCluster_OpensWhole(string commit)
     {
         var release = new PreviousRelease(commit);
@@ -83,5 +84,27 @@ public sealed class StoredStateTests
 
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
         await state.AssertOpenedAsync(api, dump);
+    }
+
+    /// <summary>No API shows the stored token, so only a renewal proves that it was kept.</summary>
+    [Theory]
+    [InlineData(PreviousRelease.Fourth)]
+    public async Task VaultIssuer_ConfiguredInThePreviousRelease_StillRenews(string commit)
+    {
+        Assert.SkipUnless(VaultProcess.IsInstalled, "vault is not installed");
+        await using var vault = await VaultProcess.StartAsync();
+        await using var cluster = await new PreviousRelease(commit).StartServersAsync(1);
+        using var api = new AdminClient(cluster, 0);
+        await SampleIssuer.FollowAsync(api, vault);
+
+        await cluster.KillAsync(0);
+        await vault.NewRootAsync("Next Root");
+        await cluster.StartAgainAsync(0);
+
+        await Eventually.HoldsAsync("Vault's next root has signed an intermediate", async () =>
+        {
+            using var intermediate = await SampleIssuer.ActiveIntermediateAsync(api);
+            return intermediate.Issuer == "CN=Next Root";
+        });
     }
 }

@@ -32,6 +32,7 @@ public sealed partial class RecordedProxyTests
 
     [Theory]
     [InlineData(PreviousRelease.Third)]
+    [InlineData(PreviousRelease.Fourth)]
     public async Task TransparentCache_WithoutAServer_ServesItsDirectoryAndExternalCheck(string commit)
     {
         using var recording = new Recording(commit, "transparent");
@@ -44,6 +45,7 @@ public sealed partial class RecordedProxyTests
     [Theory]
     [InlineData(PreviousRelease.Second)]
     [InlineData(PreviousRelease.Third)]
+    [InlineData(PreviousRelease.Fourth)]
     public async Task AgentDirectory_WithoutAServer_ServesCatalogCacheAndQueue(string commit)
     {
         using var recording = new Recording(commit, "agent");
@@ -58,6 +60,7 @@ public sealed partial class RecordedProxyTests
     /// <summary>The sample's TTL is one hour. Without the time of the last report, it would start again.</summary>
     [Theory]
     [InlineData(PreviousRelease.Third)]
+    [InlineData(PreviousRelease.Fourth)]
     public async Task AgentDirectory_OpenedAfterTheTtl_FailsTheCheck(string commit)
     {
         using var recording = new Recording(commit, "agent", age: TimeSpan.FromHours(2));

@@ -22,7 +22,57 @@ public sealed class RecordedBytesTests
     [Fact]
     public void Snapshot_OfTheThirdRelease_HasItsFeaturesAndIsWrittenAgainUnchanged()
     {
-        using var recording = new Recording(PreviousRelease.Third, "archive");
+        var view = RestoreAndAssertWrittenAgain(PreviousRelease.Third);
+
+        HashSet<string?> introduced =
+        [
+            ServerFeatures.ConfigHistory, ServerFeatures.Egress, ServerFeatures.ExternalAuthorization, ServerFeatures.GatewayApi,
+            ServerFeatures.KubernetesClusters, ServerFeatures.Peering, ServerFeatures.Proxyless,
+        ];
+        Assert.Superset(introduced, FeaturesOf(view));
+        Assert.Equal(["Aborted", "Promoted", "Running"], view.Rollouts.All.Select(rollout => $"{rollout.Status}").Order());
+        Assert.Equal(["Failing", "Pending", "Terminated"], view.Peerings.All.Select(peering => $"{peering.State}").Order());
+        Assert.Contains(view.Peerings.Imports("archive-peer"), service => !service.Instances.IsEmpty);
+    }
+
+    [Fact]
+    public void Snapshot_OfTheFourthRelease_HasItsFeaturesAndIsWrittenAgainUnchanged()
+    {
+        var view = RestoreAndAssertWrittenAgain(PreviousRelease.Fourth);
+
+        HashSet<string?> introduced = [ServerFeatures.Edge, ServerFeatures.HistoryBudgets, ServerFeatures.Re2Patterns];
+        Assert.Superset(introduced, FeaturesOf(view));
+    }
+
+    [Fact]
+    public void Log_OfTheThirdRelease_HasItsCommandsAndIsEncodedAgainUnchanged()
+    {
+        var commands = DecodeAndAssertEncodedAgain(PreviousRelease.Third);
+
+        HashSet<string> introduced =
+        [
+            "assign_manual_addresses v3", "set_config_entry v3", "delete_config_entry v3", "upsert_intention v3", "delete_intention v3",
+            "set_rollout v3", "set_peering v1", "delete_peering v1", "update_imports v1",
+        ];
+        Assert.Superset(introduced, commands);
+    }
+
+    [Fact]
+    public void Log_OfTheFourthRelease_HasItsCommandsAndIsEncodedAgainUnchanged()
+    {
+        var commands = DecodeAndAssertEncodedAgain(PreviousRelease.Fourth);
+
+        HashSet<string> introduced =
+        [
+            "apply_config_set v4", "set_config_entry v4", "delete_config_entry v4", "upsert_intention v4", "delete_intention v4",
+            "set_rollout v4",
+        ];
+        Assert.Superset(introduced, commands);
+    }
+
+    private static StateView RestoreAndAssertWrittenAgain(string commit)
+    {
+        using var recording = new Recording(commit, "archive");
         var recorded = StateIn(recording.PathOf("backup.snap"));
         var store = new StateStore();
 
@@ -31,21 +81,13 @@ public sealed class RecordedBytesTests
         using var written = new MemoryStream();
         StateStore.WriteSnapshot(store.View, written);
         Assert.Equal(recorded, written.ToArray());
-        HashSet<string?> introduced =
-        [
-            ServerFeatures.ConfigHistory, ServerFeatures.Egress, ServerFeatures.ExternalAuthorization, ServerFeatures.GatewayApi,
-            ServerFeatures.KubernetesClusters, ServerFeatures.Peering, ServerFeatures.Proxyless,
-        ];
-        Assert.Superset(introduced, SnapshotFeatures.Samples(store.View).Select(record => record.RequiredFeature()).ToHashSet());
-        Assert.Equal(["Aborted", "Promoted", "Running"], store.View.Rollouts.All.Select(rollout => $"{rollout.Status}").Order());
-        Assert.Equal(["Failing", "Pending", "Terminated"], store.View.Peerings.All.Select(peering => $"{peering.State}").Order());
-        Assert.Contains(store.View.Peerings.Imports("archive-peer"), service => !service.Instances.IsEmpty);
+        return store.View;
     }
 
-    [Fact]
-    public void Log_OfTheThirdRelease_HasItsCommandsAndIsEncodedAgainUnchanged()
+    /// <returns>The names and versions of the commands in the release's log.</returns>
+    private static HashSet<string> DecodeAndAssertEncodedAgain(string commit)
     {
-        using var recording = new Recording(PreviousRelease.Third, "etcd");
+        using var recording = new Recording(commit, "etcd");
         var batches = EtcdKeys.Read(recording.PathOf("keys.jsonl")).Where(pair => pair.Key.Contains("/log/", StringComparison.Ordinal));
         var commands = batches.SelectMany(pair => BatchCodec.Decode(pair.Value, pair.Key).Commands).Select(c => c.ToArray()).ToList();
 
@@ -56,13 +98,11 @@ public sealed class RecordedBytesTests
             Assert.Equal(Encoding.Latin1.GetString(recorded), Encoding.Latin1.GetString(encoded));
         }
 
-        HashSet<string> introduced =
-        [
-            "assign_manual_addresses v3", "set_config_entry v3", "delete_config_entry v3", "upsert_intention v3", "delete_intention v3",
-            "set_rollout v3", "set_peering v1", "delete_peering v1", "update_imports v1",
-        ];
-        Assert.Superset(introduced, commands.Select(command => $"{CommandCodec.NameOf(command)} v{command[VersionOffset]}").ToHashSet());
+        return [.. commands.Select(command => $"{CommandCodec.NameOf(command)} v{command[VersionOffset]}")];
     }
+
+    private static HashSet<string?> FeaturesOf(StateView view) =>
+        [.. SnapshotFeatures.Samples(view).Select(record => record.RequiredFeature())];
 
     private static byte[] StateIn(string archive)
     {

@@ -1,3 +1,5 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Releases;
 using Konsul.Mesh.Releases.Recordings;
@@ -58,6 +60,7 @@ public sealed class RecordedServerTests
     /// <summary>A server deletes only the snapshots that the manifest in its data directory lists.</summary>
     [Theory]
     [InlineData(PreviousRelease.Third)]
+    [InlineData(PreviousRelease.Fourth)]
     public async Task ScheduledSnapshot_OfTheRelease_CountsTowardTheRetention(string commit)
     {
         using var recording = new Recording(commit, "raft");
@@ -68,7 +71,36 @@ public sealed class RecordedServerTests
             Eventually.HoldsAsync("a new snapshot replaces the recorded one", () => Task.FromResult(!File.Exists(recorded))));
     }
 
-    private static async Task AssertOpensAsync(Recording recording, string[] moreOptions, Func<AdminClient, Task>? onReady = null)
+    /// <summary>The recorded Vault is gone, as in an outage. The intermediate that it signed must stay in use.</summary>
+    [Theory]
+    [InlineData(PreviousRelease.Fourth)]
+    public async Task DataDirectory_WithAnIssuerAndALargeValue_OpensWhole(string commit)
+    {
+        using var recording = new Recording(commit, "issuer");
+
+        await WithServerAsync(recording, [], async api =>
+        {
+            await SampleLargeValue.AssertStoredAsync(api);
+            ApiDump.AssertContains(recording.Manifest.Dump, await SampleIssuer.DumpAsync(api));
+            Assert.NotNull(JsonNode.Parse(await api.GetAsync(SampleIssuer.Rotation))!["Issuer"]);
+
+            using var intermediate = await SampleIssuer.ActiveIntermediateAsync(api);
+            using var leaf = X509Certificate2.CreateFromPem(await api.FieldAsync("CertPEM", HttpMethod.Get, "/v1/agent/connect/ca/leaf/a"));
+            Assert.Equal($"CN={SampleIssuer.RootName}", intermediate.Issuer);
+            Assert.Equal(intermediate.Subject, leaf.Issuer);
+        });
+    }
+
+    private static Task AssertOpensAsync(Recording recording, string[] moreOptions, Func<AdminClient, Task>? onReady = null) =>
+        WithServerAsync(recording, moreOptions, async api =>
+        {
+            if (onReady is not null)
+                await onReady(api);
+
+            await recording.Manifest.State!.AssertOpenedAsync(api, recording.Manifest.Dump, recording.Time);
+        });
+
+    private static async Task WithServerAsync(Recording recording, string[] moreOptions, Func<AdminClient, Task> test)
     {
         var http = $"127.0.0.1:{FreePorts.Next()}";
         string[] options =
@@ -86,9 +118,6 @@ public sealed class RecordedServerTests
         });
         using var api = new AdminClient(new Uri($"http://{http}"), server.ThrowIfEnded);
         await server.WaitUntilReadyAsync(api.Http, "/health/ready");
-        if (onReady is not null)
-            await onReady(api);
-
-        await recording.Manifest.State!.AssertOpenedAsync(api, recording.Manifest.Dump, recording.Time);
+        await test(api);
     }
 }

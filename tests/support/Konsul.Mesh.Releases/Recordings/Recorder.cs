@@ -20,6 +20,8 @@ internal sealed class Recorder(PreviousRelease release, string destination)
             await RecordAsync("agent", LogEngine.Raft, WriteAgentDirectoryAsync);
         if (release.IsAtLeast(PreviousRelease.Third))
             await RecordAsync("transparent", LogEngine.Raft, WriteTransparentCacheAsync);
+        if (release.IsAtLeast(PreviousRelease.Fourth))
+            await RecordAsync("issuer", LogEngine.Raft, WriteIssuerAndLargeValueAsync, moreOptions: SampleLargeValue.ServerOptions);
     }
 
     /// <summary>Kills the server, and returns what the sidecar must show after a restart from its cache.</summary>
@@ -33,11 +35,21 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         return dump;
     }
 
-    private async Task RecordAsync(string name, LogEngine engine, Scenario write, bool savesBackups = false)
+    private static async Task KillAndSaveDataAsync(ClusterProcesses cluster, TemporaryFolder output)
+    {
+        var data = cluster.DataDirectory(0);
+        await cluster.KillAsync(0);
+        Directory.Move(data, output.File("data"));
+        File.Copy($"{data}.kek", output.File("data.kek"));
+        if (File.Exists($"{data}.kek.keyring"))
+            File.Copy($"{data}.kek.keyring", output.File("data.kek.keyring"));
+    }
+
+    private async Task RecordAsync(string name, LogEngine engine, Scenario write, bool savesBackups = false, string[]? moreOptions = null)
     {
         using var output = new TemporaryFolder();
         string[] options = savesBackups ? ["--backup-dir", output.File("backups")] : [];
-        await using var cluster = await release.StartServersAsync(1, engine, options);
+        await using var cluster = await release.StartServersAsync(1, engine, [.. options, .. moreOptions ?? []]);
         using var api = new AdminClient(cluster, 0);
         Recording.Save(destination, name, output.Path, await write(cluster, api, output));
     }
@@ -55,12 +67,20 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         await state.ImportFromPeerIfSupportedAsync(cluster, "tail");
         await SampleCa.RotateToIntermediateIfSupportedAsync(api, release);
         var dump = await state.DumpAsync(api);
-        await cluster.KillAsync(0);
-        Directory.Move(data, output.File("data"));
-        File.Copy($"{data}.kek", output.File("data.kek"));
-        if (!release.IsFirst)
-            File.Copy($"{data}.kek.keyring", output.File("data.kek.keyring"));
+        await KillAndSaveDataAsync(cluster, output);
         return new(dump) { State = state };
+    }
+
+    /// <summary>Apart from the sample state, because an issuer forbids other rotations and a large value needs an option.</summary>
+    private static async Task<RecordingManifest> WriteIssuerAndLargeValueAsync(
+        ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    {
+        await using var vault = await VaultProcess.StartAsync();
+        await SampleIssuer.FollowAsync(api, vault);
+        await SampleLargeValue.WriteAsync(api);
+        var dump = await SampleIssuer.DumpAsync(api);
+        await KillAndSaveDataAsync(cluster, output);
+        return new(dump);
     }
 
     private async Task<RecordingManifest> WriteArchiveAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
