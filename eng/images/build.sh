@@ -5,12 +5,15 @@
 #   BASES=local|registry   make the base images from this machine's SDK and Debian's packages, or pull them
 #                          (default: local for root on Debian, which has mmdebstrap and the archive's keys; else registry)
 #   AOT                    see eng/restore.sh (default: on)
+#   SourceRevisionId       the commit that the images name. By default, images of the same inputs are kept for the day with their commit
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=eng/images/common.sh
 . eng/images/common.sh
 # shellcheck source=eng/images/bases.sh
 . eng/images/bases.sh
+# shellcheck source=eng/program-inputs.sh
+. eng/program-inputs.sh
 
 usage() { echo "images: $*" >&2; exit 64; }
 read -ra architectures <<<"${ARCH:-$host_arch}"
@@ -67,22 +70,63 @@ write_archive() {
   rm -r "$layout"
 }
 
+# Prints a checksum of everything but the commit that goes into the images.
+inputs_checksum() {
+  local program
+  {
+    echo "${store##*/} $registry ${AOT:-on} ${SOURCE_URL:-}"
+    cksum Dockerfile.* .dockerignore eng/stamp.sh eng/images/{bases,build,rootfs,toolchain}.sh
+    for program in "${programs[@]}"; do source_checksums "$program"; done
+  } | cksum
+}
+
+# ARCH INPUTS: prints what must still hold for the archives to be reused.
+build_record() {
+  local name
+  echo "$2"
+  for name in "${image_names[@]}"; do cksum "$(image_archive "$name" "$1")" 2>/dev/null || true; done
+}
+
+# ARCH: prints the commit that the archives name.
+commit_of() {
+  local archive
+  archive=$(image_archive konsul-proxy "$1")
+  image_blob "$archive" "$(image_manifest "$archive" | jq -r .config.digest)" | jq -r '.config.Labels["org.opencontainers.image.revision"]'
+}
+
+# ARCH INPUTS
+is_up_to_date() {
+  [ "$(cat "artifacts/images/$1.record" 2>/dev/null)" = "$(build_record "$1" "$2")" ] || return
+  [ -z "${SourceRevisionId:-}" ] || [ "$(commit_of "$1")" = "$SourceRevisionId" ]
+}
+
+# NAME ARCH
+build_image() {
+  local log=artifacts/images/$1-$2.log
+  echo "Building $1 for $2; the log is $log"
+  # Debian 12's buildah does not set BUILDPLATFORM by itself.
+  buildah build --layers "$pull" --network host --platform "linux/$2" -f "Dockerfile.${dockerfiles[$1]}" -t "localhost/$1:$2" \
+    --build-arg "BUILDPLATFORM=linux/$host_arch" --build-arg "TARGETARCH=$2" --build-arg "COMMIT=$commit" --build-arg "AOT=${AOT:-on}" \
+    --label "org.opencontainers.image.version=$version" --label "org.opencontainers.image.revision=$commit" \
+    ${SOURCE_URL:+--label "org.opencontainers.image.source=$SOURCE_URL"} . 2>&1 | tee "$log" |
+    sed -unE '/^(Compiling |Published |  (built|published|still) |dist: warning)/p' || { tail -n 30 "$log" >&2; exit 1; }
+  write_archive "$1" "$2"
+}
+
 pull=--pull
-[ "$bases" = registry ] || { make_bases; pull=--pull-never; }
+[ "$bases" = registry ] || pull=--pull-never
 commit=${SourceRevisionId:-$([ ! -e .git ] || git rev-parse HEAD)}
 declare -A dockerfiles=([konsul-server]=controlplane [konsul-proxy]=proxy [konsulctl]=ctl [konsul-init]=init [konsul-cni]=cni)
 mkdir -p "$images_folder" artifacts/images
 for arch in "${architectures[@]}"; do
-  for name in "${image_names[@]}"; do
-    log=artifacts/images/$name-$arch.log
-    echo "Building $name for $arch; the log is $log"
-    # Debian 12's buildah does not set BUILDPLATFORM by itself.
-    buildah build --layers "$pull" --network host --platform "linux/$arch" -f "Dockerfile.${dockerfiles[$name]}" -t "localhost/$name:$arch" \
-      --build-arg "BUILDPLATFORM=linux/$host_arch" --build-arg "TARGETARCH=$arch" --build-arg "COMMIT=$commit" --build-arg "AOT=${AOT:-on}" \
-      --label "org.opencontainers.image.version=$version" --label "org.opencontainers.image.revision=$commit" \
-      ${SOURCE_URL:+--label "org.opencontainers.image.source=$SOURCE_URL"} . >"$log" 2>&1 || { tail -n 30 "$log" >&2; exit 1; }
-    grep 'dist: warning' "$log" >&2 || true
-    write_archive "$name" "$arch"
-  done
+  inputs=$(inputs_checksum)
+  if is_up_to_date "$arch" "$inputs"; then
+    echo "The images for $arch are up to date. They were built at commit $(commit_of "$arch" | cut -c 1-12)."
+    continue
+  fi
+  rm -f "artifacts/images/$arch.record"
+  [ "$bases" = registry ] || make_bases
+  for name in "${image_names[@]}"; do build_image "$name" "$arch"; done
+  [ "$(inputs_checksum)" != "$inputs" ] || build_record "$arch" "$inputs" >"artifacts/images/$arch.record"
 done
-echo "Wrote ${images_folder#"$PWD"/} in $SECONDS s"
+echo "${images_folder#"$PWD"/} is ready after $SECONDS s"

@@ -20,7 +20,8 @@ if [ -e .git ] && [ -n "$(git status --porcelain)" ]; then
 fi
 install_helm
 conda_tool syft syft syft=1
-eng/images/build.sh
+echo "A release takes about 20 minutes for each architecture on two cores, or 3 if no program has changed."
+SourceRevisionId=${SourceRevisionId:-$([ ! -e .git ] || git rev-parse HEAD)} eng/images/build.sh
 
 # dist/release is replaced only when everything is written.
 work=$PWD/artifacts/release
@@ -59,6 +60,7 @@ for arch in $ARCH; do
   write_tarball "$work/$arch" "linux-$arch" "$out"
 done
 
+echo "Packing the NuGet packages"
 write_nuget_packages "$out"
 describe_library "$work/$licenses" "$out"
 cp NOTICE "$work/$licenses/"

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Model.Versioning;
 
 namespace Konsul.Mesh.Cli.Commands;
 
@@ -11,11 +12,10 @@ internal static class VersionCommand
         new Command("version", "Show the version of konsulctl").Runs(environment, _ =>
         {
             var version = typeof(VersionCommand).Assembly.GetName().Version!.ToString(3);
-            var commit = AppContext.GetData("Konsul.Commit") is string id ? $" (commit {id})" : "";
             return Task.FromResult(new CommandResult
             {
                 Data = new JsonObject { ["Version"] = version },
-                Raw = Encoding.UTF8.GetBytes($"konsulctl {version}{commit}\n"),
+                Raw = Encoding.UTF8.GetBytes($"konsulctl {version}{BuildCommit.Suffix}\n"),
                 Names = [version],
             });
         });

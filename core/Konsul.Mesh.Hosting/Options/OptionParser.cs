@@ -1,4 +1,5 @@
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Hosting.Options;
@@ -21,8 +22,7 @@ internal sealed class OptionParser(OptionSchema schema, ProcessEnvironment envir
 
         if (line.Version)
         {
-            var commit = AppContext.GetData("Konsul.Commit") is string id ? $" (commit {id})" : "";
-            return new OptionParseResult(null, $"{schema.Program} {schema.Version}{commit}\n");
+            return new OptionParseResult(null, $"{schema.Program} {schema.Version}{BuildCommit.Suffix}\n");
         }
 
         if (schema.Verbs.Count > 0 && line.Verb.Length == 0)
