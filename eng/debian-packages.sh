@@ -28,6 +28,8 @@ require_programs() {
 unpack_packages() (
   target=$1
   [ ! -d "$target" ] || exit 0
+  keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+  require_programs $keyring=debian-archive-keyring || exit # Ubuntu does not install it by default
   mkdir -p "${target%/*}"
   staging=$(mktemp -d "$target.XXXXXX")
   trap 'rm -rf "$staging"' EXIT
@@ -35,7 +37,7 @@ unpack_packages() (
   mkdir -p lists/partial unpacked
   touch status
   for suite in $2; do
-    echo "deb [arch=amd64 signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian $suite main"
+    echo "deb [arch=amd64 signed-by=$keyring] http://deb.debian.org/debian $suite main"
   done >sources.list
   other_apt apt-get update --error-on=any || exit
   names=$("${@:3}") || exit

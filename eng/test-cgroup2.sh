@@ -58,8 +58,7 @@ kvm_works() {
 
 [ "$(uname -sm)" = "Linux x86_64" ] || skip_suite_if "cgroup v2" "the machine runs the host's programs, which must be for Linux on x86-64"
 command -v apt-get >/dev/null || skip_suite_if "cgroup v2" "apt-get is needed to download Debian's kernel"
-require_programs qemu-system-x86_64=qemu-system-x86 cpio xz=xz-utils /usr/share/keyrings/debian-archive-keyring.gpg=debian-archive-keyring ||
-  abort_suite "cgroup v2: the tools could not be installed"
+require_programs qemu-system-x86_64=qemu-system-x86 cpio xz=xz-utils || abort_suite "cgroup v2: the tools could not be installed"
 eng/cgroup2/fetch.sh "$debian" || abort_suite "cgroup v2: Debian's kernel could not be downloaded"
 [ -n "${NO_BUILD:-}" ] || build || abort_suite "cgroup v2: the build failed"
 programs=$(realpath -m "${KONSUL_BIN:-dist/bin}")

@@ -15,3 +15,4 @@ jobs:
     with:
       command: .ci/run
       timeout-minutes: 40
+      artifact: gate-results

@@ -14,6 +14,7 @@ jobs:
     with:
       command: make test-all
       timeout-minutes: 180
+      artifact: test-all-results
 
   emulated:
     strategy:
@@ -24,6 +25,7 @@ jobs:
     with:
       command: make ${{ matrix.target }}
       timeout-minutes: 150
+      artifact: ${{ matrix.target }}-results
 
   # Hosted runners have cgroup v2, so test-all skips the pods. Their image includes Docker, kind and kubectl.
   # The pods request more CPU than a two-core runner has.

@@ -14,6 +14,7 @@ jobs:
     with:
       command: .ci/run
       timeout-minutes: 40
+      artifact: gate-results
 
   build:
     runs-on: ubuntu-24.04

@@ -10,6 +10,10 @@ on:
       timeout-minutes:
         type: number
         required: true
+      artifact:
+        description: The name for the logs of a failure. Each job of a workflow run needs its own.
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -37,7 +41,7 @@ jobs:
       - if: failure()
         uses: actions/upload-artifact@v6
         with:
-          name: test-results
+          name: ${{ inputs.artifact }}
           path: |
             artifacts/test-results
             artifacts/histories
