@@ -10,7 +10,13 @@ demo: ## build and run a small mesh step by step (ONCE=1: exit after the steps)
 build: ## compile the solution, with analyzers
 	@eng/dotnet.sh build Konsul.Mesh.sln -c Release -v q -nologo
 
-dist: ## publish the programs to dist/bin
+programs: ## build the server, the proxy and konsulctl for the JIT in artifacts/programs (the quick way to try them)
+	@eng/build.sh eng/quickstart.slnf
+
+library: ## pack the .NET library and the client in artifacts/packages (ASPIRE=1: the Aspire package too)
+	@eng/library.sh
+
+dist: ## compile the programs natively into dist/bin (15 minutes at first; later only those that changed)
 	@eng/dist.sh
 
 images: ## build the container images as OCI archives in dist/images (ARCH="amd64 arm64" REGISTRY=konsul-mesh)
@@ -25,7 +31,7 @@ package: ## pack this machine's programs and the NuGet packages, without contain
 version: ## copy the version in Directory.Build.props to the chart, manifests and image names
 	@eng/version.sh
 
-install: ## install the programs and systemd units (PREFIX=/usr/local, DESTDIR)
+install: ## compile the programs natively, and install them with their systemd units (PREFIX=/usr/local, DESTDIR)
 	@PREFIX="$(or $(PREFIX),/usr/local)" DESTDIR="$(DESTDIR)" eng/install.sh
 
 docs: ## regenerate the reference pages, the OpenAPI document and the web UI's API types
@@ -39,10 +45,13 @@ lint: ## check analyzers, formatting, line length, scripts, workflows, versions 
 	@eng/lint.sh
 
 test: ## install test tools, build, and run the unit, integration and smoke tests
-	@eng/test.sh integration smoke unit
+	@eng/test.sh smoke integration unit
 
-test-all: ## the demo, the linters and every test suite (root)
-	@eng/test-all.sh
+verify: ## the gate, and the suites that the changes since a commit can affect (SINCE=COMMIT SUITES=NAMES NATIVE=1 DRY_RUN=1)
+	@eng/verify.sh
+
+test-all: ## the gate and every other suite, on the native programs (root)
+	@eng/verify.sh --all
 
 test-fast: ## unit tests
 	@eng/test.sh unit
@@ -89,6 +98,9 @@ test-upgrade: ## data, servers and sidecars of every release
 test-package: ## the release tarball and make install
 	@eng/test-package.sh
 
+test-tutorials: ## the commands of both tutorials (root)
+	@eng/test.sh tutorials
+
 test-aspire: ## the Aspire package on Aspire's orchestrator, outside the checkout
 	@eng/test-aspire.sh
 
@@ -113,7 +125,7 @@ e2e-transparent: ## transparent proxying in network namespaces (root)
 e2e-wan: ## three datacenters and two peers joined only by mesh gateways, and the disaster recovery runbook (root)
 	@eng/test.sh wan
 
-e2e-k8s: ## the Helm chart and the kustomize manifests on real pods (root; CLUSTER=kubeconfig: the current context)
+e2e-k8s: ## the Helm chart and the kustomize manifests on real pods (root; ONLY="helm cni"; CLUSTER=kubeconfig: the current context)
 	@eng/k8s/e2e.sh
 
 conformance: ## the Gateway API project's suite on real pods (root; SUITE=FILE IMAGES=DIR SIDECARS=on|off|both RUN=REGEX)

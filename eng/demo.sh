@@ -3,7 +3,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 eng/build.sh samples/demo.slnf
-echo "Built in $SECONDS s. The programs are in artifacts/programs."
 echo
 export KONSUL_BIN=${KONSUL_BIN:-$PWD/artifacts/programs}
 exec dotnet artifacts/bin/Konsul.Mesh.Demo/release/Konsul.Mesh.Demo.dll ${ONCE:+--once} "$@"

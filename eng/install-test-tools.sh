@@ -1,35 +1,40 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that the tests use (as root), or lists the missing ones. Tests that need those are skipped.
+#   eng/install-test-tools.sh gate   only those of make test and make lint
 set -uo pipefail
 PATH=$PATH:/usr/sbin
+[[ ${1:-} =~ ^(gate)?$ ]] || { echo "usage: eng/install-test-tools.sh [gate]" >&2; exit 64; }
 
 # Debian has no Consul, Nomad, oauth2-proxy, Traefik or Vault.
 # shellcheck source=eng/k8s/tools.sh
 . "$(dirname "$0")/k8s/tools.sh"
-conda_tool consul consul consul=1.7.3 || echo "Tests that need Consul will be skipped."
-conda_tool nomad nomad nomad=1.11 || echo "Tests that need Nomad will be skipped."
-conda_tool oauth2-proxy oauth2-proxy oauth2-proxy=7 || echo "Tests that need oauth2-proxy will be skipped."
-conda_tool traefik traefik traefik=3 || echo "Tests that need Traefik will be skipped."
 conda_tool vault vault vault || echo "Tests that need Vault will be skipped."
-
 declare -A package=(
-  [redis-server]=redis-server [redis-cli]=redis-tools [openssl]=openssl [curl]=curl [promtool]=prometheus
-  [ip]=iproute2 [nft]=nftables [strace]=strace
-  [h2load]=nghttp2-client [wrk]=wrk [node]=nodejs [npm]=npm [etcd]=etcd-server [etcdctl]=etcd-client
-  [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [nginx]=nginx-light [unbound]=unbound
-  [patroni]=patroni [psql]=postgresql [slowhttptest]=slowhttptest [shellcheck]=shellcheck
-  [jq]=jq [systemd-analyze]=systemd [python3]=python3 [javac]=default-jdk-headless [chromium]=chromium
-  [g++]=g++ [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients [slapd]=slapd [ldapadd]=ldap-utils
+  [redis-server]=redis-server [redis-cli]=redis-tools [openssl]=openssl [curl]=curl [promtool]=prometheus [node]=nodejs [npm]=npm
+  [etcd]=etcd-server [etcdctl]=etcd-client [nginx]=nginx-light [psql]=postgresql [shellcheck]=shellcheck [python3]=python3
+  [javac]=default-jdk-headless [g++]=g++ [slapd]=slapd [ldapadd]=ldap-utils [ip]=iproute2 [nft]=nftables [strace]=strace [jq]=jq
 )
 missing=()
-for tool in "${!package[@]}"; do
-  command -v "$tool" >/dev/null 2>&1 || missing+=("${package[$tool]}")
-done
 /usr/bin/python3 -c 'import grpc, google.protobuf' >/dev/null 2>&1 || missing+=(python3-grpcio python3-protobuf)
 /usr/bin/python3 -c 'import consul' >/dev/null 2>&1 || missing+=(python3-consul)
 /usr/bin/python3 -c 'import h2' >/dev/null 2>&1 || missing+=(python3-h2)
 [ -e /usr/include/re2/re2.h ] || missing+=(libre2-dev)
-compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null || missing+=(libfaketime)
+
+if [ $# -eq 0 ]; then
+  conda_tool consul consul consul=1.7.3 || echo "Tests that need Consul will be skipped."
+  conda_tool nomad nomad nomad=1.11 || echo "Tests that need Nomad will be skipped."
+  conda_tool oauth2-proxy oauth2-proxy oauth2-proxy=7 || echo "Tests that need oauth2-proxy will be skipped."
+  conda_tool traefik traefik traefik=3 || echo "Tests that need Traefik will be skipped."
+  package+=(
+    [h2load]=nghttp2-client [wrk]=wrk [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [unbound]=unbound [patroni]=patroni
+    [slowhttptest]=slowhttptest [systemd-analyze]=systemd [chromium]=chromium [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients
+  )
+  compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null || missing+=(libfaketime)
+fi
+
+for tool in "${!package[@]}"; do
+  command -v "$tool" >/dev/null 2>&1 || missing+=("${package[$tool]}")
+done
 [ ${#missing[@]} -eq 0 ] && exit 0
 
 if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null 2>&1; then

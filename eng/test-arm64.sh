@@ -13,8 +13,8 @@ skip_suite_if test-arm64 "$(why_no_images)"
 . eng/steps.sh
 
 if [ -z "${NO_BUILD:-}" ]; then
-  ARCH=arm64 step images eng/images/build.sh || finish
-  step build eng/dotnet.sh build tests/e2e/Konsul.Mesh.EndToEnd.Tests -c Release -v q -nologo || finish
+  ARCH=arm64 step images eng/images/build.sh || abort_suite images
+  step build eng/dotnet.sh build tests/e2e/Konsul.Mesh.EndToEnd.Tests -c Release -v q -nologo || abort_suite build
   eng/install-test-tools.sh
 fi
 
@@ -37,4 +37,4 @@ fi
 export NO_BUILD=1
 KONSUL_BIN=$programs step smoke eng/test.sh smoke -- -parallel none
 ARCH=arm64 step test-images eng/test-images.sh
-finish
+summarize arm64

@@ -3,20 +3,23 @@
 #   eng/test.sh SUITE... [-- XUNIT-OPTION...]   CONTRIBUTING.md describes the suites
 #   NO_BUILD=1   uses the existing Release build, programs and tools
 #   KONSUL_BIN   the programs under test (default: dist/bin; a plain build when no suite but smoke needs programs)
-#   JOBS         test projects that run at once (default: one more than there are cores)
+#   JOBS         test projects that run at once (default: one more than there are cores), and classes of an end-to-end suite
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 e2e=Konsul.Mesh.EndToEnd.Tests
 simulation=Konsul.Mesh.Simulation.Tests
 comparison=Konsul.Mesh.Comparison.Tests # eng/k8s/compare.sh runs this suite on a cluster
 results=$PWD/artifacts/test-results
+slots=${JOBS:-$(($(nproc) + 1))}
 
 # The namespaces of the end-to-end suites. The suite e2e has all other tests; eng/soak.sh runs the suite soak.
 declare -A namespaces=(
   [smoke]=Smoke [deployments]="Deployments Agents Secrets" [ui]=WebUi [cluster]=Cluster [clients]="Clients Dns" [upgrade]=Upgrades
-  [neighbors]=Neighbors [library]=Library [proxyless]=Proxyless [wan]=Wan [soak]=Soak
+  [neighbors]=Neighbors [library]=Library [proxyless]=Proxyless [tutorials]=Tutorials [wan]=Wan [soak]=Soak
 )
 published='e2e|deployments|ui|cluster|clients|library|neighbors|proxyless|upgrade|wan' # the suites that test dist/bin
+# The tests of these suites mostly wait, so several classes run at once. The others assert deadlines, or share one mesh.
+side_by_side='e2e|deployments|cluster|clients|library|tutorials|upgrade|wan'
 isolate=()
 
 # SUITE: prints the xunit options that select it.
@@ -35,9 +38,9 @@ xunit() {
     env --default-signal=INT dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor "${@:2}"
 }
 
-# Every test belongs to exactly one suite, and make test-all runs each suite once.
+# Every test belongs to exactly one suite, and eng/suites.sh has each suite once.
 check_partition() {
-  local suite target options problems
+  local suite command options problems
   problems=$(
     diff <(xunit $e2e -list methods | grep "^$e2e" | sort) <(
       for suite in e2e "${!namespaces[@]}"; do
@@ -51,9 +54,9 @@ check_partition() {
     git grep --untracked -oE 'Trait\("Suite", "[^"]*"' -- '*.cs' | grep -vE '^tests/(unit|integration)/.*"(long|simulation)"$' |
       sed 's/^/no suite has the trait in /'
     git grep --untracked -lE '^\s*\[(Fact|Theory|InlineData)\(.*\b(Explicit|Skip) *=' -- '*.cs' | sed 's/^/a test is switched off in /'
-    for suite in k8s simulation long manifests package aspire images release e2e "${!namespaces[@]}"; do
-      case $suite in soak) target=soak ;; wan | k8s) target=e2e-$suite ;; smoke) target="test" ;; *) target=test-$suite ;; esac
-      [ "$(grep -cE "^[^#]*\bsuite $target( |;|$)" eng/test-all.sh)" = 1 ] || echo "eng/test-all.sh must run $target once"
+    for suite in simulation long e2e "${!namespaces[@]}"; do
+      case $suite in smoke) command=.ci/run ;; soak) command="'eng/soak.sh" ;; *) command="'eng/test.sh $suite'" ;; esac
+      [ "$(grep '^suite ' eng/suites.sh | grep -cF " $command")" = 1 ] || echo "eng/suites.sh must run $suite once"
     done
   )
   [ -z "$problems" ] || { printf '%s\nfailed: partition\n0 passed, 1 failed\n' "$problems"; return 1; }
@@ -62,9 +65,10 @@ check_partition() {
 
 # NAME PROJECT OPTION...: prints a report and writes "PASSED FAILED SKIPPED" to NAME.counts.
 run() {
-  local out=$results/$1 began=$SECONDS code p f s
-  xunit "$2" -xml "$out.xml" "${@:3}" "${extra[@]}" >"$out.log" 2>&1
+  local out=$results/$1 began=$SECONDS TIMEFORMAT='%0U %0S' code user system p f s
+  { time xunit "$2" -xml "$out.xml" "${@:3}" "${extra[@]}" >"$out.log" 2>&1; } 2>"$out.cpu"
   code=$?
+  read -r user system < <(tail -n 1 "$out.cpu")
   count() { grep -so '<assembly [^>]*>' "$out.xml" | sed -nE "s/.* $1=\"([0-9]+)\".*/\1/p"; }
   p=$(($(count passed) + 0)) f=$(($(count failed) + $(count errors) + 0)) s=$(($(count skipped) + $(count not-run) + 0))
   {
@@ -76,7 +80,7 @@ run() {
     grep -v '^\s*$' "$out.log" | grep -A 40 -E '\[(FAIL|ERROR|FATAL ERROR)\]|Cleanup Failure' | head -n 400
     sed -nE '/\[SKIP\]$/{N; s/^ *Konsul\.Mesh\.(.*) \[SKIP\]\n */SKIP \1: /p}' "$out.log"
     grep -soE '<test [^>]*result="NotRun"' "$out.xml" | sed -E 's/.* name="Konsul\.Mesh\.([^"]*)".*/SKIP \1: runs only with -explicit on/'
-    printf '%-20s %4d s  %4d passed, %d failed, %d skipped\n' "$1" $((SECONDS - began)) "$p" "$f" "$s"
+    printf '%-28s %4d s, %4d s of CPU  %4d passed, %d failed, %d skipped\n' "$1" $((SECONDS - began)) $((user + system)) "$p" "$f" "$s"
   } >"$out.report"
   cat "$out.report"
   echo "$p $f $s" >"$out.counts"
@@ -84,7 +88,7 @@ run() {
 
 # NAME PROJECT OPTION...: runs it in the background as soon as a job slot is free.
 start() {
-  while [ "$(jobs -rp | wc -l)" -ge "${JOBS:-$(($(nproc) + 1))}" ]; do wait -n; done
+  while [ "$(jobs -rp | wc -l)" -ge "$slots" ]; do wait -n; done
   started+=("$1")
   rm -f "$results/$1".{xml,counts}
   run "$@" &
@@ -96,13 +100,17 @@ wants() { [[ " ${suites[*]} " =~ \ ($1)\  ]]; }
 suites=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
 extra=("${@:2}")
+known="unit|integration|long|simulation|smoke|tutorials|$published|partition"
 for suite in "${suites[@]:-}"; do
-  [[ $suite =~ ^(unit|integration|long|simulation|comparison|smoke|$published|partition)$ ]] ||
-    { echo "test: unknown suite \"$suite\"; use unit, integration, long, simulation, smoke, ${published//|/, } or partition" >&2; exit 64; }
+  [[ $suite =~ ^($known|comparison)$ ]] || { echo "test: unknown suite \"$suite\"; use one of ${known//|/, }" >&2; exit 64; }
 done
 
 if [ -z "${NO_BUILD:-}" ]; then
-  if wants "integration|long|smoke|$published"; then eng/install-test-tools.sh & fi
+  if wants "long|tutorials|$published"; then
+    eng/install-test-tools.sh &
+  elif wants 'integration|smoke'; then
+    eng/install-test-tools.sh gate &
+  fi
   echo "Building"
   solution=Konsul.Mesh.sln
   if [ "${suites[*]}" = unit ]; then
@@ -125,8 +133,14 @@ fi
 if wants proxyless; then
   # shellcheck source=eng/k8s/tools.sh
   (. eng/k8s/tools.sh && install_grpc_python) || echo "Tests that need grpcio will be skipped."
-  eng/grpc-go.sh || abort "building the Go gRPC app"
+  eng/grpc-go.sh
+  case $? in
+    0) ;;
+    69) echo "Tests that need Go's gRPC will be skipped." ;;
+    *) abort "building the Go gRPC app" ;;
+  esac
 fi
+if wants tutorials; then NO_BUILD='' eng/library.sh || abort "packing the library"; fi
 if wants deployments; then
   # shellcheck source=eng/debian-packages.sh
   (. eng/debian-packages.sh && require_programs socat /usr/sbin/iptables=iptables /usr/lib/cni/bridge=containernetworking-plugins) ||
@@ -159,6 +173,7 @@ for suite in "${suites[@]}"; do
     done
   else
     read -rd '' -a options < <(filter "$suite")
+    [[ ! $suite =~ ^($side_by_side)$ ]] || options+=(-parallel collections -maxThreads "$slots")
     # Chromium fails requests with ERR_NETWORK_CHANGED when an address changes, as when other tests create their networks.
     # Node's xDS server listens on every interface.
     if [[ $suite =~ ^(ui|proxyless)$ ]] && unshare --net ip link set lo up 2>/dev/null; then
@@ -176,6 +191,7 @@ for suite in "${suites[@]}"; do
 done
 wait
 
+(cd "$results" && "$OLDPWD/eng/timings.sh" -n 10 "${started[@]/%/.xml}" 2>/dev/null)
 passed=0 failed=0 skipped=0
 for name in "${started[@]}"; do
   read -r p f s <"$results/$name.counts" || p=0 f=1 s=0

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
-# make e2e-k8s: provides a cluster and the images, then runs compare.sh and the scenarios.
-#   ONLY=cni                 cni-scenario.sh alone, with compare.sh under Pod Security "restricted", on the local cluster
-#   ONLY=gateway             gateway-scenario.sh alone, on the local cluster
-#   ONLY=library             library-scenario.sh alone, on the local cluster
-#   ONLY=nodes               nodes-scenario.sh alone, on a local cluster of two nodes
-#   ONLY=platforms           platform-scenario.sh and ipv6-scenario.sh alone, on an IPv6-only local cluster
+# make e2e-k8s: provides clusters and the images, then runs the pod scenarios. A failed scenario does not stop the others.
+#   ONLY="NAME..."           only these scenarios, on the local cluster:
+#                              comparison, egress, helm   compare.sh and two scenarios, which share one installation of the chart
+#                              library, gateway           the .NET library in pods, and the Gateway API
+#                              kustomize                  scenario.sh
+#                              cni                        the CNI plugin, with compare.sh under Pod Security "restricted"
+#                              nodes                      an upgrade, a drain and a lost node, on two nodes
+#                              platforms                  platform-scenario.sh and ipv6-scenario.sh, on an IPv6-only cluster
 #   CLUSTER=local (default)  clusters in namespaces of their own, removed afterwards
-#   CLUSTER=kubeconfig       scenario.sh on the current context. For kind, Docker builds the images; any other cluster must be able to pull them
+#   CLUSTER=kubeconfig       scenario.sh on the current context. For kind, Docker builds the images; other clusters must pull them
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -15,10 +17,17 @@ require() {
   for tool; do command -v "$tool" >/dev/null || { echo "CLUSTER=kubeconfig needs $tool on PATH" >&2; exit 69; }; done
 }
 
-[[ ${ONLY:-} =~ ^(cni|gateway|library|nodes|platforms)?$ ]] ||
-  { echo "ONLY must be cni, gateway, library, nodes or platforms, not \"$ONLY\"" >&2; exit 64; }
+scenarios=(comparison egress helm library gateway kustomize cni nodes platforms)
+only=${ONLY:-}
+read -ra selected <<<"${only//,/ }"
+for name in "${selected[@]}"; do
+  [[ " ${scenarios[*]} " == *" $name "* ]] || { echo "ONLY has no scenario \"$name\"; use ${scenarios[*]}" >&2; exit 64; }
+done
+wants() { [[ ${#selected[@]} -eq 0 || " ${selected[*]} " == *" $1 "* ]]; }
+
 case ${CLUSTER:-local} in
   kubeconfig)
+    [[ ${selected[*]} =~ ^(kustomize)?$ ]] || { echo "CLUSTER=kubeconfig runs only the scenario kustomize" >&2; exit 64; }
     require kubectl jq openssl
     context=$(kubectl config current-context)
     if [[ $context == kind-* ]]; then
@@ -61,64 +70,67 @@ install_tools
 export_programs "$host_arch" dist
 echo "tools and images ready at $SECONDS s"
 work=$(mktemp -d)
-dir=$work/cluster results=$work/results code=0
+dir=$work/cluster results=$work/results failed=()
 chmod 755 "$work"
+touch "$results"
 trap 'eng/k8s/cluster.sh down "$dir" && rm -r "$work"' EXIT
 
 # Replaces any earlier cluster with an empty one.
 new_cluster() {
-  eng/k8s/cluster.sh down "$dir"
-  eng/k8s/cluster.sh up "$dir"
-  eng/k8s/images.sh "$dir" >/dev/null
-  echo "images loaded at $SECONDS s"
+  eng/k8s/cluster.sh down "$dir" && eng/k8s/cluster.sh up "$dir" && eng/k8s/images.sh "$dir" >/dev/null &&
+    echo "images loaded at $SECONDS s"
 }
 scenario() { eng/k8s/cluster.sh run "$dir" "eng/k8s/$1.sh" "${@:2}" | tee -a "$results"; }
-library_scenario() { eng/k8s/library/image.sh "$dir" >/dev/null && scenario library-scenario; }
+compare() { eng/k8s/compare.sh "$dir" | tee -a "$results"; }
 
-if [ "${ONLY:-}" = gateway ]; then
-  new_cluster
-  scenario gateway-scenario "$(gateway_api_data)" || code=1
-elif [ "${ONLY:-}" = library ]; then
-  new_cluster
-  library_scenario || code=1
-elif [ -z "${ONLY:-}" ]; then
-  new_cluster
-  if scenario helm-scenario install; then
-    eng/k8s/compare.sh "$dir" | tee -a "$results" || code=1
-    scenario egress-scenario || code=1
-    { scenario helm-scenario --installed && library_scenario && scenario gateway-scenario "$(gateway_api_data)" && scenario scenario; } ||
-      code=1
-  else
-    code=1
-  fi
-fi
+# NAME COMMAND...: runs the command if that scenario is wanted, and notes a failure.
+attempt() {
+  wants "$1" || return 0
+  "${@:2}" || failed+=("$1")
+}
 
-if [ "${ONLY:-cni}" = cni ]; then
-  new_cluster
-  if scenario cni-scenario install; then
-    RESTRICTED=1 eng/k8s/compare.sh "$dir" | tee -a "$results" || code=1
-    scenario cni-scenario --installed || code=1
-  else
-    code=1
-  fi
-fi
+run_library() { new_cluster && eng/k8s/library/image.sh "$dir" >/dev/null && scenario library-scenario; }
+run_gateway() { new_cluster && scenario gateway-scenario "$(gateway_api_data)"; }
+run_kustomize() { new_cluster && scenario scenario; }
 
-if [ "${ONLY:-nodes}" = nodes ]; then
-  NODES=2 new_cluster
-  { previous_chart=$(eng/k8s/previous-images.sh "$dir") && scenario nodes-scenario "$previous_chart"; } || code=1
-fi
+run_cni() {
+  local code=0
+  new_cluster && scenario cni-scenario install || return
+  RESTRICTED=1 compare || code=1
+  scenario cni-scenario --installed && return $code
+}
+
+run_nodes() {
+  local previous_chart
+  NODES=2 new_cluster && previous_chart=$(eng/k8s/previous-images.sh "$dir") && scenario nodes-scenario "$previous_chart"
+}
 
 # The platform scenario shares the IPv6 cluster, as on EKS, unless the kernel lacks IPv6.
-if [ "${ONLY:-platforms}" = platforms ]; then
-  if [ -e /proc/net/if_inet6 ]; then export IP_FAMILIES=IPv6; fi
-  new_cluster
-  scenario platform-scenario || code=1
-  if [ -e /proc/net/if_inet6 ]; then
-    scenario ipv6-scenario || code=1
-  else
+run_platforms() {
+  local code=0
+  if [ ! -e /proc/net/if_inet6 ]; then
     printf 'SKIP IPv6: the kernel lacks it\n0 passed, 0 failed, 1 skipped\n' | tee -a "$results"
+    new_cluster && scenario platform-scenario
+    return
+  fi
+  IP_FAMILIES=IPv6 new_cluster || return
+  scenario platform-scenario || code=1
+  scenario ipv6-scenario && return $code
+}
+
+if wants comparison || wants egress || wants helm; then
+  if new_cluster && scenario helm-scenario install; then
+    attempt comparison compare
+    attempt egress scenario egress-scenario
+    attempt helm scenario helm-scenario --installed
+  else
+    failed+=("the chart's installation")
   fi
 fi
-awk '/^[0-9]+ passed, / {passed += $1; failed += $3; skipped += $5}
-  END {print passed + 0 " passed, " failed + 0 " failed" (skipped ? ", " skipped " skipped" : "")}' "$results"
-exit $code
+for name in library gateway kustomize cni nodes platforms; do attempt $name run_$name; done
+
+[ ${#failed[@]} -eq 0 ] || printf 'failed: e2e-k8s %s\n' "${failed[@]}"
+# A scenario that could not start has printed no count.
+awk -v least=${#failed[@]} '/^[0-9]+ passed, / {passed += $1; failed += $3; skipped += $5}
+  END {print passed + 0 " passed, " (failed > least ? failed : least) " failed" (skipped ? ", " skipped " skipped" : "")}' "$results"
+[ ${#failed[@]} -eq 0 ]

@@ -34,6 +34,10 @@ internal sealed partial class Walkthrough(Hosts hosts, string directory, Diction
                     continue;
                 }
 
+                // These name the jobs of the reader's shell. The background commands are stopped below instead.
+                if (command.Split(' ') is ["kill" or "wait", ['%', ..], ..])
+                    continue;
+
                 if (command.EndsWith('&') || command.EndsWith("& done", StringComparison.Ordinal))
                 {
                     background.Add(Start($"{command}\nwait -n"));
@@ -62,7 +66,7 @@ internal sealed partial class Walkthrough(Hosts hosts, string directory, Diction
 
     /// <summary>A prompt with its here-document or continuation lines, and its output.</summary>
     [GeneratedRegex(
-        @"^(?<indent> *)\$ (?<command>.*<<EOF\n(.*\n)*?EOF$|(.*\\\n)*.*)(?<output>(\n\k<indent>(?! *\$ )[^`\n].*)*)",
+        @"^(?<indent> *)\$ (?<command>.*<<'?(?<end>[A-Z]+)'?\n(.*\n)*?\k<end>$|(.*\\\n)*.*)(?<output>(\n\k<indent>(?! *\$ )[^`\n].*)*)",
         RegexOptions.Multiline)]
     private static partial Regex Command();
 }

@@ -20,6 +20,9 @@ namespace Konsul.Mesh.Server.Tests.Functional;
 /// <summary>A real server in this process on free ports, with a client. Stopping keeps the directory, so that it can be started again.</summary>
 internal sealed class TestServer : IAsyncDisposable
 {
+    /// <summary>A server reads its whole last segment when it starts, so the real size of 64 MiB would slow every test.</summary>
+    private const int SegmentBytes = 1 << 20;
+
     private readonly LoggingSetup _logging;
     private readonly MetricRegistry _metrics;
     private readonly bool _ownsDirectory;
@@ -65,7 +68,8 @@ internal sealed class TestServer : IAsyncDisposable
         };
         try
         {
-            var server = await KonsulServer.StartAsync(change?.Invoke(settings) ?? settings, around?.Invoke(parts) ?? parts, CancellationToken.None, bound);
+            settings = WithSmallSegments(change?.Invoke(settings) ?? settings);
+            var server = await KonsulServer.StartAsync(settings, around?.Invoke(parts) ?? parts, CancellationToken.None, bound);
             return new TestServer(server, parts, data, directory is null);
         }
         catch
@@ -75,6 +79,11 @@ internal sealed class TestServer : IAsyncDisposable
             throw;
         }
     }
+
+    private static ServerSettings WithSmallSegments(ServerSettings settings) => settings with
+    {
+        TuneLog = log => settings.TuneLog(log with { Storage = log.Storage with { SegmentBytes = SegmentBytes } }),
+    };
 
     public async Task<Reply> SendAsync(string method, string path, string? body = null, params (string Name, string Value)[] headers)
     {

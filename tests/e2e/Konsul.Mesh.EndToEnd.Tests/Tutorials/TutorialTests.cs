@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Konsul.Mesh.EndToEnd.Tests.Deployments;
 using Konsul.Mesh.TestKit.Processes;
 
-namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
+namespace Konsul.Mesh.EndToEnd.Tests.Tutorials;
 
+/// <summary>Follows the tutorials in this checkout, on the programs and packages that a newcomer's first commands build.</summary>
 public sealed class TutorialTests
 {
     private const int CountTolerance = 5;
@@ -12,25 +14,33 @@ public sealed class TutorialTests
     public async Task Commands_FromInstallToCanary_PrintWhatThePageShows()
     {
         Assert.SkipWhen(Programs.Find("python3") is null, "python3 is not installed");
-        await using var hosts = await TestHosts.CreateAsync(Walkthrough.HostName);
 
-        // A checkout in which make install finds the programs under test already built.
-        var checkout = hosts.PathOf("checkout");
-        Directory.CreateDirectory($"{checkout}/dist");
-        Directory.CreateDirectory($"{checkout}/eng");
-        Directory.CreateSymbolicLink($"{checkout}/dist/bin", Path.GetFullPath(hosts.Dist));
-        foreach (var path in new[] { "Makefile", "eng/install.sh", "deploy" })
-            File.CreateSymbolicLink(Path.Combine(checkout, path), Path.Combine(Programs.Root, path));
+        await FollowAsync("docs/tutorial.md", atLeast: 30);
+    }
+
+    [Fact]
+    public Task Commands_ForTwoDotnetApps_PrintWhatThePageShows() => FollowAsync("docs/tutorial-dotnet.md", atLeast: 25);
+
+    private static async Task FollowAsync(string page, int atLeast)
+    {
+        await using var hosts = await TestHosts.CreateAsync(Walkthrough.HostName);
+        var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         var environment = new Dictionary<string, string>
         {
-            ["HOME"] = hosts.PathOf("home"),
+            ["HOME"] = Directory.CreateDirectory(hosts.PathOf("home")).FullName,
             ["TMPDIR"] = hosts.PathOf(""),
-            ["NO_BUILD"] = "1",
             ["MAKEFLAGS"] = "",
-            ["DESTDIR"] = "",
+            ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
+            ["DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE"] = "true",
+
+            // The host has no route out. eng/test.sh has built everything, and so has downloaded the library's dependencies.
+            ["NO_BUILD"] = "1",
+            ["NuGetAudit"] = "false",
+            ["NUGET_PACKAGES"] = hosts.PathOf("packages"),
+            ["NUGET_FALLBACK_PACKAGES"] = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? Path.Combine(home, ".nuget", "packages"),
         };
 
-        await new Walkthrough(hosts, checkout, environment).RunAsync("docs/tutorial.md", 30, AssertWholeOutput);
+        await new Walkthrough(hosts, Programs.Root, environment).RunAsync(page, atLeast, AssertWholeOutput);
     }
 
     private static void AssertWholeOutput(string shown, ProgramProcess run)

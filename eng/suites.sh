@@ -1,0 +1,122 @@
+# shellcheck shell=bash
+# The table of test suites, which eng/verify.sh sources. Each row is:
+#
+#   suite NAME NEEDS RUNS COMMAND INPUT...
+#
+#   NEEDS   nothing; the solution's build; programs, which may use the JIT; the images; or the files of a release
+#   RUNS    shared, beside other suites; or alone, because it asserts deadlines or that no request fails
+#   INPUT   a file, a folder or a Git glob whose change can affect the suite. A folder does not include its Markdown pages
+#
+# The gate runs after every change. Its inputs are the paths that no other suite needs to see. A path in no row fails the gate.
+# Shared suites start in the order of the table, so the longest come first.
+# shellcheck disable=SC2034 # eng/verify.sh uses native_inputs
+
+core=core/Konsul.Mesh
+plane=controlplane/Konsul.Mesh
+proxy=proxy/Konsul.Mesh
+features=$plane.Server/Features
+sidecar=$proxy.Proxy.Sidecar
+controller=$plane.Kubernetes
+e2e=tests/e2e/Konsul.Mesh.EndToEnd.Tests
+
+# A change to one of these can break the native or trimmed programs alone, so the suites then run on those. So can a JSON context.
+native_inputs=('Directory.*' global.json {agent,ca,cli,controlplane,core,proxy}'/*/*.csproj' '**/TrimmerRoots.xml'
+  eng/{dist,program-inputs,restore,stamp}.sh)
+
+toolchain=("${native_inputs[@]}" Konsul.Mesh.sln eng/{build.sh,dotnet.sh,'*.slnf'})
+harness=("${toolchain[@]}" tests/support/Konsul.Mesh.TestKit "$e2e/*" eng/{test,install-test-tools}.sh)
+hosting=("$core".{Formats,Hosting,Net,Telemetry})
+storage=("$plane".{Etcd,Log,Raft,Raft.Host,State} "$core.Wire")
+server=("$plane.Server/*" "$plane".Server/{Authorization,Composition,Configuration,ConsulAgent,Http,Replication,Scheduling,Startup})
+engine=("$proxy".{Http,Proxy,Proxy.Control,Proxy.Core,Proxy.Sidecar,Transport} "$core.Jwt" ca/Konsul.Mesh.Identity)
+library=(client/Konsul.Mesh.AspNetCore)
+images=("${toolchain[@]}" 'Dockerfile.*' .dockerignore eng/images eng/notices eng/ui.sh)
+pods=("${images[@]}" deploy/k8s/chart "$controller/*" "$controller"/{Configuration,Runtime,Startup}
+  eng/k8s/{apps,cluster,cluster.sh,common.sh,e2e.sh,images.sh,scenarios.py,tools.sh,gateway_api/kube.py})
+
+suite gate nothing alone .ci/run \
+  .ci .github .editorconfig .gitattributes .gitignore BannedSymbols.txt Makefile bench samples tests/unit tests/integration \
+  tests/support/Konsul.Mesh.Corpus "$e2e/Smoke" eng/{cgroup2,lint,platforms} eng/k8s/conformance{,.sh,-scenario.sh} \
+  eng/{bench,corpus,debian-packages,debian13-proxies,demo,failures,fuzz,fuzz-dns,lint,record-release,sim,steps,suites}.sh \
+  eng/{programs-under-test,test-arm64,test-cgroup2,timings,verify,version}.sh eng/size-exceptions.txt
+
+suite long build shared 'eng/test.sh long' \
+  "${toolchain[@]}" tests/support/Konsul.Mesh.TestKit tests/integration/Konsul.Mesh.{Etcd,Proxy,Proxy.Core,Server,Settings}.Tests \
+  tests/unit/Konsul.Mesh.{Cli,Discovery,State}.Tests "${engine[@]}" "${server[@]}" "$core.Model" "$plane".{Api,Discovery,Etcd} \
+  "$features"/{Acl,Ca,Diagnostics,Federation,HealthChecks,Issuers,Liveness} "$controller/Rollouts" \
+  cli/Konsul.Mesh.Cli/Commands/{Rollout,Snapshot}
+suite simulation build shared 'eng/test.sh simulation' \
+  "${toolchain[@]}" tests/support/Konsul.Mesh.Simulation tests/integration/Konsul.Mesh.{Raft.Host,Simulation,Transport}.Tests \
+  tests/unit/Konsul.Mesh.{Discovery,Raft,State}.Tests tests/integration/Konsul.Mesh.Server.Tests/Features/Rollouts \
+  "${storage[@]}" "$features/Rollouts" "$proxy.Transport"
+suite manifests build shared eng/test-manifests.sh \
+  "${toolchain[@]}" eng/test-manifests.sh tests/e2e/Konsul.Mesh.Manifests.Tests deploy/k8s "$controller" "$core.Injection" \
+  cli/Konsul.Mesh.Cli/Commands/{Inject,Rbac} docs/guides/{gateway-api,gateway-policies,ingress-nginx}.md
+suite site nothing shared eng/site/build.sh \
+  '**/*.md' docs eng/site
+suite tutorials build shared 'eng/test.sh tutorials' \
+  "${harness[@]}" "$e2e"/{Deployments,Tutorials} docs/tutorial{,-dotnet}.md eng/library.sh "${library[@]}" \
+  cli/Konsul.Mesh.Cli/Commands/{Config,Intention,Service,Traffic} samples/Konsul.Samples.Client/nuget.config
+
+suite upgrade programs shared 'eng/test.sh upgrade' \
+  "${harness[@]}" "$e2e"/{Deployments,Upgrades} tests/support/Konsul.Mesh.Releases eng/previous-release.sh "${storage[@]}" \
+  "$core".{Model/Versioning,Telemetry} "$proxy".{Proxy.Control,Transport} "$plane".{Api/Replication,Discovery} ca \
+  agent/Konsul.Mesh.Proxy.NodeAgent "$features"/{Federation,History,Issuers,Keys,Peerings,Snapshots} docs/reference/metrics.md
+suite cluster programs shared 'eng/test.sh cluster' \
+  "${harness[@]}" "$e2e/Cluster" "${storage[@]}" "${server[@]}" "$plane.Api/Replication" "$proxy.Proxy.Control" ca \
+  "$features"/{Autopilot,Ca,Cluster,Fleet,History,Issuers,Keys,Liveness,Proxies,Rollouts,Sessions,Snapshots,Transactions}
+suite e2e programs shared 'eng/test.sh e2e' \
+  "${harness[@]}" "$e2e"/{Attacks,Capture,Diagnosis,InProcess,Monitoring,Platforms,Traffic} "${engine[@]}" "${server[@]}" \
+  "${hosting[@]}" "${library[@]}" "$core".{ApiClient,Contracts,Injection,Model} "$plane".{Api,Discovery} ca cli \
+  deploy/{grafana,prometheus} docs/guides/monitoring.md \
+  "$features"/{Ca,ConfigEntries,Diagnostics,Fleet,Intentions,Monitoring,Proxies,Registration,Rehearsal,Secrets,Traffic}
+suite deployments programs shared 'eng/test.sh deployments' \
+  "${harness[@]}" "$e2e"/{Agents,Deployments,Secrets} "${server[@]}" "${hosting[@]}" agent/Konsul.Mesh.Proxy.NodeAgent \
+  "$sidecar"/{Joining,Options,Registration,Restart,Secrets} "$features"/{Audit,Database,Login,NodeAgents,Secrets,Vault} \
+  docs/{quickstart,guides/cluster,guides/nomad}.md samples/Konsul.Samples.Api
+suite clients programs shared 'eng/test.sh clients' \
+  "${harness[@]}" "$e2e"/{Clients,Dns} client/Konsul.Mesh.Client "$core".{Formats,Model} "$plane".{Api,Dns} \
+  "$plane".Server/{Authorization,ConsulAgent,Http} cli/Konsul.Mesh.Cli/Commands/Lock docs/guides/ingress-nginx.md \
+  "$features"/{Acl,Agent,Catalog,Coordinates,EtcdGateway,Events,HealthChecks,Login,Queries,Sessions,Transactions}
+suite ui programs shared 'eng/test.sh ui' \
+  "${harness[@]}" "$e2e/WebUi" ui eng/ui.sh "$core.Contracts" "$features/WebUi"
+suite library programs shared 'eng/test.sh library' \
+  "${harness[@]}" "$e2e"/{InProcess,Library} "${engine[@]}" "${library[@]}" \
+  tests/integration/Konsul.Mesh.Proxy.Core.Tests/{Fidelity,Interop}
+suite package release shared eng/test-package.sh \
+  "${toolchain[@]}" eng/{checks,install,package,test-load-balancers,test-package}.sh eng/{notices,release/common.sh} NOTICE \
+  deploy/{load-balancers,systemd} samples/Konsul.Samples.Client 'client/*/*.csproj'
+suite images images shared eng/test-images.sh \
+  "${images[@]}" eng/{checks,test-images}.sh deploy/compose
+suite release release shared eng/test-release.sh \
+  "${images[@]}" eng/{checks,test-release}.sh eng/{release,k8s/release-scenario.sh} 'client/*/*.csproj' 'client/*/*.targets' \
+  'client/*/PublicAPI.*'
+
+suite soak programs alone 'eng/soak.sh 1 1' \
+  "${harness[@]}" "$e2e/Soak" eng/soak.sh "$plane".{Etcd,Log,Raft,Raft.Host}
+suite neighbors programs alone 'eng/test.sh neighbors' \
+  "${harness[@]}" "$e2e/Neighbors" "${engine[@]}"
+suite proxyless programs alone 'eng/test.sh proxyless' \
+  "${harness[@]}" "$e2e/Proxyless" tests/support/grpc-apps eng/grpc-go.sh "$proxy.Proxy.Xds" "$sidecar/XdsHost.cs" \
+  "$plane.Api/Features/Workloads"
+suite aspire programs alone eng/test-aspire.sh \
+  "${toolchain[@]}" eng/test-aspire.sh tests/e2e/Konsul.Mesh.Aspire.Tests client/Konsul.Mesh.Aspire.Hosting "${library[@]}"
+suite wan programs alone 'eng/test.sh wan' \
+  "${harness[@]}" "$e2e/Wan" "$features"/{Federation,Peerings} "$plane".State/{Federation,Peerings} "$plane.Discovery/Remote" \
+  "$proxy.Proxy.Core/Gateways/Mesh" docs/guides/disaster-recovery.md
+
+suite k8s-chart images alone "ONLY='comparison egress helm' eng/k8s/e2e.sh" \
+  "${pods[@]}" eng/k8s/{compare,egress-scenario,helm-scenario,interop-steps,rollout-steps}.sh tests/e2e/Konsul.Mesh.Comparison.Tests \
+  "$controller"/{Catalog,Clusters,Peering,Redis,Resources,Rollouts,Trust,Webhooks} "$core.Injection" "$sidecar/Capture"
+suite k8s-gateway images alone 'ONLY=gateway eng/k8s/e2e.sh' \
+  "${pods[@]}" eng/k8s/{gateway-api.yaml,gateway-scenario.sh,gateway_api} "$controller"/{GatewayApi,Gateways}
+suite k8s-library images alone 'ONLY=library eng/k8s/e2e.sh' \
+  "${pods[@]}" eng/k8s/{library,library-scenario.sh} "$controller/Webhooks" "$core.Injection"
+suite k8s-kustomize images alone 'ONLY=kustomize eng/k8s/e2e.sh' \
+  "${images[@]}" eng/k8s/{cluster,cluster.sh,common.sh,e2e.sh,images.sh,load.yaml,scenario.sh} deploy/k8s/{base,samples}
+suite k8s-cni images alone 'ONLY=cni eng/k8s/e2e.sh' \
+  "${pods[@]}" eng/k8s/{cni,cni-scenario.sh} "$controller/Cni" agent/Konsul.Mesh.Cni "$core.Injection"
+suite k8s-nodes images alone 'ONLY=nodes eng/k8s/e2e.sh' \
+  "${pods[@]}" eng/k8s/{nodes,nodes-scenario.sh,previous-images.sh} eng/previous-release.sh "$controller/Clusters" "$proxy.Proxy.Control"
+suite k8s-platforms images alone 'ONLY=platforms eng/k8s/e2e.sh' \
+  "${pods[@]}" eng/k8s/{assign-ids.py,ipv6-scenario.sh,platform-scenario.sh} "$controller/Platforms"
