@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 command -v dotnet >/dev/null || { echo "build: dotnet is not on PATH; install the .NET 10 SDK" >&2; exit 69; }
 
 if [ -z "${NO_BUILD:-}" ]; then
-  echo "Restoring packages and compiling. The first build takes about three minutes on two cores."
+  echo "Restoring packages and compiling. The first build takes a few minutes."
   eng/dotnet.sh build "${1:-eng/programs.slnf}" -c Release -nologo -v m -tl:off -clp:NoSummary "-p:RunAnalyzers=${ANALYZERS:-false}" |
     sed -uE '/^ *(Restored |Determining |.* up-to-date for restore|$|Build succeeded|0 Warning|0 Error|Time Elapsed)/d; s/^ *([^ ]+) -> .*/  built \1/'
 fi
