@@ -49,9 +49,6 @@ suite simulation build shared 'eng/test.sh simulation' \
   "${toolchain[@]}" tests/support/Konsul.Mesh.Simulation tests/integration/Konsul.Mesh.{Raft.Host,Simulation,Transport}.Tests \
   tests/unit/Konsul.Mesh.{Discovery,Raft,State}.Tests tests/integration/Konsul.Mesh.Server.Tests/Features/Rollouts \
   "${storage[@]}" "$features/Rollouts" "$proxy.Transport"
-suite manifests build shared eng/test-manifests.sh \
-  "${toolchain[@]}" eng/test-manifests.sh tests/e2e/Konsul.Mesh.Manifests.Tests deploy/k8s "$controller" "$core.Injection" \
-  cli/Konsul.Mesh.Cli/Commands/{Inject,Rbac} docs/guides/{gateway-api,gateway-policies,ingress-nginx}.md
 suite site nothing shared eng/site/build.sh \
   '**/*.md' docs eng/site
 suite tutorials build shared 'eng/test.sh tutorials' \
@@ -78,6 +75,9 @@ suite clients programs shared 'eng/test.sh clients' \
   "${harness[@]}" "$e2e"/{Clients,Dns} client/Konsul.Mesh.Client "$core".{Formats,Model} "$plane".{Api,Dns} \
   "$plane".Server/{Authorization,ConsulAgent,Http} cli/Konsul.Mesh.Cli/Commands/Lock docs/guides/ingress-nginx.md \
   "$features"/{Acl,Agent,Catalog,Coordinates,EtcdGateway,Events,HealthChecks,Login,Queries,Sessions,Transactions}
+suite manifests programs shared eng/test-manifests.sh \
+  "${toolchain[@]}" eng/test-manifests.sh tests/e2e/Konsul.Mesh.Manifests.Tests deploy/k8s "$controller" "$core.Injection" \
+  cli/Konsul.Mesh.Cli/Commands/{Inject,Rbac} docs/guides/{gateway-api,gateway-policies,ingress-nginx}.md
 suite ui programs shared 'eng/test.sh ui' \
   "${harness[@]}" "$e2e/WebUi" ui eng/ui.sh "$core.Contracts" "$features/WebUi"
 suite library programs shared 'eng/test.sh library' \

@@ -2,7 +2,7 @@
 # Builds and runs test suites, names every skipped and failed test, and ends with "N passed, N failed[, N skipped]".
 #   eng/test.sh SUITE... [-- XUNIT-OPTION...]   CONTRIBUTING.md describes the suites
 #   NO_BUILD=1   uses the existing Release build, programs and tools
-#   KONSUL_BIN   the programs under test (default: dist/bin; a plain build when no suite but smoke needs programs)
+#   KONSUL_BIN   the programs under test (default: dist/bin; a plain build for smoke and tutorials alone)
 #   JOBS         test projects that run at once (default: one more than there are cores), and classes of an end-to-end suite
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -125,7 +125,7 @@ fi
 if [ -z "${KONSUL_BIN:-}" ]; then
   if wants "$published"; then
     [ -n "${NO_BUILD:-}" ] || eng/dist.sh || abort dist
-  elif wants smoke; then
+  elif wants 'smoke|tutorials'; then
     NO_BUILD=1 eng/build.sh || abort programs
     export KONSUL_BIN=$PWD/artifacts/programs
   fi

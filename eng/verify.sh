@@ -111,11 +111,11 @@ run_all_pending() {
     step build bash -c 'eng/install-test-tools.sh && make -s build' || return
   fi
 
-  # The compilers take the CPU time that the suites beside them leave.
+  # The suites that need no programs run while those are built.
   local building='' wanted=$form
   ! any_needs release "${pending[@]}" || wanted=release
   if any_needs 'programs|images|release' "${pending[@]}"; then
-    step programs nice eng/programs-under-test.sh "$wanted" "${pending[@]}" &
+    step programs eng/programs-under-test.sh "$wanted" "${pending[@]}" &
     building=$!
   fi
   (run_pending shared 'nothing|build')

@@ -10,6 +10,10 @@ public sealed class TutorialTests
 {
     private const int CountTolerance = 5;
 
+    private const string OfflineNuGetConfig = """
+        <configuration><disabledPackageSources><add key="nuget.org" value="true" /></disabledPackageSources></configuration>
+        """;
+
     [Fact]
     public async Task Commands_FromInstallToCanary_PrintWhatThePageShows()
     {
@@ -24,10 +28,12 @@ public sealed class TutorialTests
     private static async Task FollowAsync(string page, int atLeast)
     {
         await using var hosts = await TestHosts.CreateAsync(Walkthrough.HostName);
+        var nuGetSettings = Directory.CreateDirectory(hosts.PathOf("home/.nuget/NuGet"));
+        await File.WriteAllTextAsync(Path.Combine(nuGetSettings.FullName, "NuGet.Config"), OfflineNuGetConfig);
         var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         var environment = new Dictionary<string, string>
         {
-            ["HOME"] = Directory.CreateDirectory(hosts.PathOf("home")).FullName,
+            ["HOME"] = hosts.PathOf("home"),
             ["TMPDIR"] = hosts.PathOf(""),
             ["MAKEFLAGS"] = "",
             ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
