@@ -8,18 +8,14 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 
 /// <summary>Servers of the previous release and of the current build apply one log and reach the same state.</summary>
-public sealed partial class MixedClusterTests
+/// <remarks>Each log engine has a class of its own, so that the two can run side by side.</remarks>
+public abstract partial class MixedClusterTests(LogEngine engine)
 {
+    public static TheoryData<string> Commits => [.. PreviousRelease.All];
+
     [Theory]
-    [InlineData(PreviousRelease.First, LogEngine.Raft)]
-    [InlineData(PreviousRelease.First, LogEngine.Etcd)]
-    [InlineData(PreviousRelease.Second, LogEngine.Raft)]
-    [InlineData(PreviousRelease.Second, LogEngine.Etcd)]
-    [InlineData(PreviousRelease.Third, LogEngine.Raft)]
-    [InlineData(PreviousRelease.Third, LogEngine.Etcd)]
-    [InlineData(PreviousRelease.Fourth, LogEngine.Raft)]
-    [InlineData(PreviousRelease.Fourth, LogEngine.Etcd)]
-    public async Task RollingUpgrade_WithAcls_StatesStayEqualAndSidecarsKeepWorking(string commit, LogEngine engine)
+    [MemberData(nameof(Commits))]
+    public async Task RollingUpgrade_WithAcls_StatesStayEqualAndSidecarsKeepWorking(string commit)
     {
         var release = new PreviousRelease(commit);
         await using var cluster = await release.StartServersAsync(3, engine);
@@ -128,4 +124,8 @@ public sealed partial class MixedClusterTests
 
     [GeneratedRegex(@"^konsul_raft_state_(agreed_index|differing)\S* (\S+)", RegexOptions.Multiline)]
     private static partial Regex AuditSample();
+
+    public sealed class OnRaft() : MixedClusterTests(LogEngine.Raft);
+
+    public sealed class OnEtcd() : MixedClusterTests(LogEngine.Etcd);
 }

@@ -38,7 +38,7 @@ public sealed class TrafficUpgradeTests : IAsyncDisposable
         await cluster.StartAgainAsync(0);
 
         Assert.Equal("200 403", before["http to http over HTTP/1.1"]);
-        Assert.Equal(TcpCallerOfHttpService(commit), before["tcp to http over HTTP/1.1"]);
+        Assert.Equal(commit == PreviousRelease.Third ? "closed" : "200 200", before["tcp to http over HTTP/1.1"]);
         foreach (var callers in new[] { release.Folder, Programs.Folder })
         {
             var after = await CallAsync(cluster, api, callers, Programs.Folder);
@@ -54,13 +54,6 @@ public sealed class TrafficUpgradeTests : IAsyncDisposable
             await app.DisposeAsync();
         _folder.Dispose();
     }
-
-    private static string TcpCallerOfHttpService(string commit) => commit switch
-    {
-        PreviousRelease.Second => "200 200",
-        PreviousRelease.Third => "closed",
-        _ => "200 403",
-    };
 
     /// <summary>5846d51e ignored a destination's <c>tcp</c>, and translated these calls for an app that speaks only HTTP/1.1.</summary>
     private static bool SendsHttp2ToTheTcpApp(string call, bool isCallerUpgraded) => call.Split(' ') switch
