@@ -15,7 +15,7 @@ chmod 755 "$work"
 mkdir -m 777 "$work/home"
 release=$work/release
 mkdir "$release" && tar -C "$release" --strip-components 1 -xf dist/konsul-mesh-*.tar.gz
-commit=$([ ! -e .git ] || git rev-parse HEAD | cut -c 1-12)
+commit=$(cut -c 1-12 <<<"${SourceRevisionId:-$([ ! -e .git ] || git rev-parse HEAD)}")
 
 # A non-root user with no SDK, no passwd entry, no home and nowhere to extract files to.
 user=(env -i PATH=/usr/bin:/bin DOTNET_ROOT=/nonexistent DOTNET_BUNDLE_EXTRACT_BASE_DIR=/dev/null/none)

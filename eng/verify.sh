@@ -113,7 +113,11 @@ run_all_pending() {
 
   # The suites that need no programs run while those are built.
   local building='' wanted=$form
-  ! any_needs release "${pending[@]}" || wanted=release
+  if any_needs release "${pending[@]}"; then
+    wanted=release
+    # A commit that is made during the run must not change the one that the suites expect in the programs.
+    export SourceRevisionId=${SourceRevisionId:-$(git rev-parse HEAD)}
+  fi
   if any_needs 'programs|images|release' "${pending[@]}"; then
     step programs eng/programs-under-test.sh "$wanted" "${pending[@]}" &
     building=$!
