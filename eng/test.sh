@@ -140,7 +140,7 @@ if wants proxyless; then
     *) abort "building the Go gRPC app" ;;
   esac
 fi
-if wants tutorials; then NO_BUILD='' eng/library.sh || abort "packing the library"; fi
+if wants tutorials; then NO_BUILD='' ANALYZERS=true eng/library.sh || abort "packing the library"; fi
 if wants deployments; then
   # shellcheck source=eng/debian-packages.sh
   (. eng/debian-packages.sh && require_programs socat /usr/sbin/iptables=iptables /usr/lib/cni/bridge=containernetworking-plugins) ||

@@ -20,7 +20,7 @@ if [ -e .git ] && [ -n "$(git status --porcelain)" ]; then
 fi
 install_helm
 conda_tool syft syft syft=1
-echo "A release takes about 20 minutes for each architecture on two cores, or 3 if no program has changed."
+echo "A release takes about 20 minutes for each architecture on two cores. Programs that have not changed are not compiled again."
 SourceRevisionId=${SourceRevisionId:-$([ ! -e .git ] || git rev-parse HEAD)} eng/images/build.sh
 
 # dist/release is replaced only when everything is written.
