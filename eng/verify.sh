@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # make verify: runs the gate, and the suites of eng/suites.sh whose inputs differ from a base commit. Uncommitted files count.
 #   eng/verify.sh --all     runs every suite on the native programs, and reuses no pass (make test-all)
-#   eng/verify.sh --check   runs nothing, and fails for a path that belongs to no suite or an input that does not exist
+#   eng/verify.sh --check   runs nothing, and fails for a tracked path that belongs to no suite or an input that does not exist
 #   SINCE=COMMIT            the base (default: the branch's upstream, or else HEAD)
 #   NATIVE=1                tests the native programs even if the change does not need them
 #   SUITES="NAME..."        runs only these of the affected suites for now, and reports the others as left out
@@ -54,7 +54,8 @@ has_changed() { [ "$(list_files "$logs/base" "$1")" != "$(list_files "$logs/work
 find_table_errors() {
   local name
   for name in "${names[@]}"; do list_files "$logs/work" "${inputs[$name]}" --error-unmatch; done | cut -f 2 | sort -u >"$logs/covered"
-  GIT_INDEX_FILE=$logs/work git ls-files | sort | comm -23 - "$logs/covered" | sed 's|$| belongs to no suite in eng/suites.sh|'
+  git ls-files --deleted | sort -o "$logs/covered" - "$logs/covered"
+  git ls-files | sort | comm -23 - "$logs/covered" | sed 's|$| belongs to no suite in eng/suites.sh|'
 }
 
 needs_native() {

@@ -134,7 +134,7 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("mkdir green; touch green/source", "green/source belongs to no suite")]
+    [InlineData("mkdir green; touch green/source; git add green", "green/source belongs to no suite")]
     [InlineData("rm -r blue", "blue' did not match")]
     public async Task Check_ATableThatIsOutOfDate_NamesThePath(string change, string message)
     {
