@@ -36,7 +36,7 @@ pods=("${images[@]}" deploy/k8s/chart "$controller/*" "$controller"/{Configurati
 
 suite gate nothing alone .ci/run \
   .ci .github .editorconfig .gitattributes .gitignore BannedSymbols.txt Makefile bench samples tests/unit tests/integration \
-  tests/support/Konsul.Mesh.Corpus "$e2e/Smoke" eng/{cgroup2,lint,platforms} eng/k8s/conformance{,.sh,-scenario.sh} \
+  tests/support/Konsul.Mesh.Corpus eng/{cgroup2,lint,platforms} eng/k8s/conformance{,.sh,-scenario.sh} \
   eng/{bench,corpus,debian-packages,debian13-proxies,demo,failures,fuzz,fuzz-dns,lint,record-release,sim,steps,suites}.sh \
   eng/{programs-under-test,test-arm64,test-cgroup2,timings,verify,version}.sh eng/size-exceptions.txt
 
@@ -83,6 +83,9 @@ suite ui programs shared 'eng/test.sh ui' \
 suite library programs shared 'eng/test.sh library' \
   "${harness[@]}" "$e2e"/{InProcess,Library} "${engine[@]}" "${library[@]}" \
   tests/integration/Konsul.Mesh.Proxy.Core.Tests/{Fidelity,Interop}
+# The gate runs these tests too, but never on the native programs.
+suite smoke programs shared 'eng/test.sh smoke' \
+  "${harness[@]}" "$e2e/Smoke"
 suite package release shared eng/test-package.sh \
   "${toolchain[@]}" eng/{checks,install,package,test-load-balancers,test-package}.sh eng/{notices,release/common.sh} NOTICE \
   deploy/{load-balancers,systemd} samples/Konsul.Samples.Client 'client/*/*.csproj'
