@@ -40,14 +40,16 @@ line_length() {
     echo "SKIP line length: commit $line_limit_since is not in the git history"
     return
   fi
-  local file failed=0
-  while read -r file; do
-    LC_ALL=C.UTF-8 grep -HnE '^.{141}' "$file" | cut -d: -f1,2 | sed 's/$/: line exceeds 140 columns/' | grep . && failed=1
-  done < <(
-    git diff --name-only --diff-filter=A --find-renames=30% -l0 "$line_limit_since" -- '*.cs'
-    git ls-files --others --exclude-standard -- '*.cs'
+  local too_long
+  too_long=$(
+    {
+      git diff -z --name-only --diff-filter=A --find-renames=30% -l0 "$line_limit_since" -- '*.cs'
+      git ls-files -z --others --exclude-standard -- '*.cs'
+    } | LC_ALL=C.UTF-8 xargs -0 grep -HnE '^.{141}' | cut -d: -f1,2
   )
-  return "$failed"
+  [ -n "$too_long" ] || return 0
+  awk '{ print $0 ": line exceeds 140 columns" }' <<<"$too_long"
+  return 1
 }
 
 scripts() {
