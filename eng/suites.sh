@@ -35,10 +35,10 @@ pods=("${images[@]}" deploy/k8s/chart "$controller/*" "$controller"/{Configurati
   eng/k8s/{apps,cluster,cluster.sh,common.sh,e2e.sh,images.sh,scenarios.py,tools.sh,gateway_api/kube.py})
 
 suite gate nothing alone .ci/run \
-  .ci .github .editorconfig .gitattributes .gitignore BannedSymbols.txt Makefile bench samples tests/unit tests/integration \
+  .ci .github .editorconfig .gitattributes .gitignore .globalconfig BannedSymbols.txt Makefile bench samples tests/unit tests/integration \
   tests/support/Konsul.Mesh.Corpus eng/{cgroup2,lint,platforms} eng/k8s/conformance{,.sh,-scenario.sh} \
   eng/{bench,corpus,debian-packages,debian13-proxies,demo,failures,fuzz,fuzz-dns,lint,record-release,sim,steps,suites}.sh \
-  eng/{programs-under-test,test-arm64,test-cgroup2,timings,verify,version}.sh eng/size-exceptions.txt
+  eng/{programs-under-test,test-arm64,test-cgroup2,timings,verify,version}.sh eng/{class-cpu.py,size-exceptions.txt}
 
 suite long build shared 'eng/test.sh long' \
   "${toolchain[@]}" tests/support/Konsul.Mesh.TestKit tests/integration/Konsul.Mesh.{Etcd,Proxy,Proxy.Core,Server,Settings}.Tests \
