@@ -1,6 +1,6 @@
 // Copies the manual into the folder that VitePress builds: node stage.mjs REPOSITORY PAGES
 // It starts at the README and follows the links, so the site has every page and file that a reader can reach, and nothing else.
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 const [repository, pages] = process.argv.slice(2);
@@ -13,8 +13,15 @@ function destination(...parts) {
   return file;
 }
 
-/** Returns what must be appended to a link to this file. */
-function stageTarget(file) {
+/** Returns what must be appended to a page's link to this target. */
+function stageTarget(page, target) {
+  const file = path.join(path.dirname(page), target);
+  if (!existsSync(path.join(repository, file))) {
+    console.error(`${page}: the link to ${target} leads to no file`);
+    process.exitCode = 1;
+    return '';
+  }
+
   const extension = path.extname(file);
   if (extension === '.md') {
     stagePage(file);
@@ -33,7 +40,7 @@ function stagePage(page) {
   staged.add(page);
   const markdown = readFileSync(path.join(repository, page), 'utf8')
     .replace(/^<!--.*-->\n/gm, '')
-    .replace(relativeLink, (link, target) => link + stageTarget(path.join(path.dirname(page), target)));
+    .replace(relativeLink, (link, target) => link + stageTarget(page, target));
   writeFileSync(destination(page), markdown);
 }
 
