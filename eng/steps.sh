@@ -53,7 +53,7 @@ summarize() {
     { printf row, $1, $2, $3, $4, $5, $6, $7, $8 }' >"$table"
   echo "== finished after $SECONDS s"
   # CI keeps only the last lines of the output, so the reasons follow the table.
-  cat "$logs/failures" "$table"
+  [ ! -s "$logs/summary" ] || cat "$logs/failures" "$table"
   head -n 25 "$logs/reasons"
   awk '{ p += $6; f += $7; s += $8 }
     END { printf "%d passed, %d failed%s\n", p, f, s ? ", " s " skipped" : ""; exit f > 0 }' "$logs/summary"

@@ -2,10 +2,10 @@
 # make verify: runs the gate, and the suites of eng/suites.sh whose inputs differ from a base commit. Uncommitted files count.
 #   eng/verify.sh --all     runs every suite on the native programs, and reuses no pass (make test-all)
 #   eng/verify.sh --check   runs nothing, and fails for a tracked path that belongs to no suite or an input that does not exist
-#   SINCE=COMMIT            the base (default: the branch's upstream, or else HEAD)
+#   SINCE=COMMIT            the base (default: the branch's upstream, or else the main branch)
 #   NATIVE=1                tests the native programs even if the change does not need them
-#   SUITES="NAME..."        runs only these of the affected suites for now, and reports the others as left out
-#   DRY_RUN=1               only prints what would run
+#   SUITES="NAME..."        runs only these suites, affected or not, and reports the other affected ones as left out
+#   DRY_RUN=1               only prints what would run, and for which file
 #
 # A suite's inputs are listed with their blob IDs, once for the base and once for the working tree. The suite is affected if the two
 # lists differ. A pass is recorded under the hash of the second list, so a later run repeats only the suites that changed or failed.
@@ -14,13 +14,15 @@ cd "$(dirname "$0")/.." || exit
 # shellcheck source=eng/steps.sh
 . eng/steps.sh
 mode=${1:-} passes=artifacts/verify
+[ "${NATIVE:-}" != 0 ] || unset NATIVE
+[ "${DRY_RUN:-}" != 0 ] || unset DRY_RUN
 
 refuse() { echo "verify: $*" >&2; exit 64; }
 [[ $# -le 1 && $mode =~ ^(--all|--check)?$ ]] || refuse "usage: eng/verify.sh [--all|--check]; SINCE=COMMIT names the base"
 git rev-parse -q --verify HEAD >/dev/null 2>&1 || refuse "this is not a Git checkout with a commit"
 
 names=()
-declare -A needs runs commands inputs outcomes keys
+declare -A needs runs commands inputs outcomes keys causes
 suite() {
   names+=("$1")
   needs[$1]=$2 runs[$1]=$3 commands[$1]=$4
@@ -48,18 +50,28 @@ list_files() {
   [ ${#pages[@]} -eq 0 ] || GIT_INDEX_FILE=$1 git ls-files --stage "${@:3}" -- "${pages[@]}"
 }
 
-# INPUTS
-has_changed() { [ "$(list_files "$logs/base" "$1")" != "$(list_files "$logs/work" "$1")" ]; }
+# INPUTS: lists those of their files that differ from the base.
+changed_files() { { list_files "$logs/base" "$1"; list_files "$logs/work" "$1"; } | sort | uniq -u | cut -f 2 | sort -u; }
 
-find_table_errors() {
+# [GIT-OPTION]: reads sorted paths, and names those that no suite has.
+find_paths_without_suite() {
   local name
-  for name in "${names[@]}"; do list_files "$logs/work" "${inputs[$name]}" --error-unmatch; done | cut -f 2 | sort -u >"$logs/covered"
-  git ls-files --deleted | sort -o "$logs/covered" - "$logs/covered"
-  git ls-files | sort | comm -23 - "$logs/covered" | sed 's|$| belongs to no suite in eng/suites.sh|'
+  for name in "${names[@]}"; do list_files "$logs/work" "${inputs[$name]}" "$@"; done | cut -f 2 | sort -u >"$logs/covered"
+  comm -23 - "$logs/covered" | sed 's|$| belongs to no suite in eng/suites.sh|'
+}
+
+find_table_errors() { git ls-files | sort | comm -23 - <(git ls-files --deleted | sort) | find_paths_without_suite --error-unmatch; }
+
+# Without an upstream, as on a new branch, the commits since the main branch belong to the change.
+default_base() {
+  local candidate
+  for candidate in '@{upstream}' origin/HEAD main master HEAD; do
+    git rev-parse -q --verify "$candidate" 2>/dev/null && return
+  done
 }
 
 needs_native() {
-  has_changed "$(printf '%s\n' "${native_inputs[@]}")" ||
+  [ -n "$(changed_files "$(printf '%s\n' "${native_inputs[@]}")")" ] ||
     [ -n "$(GIT_INDEX_FILE=$logs/work git diff --cached --name-only -G JsonSerializable "$base" -- agent ca cli controlplane core proxy)" ]
 }
 
@@ -139,14 +151,15 @@ if [ "$mode" = --check ]; then
   exit 0
 fi
 
-since=${SINCE:-$(git rev-parse -q --verify '@{upstream}' 2>/dev/null || echo HEAD)}
+since=${SINCE:-$(default_base)}
 base=$(git merge-base --end-of-options "$since" HEAD 2>/dev/null) ||
   refuse "SINCE=$since is no commit that shares history with HEAD; a shallow clone needs git fetch --unshallow"
 GIT_INDEX_FILE=$logs/base git read-tree "$base" || exit
 
 affected=()
 for name in "${names[@]}"; do
-  if [[ $mode = --all || $name = gate ]] || has_changed "${inputs[$name]}"; then
+  [[ $mode = --all || $name = gate ]] || causes[$name]=$(changed_files "${inputs[$name]}" | sed -n 1p)
+  if [[ $mode = --all || $name = gate || -n ${causes[$name]} || " ${SUITES:-} " = *" $name "* ]]; then
     affected+=("$name")
   else
     outcomes[$name]='not affected'
@@ -167,10 +180,14 @@ for name in "${affected[@]}"; do
   fi
 done
 
-[ "$mode" = --all ] || echo "Changes since $(git log -1 --format='%h (%s)' "$base"); SINCE=COMMIT names another base."
+if [ "$mode" != --all ]; then
+  changes=$(GIT_INDEX_FILE=$logs/work git diff --cached --no-renames --name-status "$base")
+  echo "Files changed since $(git log -1 --format='%h (%s)' "$base"): $(grep -c . <<<"$changes"). SINCE=COMMIT names another base."
+  sed -n 's/^A\t//p' <<<"$changes" | sort | find_paths_without_suite
+fi
 echo "Suites to run: ${pending[*]:-none}. Programs: $form."
 if [ -n "${DRY_RUN:-}" ]; then
-  for name in "${names[@]}"; do printf '%-14s %s\n' "$name" "${outcomes[$name]:-would run}"; done
+  for name in "${names[@]}"; do printf '%-14s %s\n' "$name" "${outcomes[$name]:-would run${causes[$name]:+, for ${causes[$name]}}}"; done
   exit
 fi
 # The suites run what this script builds, and the pods run on local clusters, whatever the caller has set.

@@ -42,7 +42,7 @@ public sealed class SuiteTableTests
     [InlineData("proxy/Konsul.Mesh.Proxy.Xds/Ads/AdsSession.cs", "proxyless")]
     public async Task Change_ThatOnceBrokeASuite_SelectsIt(string path, string suite)
     {
-        Assert.Matches($"(?m)^{suite} +would run$", await SelectAsync(path));
+        Assert.Matches($"(?m)^{suite} +would run, for {path}$", await SelectAsync(path));
     }
 
     private static async Task<string> SelectAsync(string path)

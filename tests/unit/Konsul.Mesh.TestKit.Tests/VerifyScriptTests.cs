@@ -116,10 +116,47 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     {
         _repository.Write("red/new", "");
 
-        var run = await VerifyAsync("SUITES='red blue'");
+        var run = await VerifyAsync("SUITES=red");
 
         Assert.Equal("red", run.Ran);
         Assert.Matches("\ngate +affected, but left out by SUITES\nred +passed\nblue +not affected$", run.Output);
+    }
+
+    [Fact]
+    public async Task Verify_OfANamedSuiteThatIsNotAffected_RunsIt()
+    {
+        Assert.Equal("blue", (await VerifyAsync("SUITES=blue")).Ran);
+    }
+
+    [Fact]
+    public async Task Verify_OnANewBranchWithoutAnUpstream_CountsItsCommits()
+    {
+        await _repository.RunAsync("git checkout -q -b feature && echo >>red/source && git commit -qam red");
+
+        var run = await VerifyAsync();
+
+        Assert.Equal("gate red", run.Ran);
+        Assert.Contains("(change): 1.", run.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Verify_OfANewFileThatNoSuiteHas_NamesIt()
+    {
+        _repository.Write("green/source", "");
+        _repository.Write("red/new", "");
+
+        var output = (await VerifyAsync("DRY_RUN=1")).Output;
+
+        Assert.Contains("\ngreen/source belongs to no suite in eng/suites.sh\nSuites to run", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Verify_WithSwitchesSetToZero_TakesThemAsOff()
+    {
+        var run = await VerifyAsync("NATIVE=0 DRY_RUN=0");
+
+        Assert.Equal("gate", run.Ran);
+        Assert.Contains("Programs: jit.", run.Output, StringComparison.Ordinal);
     }
 
     [Theory]
