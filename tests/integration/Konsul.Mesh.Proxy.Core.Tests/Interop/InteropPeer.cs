@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Interop;
 
@@ -7,7 +8,6 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Interop;
 internal sealed class InteropPeer
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
-    private static readonly SemaphoreSlim Installing = new(1, 1);
 
     private readonly string _program;
     private readonly string _script;
@@ -30,22 +30,8 @@ internal sealed class InteropPeer
             return new InteropPeer("/usr/bin/python3", "peer.py");
         }
 
-        var node = await RunAsync("node", ["--version"]);
-        Assert.SkipUnless(node.Code == 0, $"node is needed: {node.Output}");
-        await Installing.WaitAsync();
-        try
-        {
-            if (!Directory.Exists(Path.Combine(Folder, "node_modules", "@grpc", "grpc-js")))
-            {
-                var install = await RunAsync("npm", ["ci", "--ignore-scripts"]);
-                Assert.SkipUnless(install.Code == 0, $"@grpc/grpc-js cannot be installed: {install.Output}");
-            }
-        }
-        finally
-        {
-            Installing.Release();
-        }
-
+        var obstacle = await NodePackages.WhyNotAsync(Folder);
+        Assert.SkipWhen(obstacle is not null, obstacle ?? "");
         return new InteropPeer("node", "peer.mjs");
     }
 
