@@ -48,12 +48,13 @@ internal sealed class DemoMesh : IAsyncDisposable
             await demo.AddSidecarAsync(
                 "web", "web", webPort, "--protocol", "http", "--upstream", $"orders:{demo.OrdersPortOfWeb}",
                 "--upstream", $"api:{demo.ApiUpstreamPort}", "--upstream", $"redis:{demo.RedisUpstreamPort}");
+            var answered = new HashSet<string>();
             await Eventually.HoldsAsync(
-                "web reaches api through the mesh",
+                "web reaches both instances of api through the mesh",
                 async () =>
                 {
-                    using var response = await demo.Web.GetAsync("/", cancellation);
-                    return response.IsSuccessStatusCode ? null : $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(cancellation)}";
+                    answered.Add(await Traffic.InstanceAsync(demo.Web, cancellation));
+                    return answered.Count == 2 ? null : $"only {answered.Single()} has answered";
                 },
                 cancellation: cancellation);
             return demo;
