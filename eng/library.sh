@@ -10,16 +10,16 @@ command -v dotnet >/dev/null || { echo "library: dotnet is not on PATH; install 
 
 # NAME: NuGet never reads a version again once it is in its cache, so apps would keep the code of an earlier pack.
 drop_outdated_copy() {
-  local package file name cached
-  for package in artifacts/packages/"$1".[0-9]*.nupkg; do
-    file=$(basename "$package" | tr '[:upper:]' '[:lower:]')
-    name=$(tr '[:upper:]' '[:lower:]' <<<"$1")
-    cached=$nuget_cache/$name/$(basename "${file#"$name".}" .nupkg)
-    if [ -f "$cached/$file" ] && ! cmp -s "$package" "$cached/$file"; then
-      rm -rf "$cached"
-      echo "Removed the earlier copy in $cached, so that apps restore the new one"
-    fi
-  done
+  local package version name cached_folder cached_package
+  package=$(compgen -G "artifacts/packages/$1.[0-9]*.nupkg")
+  version=$(basename "${package#*/"$1".}" .nupkg | tr '[:upper:]' '[:lower:]')
+  name=$(tr '[:upper:]' '[:lower:]' <<<"$1")
+  cached_folder=$nuget_cache/$name/$version
+  cached_package=$cached_folder/$name.$version.nupkg
+  if [ -f "$cached_package" ] && ! cmp -s "$package" "$cached_package"; then
+    rm -rf "$cached_folder"
+    echo "Removed the earlier copy in $cached_folder, so that apps restore the new one"
+  fi
 }
 
 projects=(AspNetCore Client)

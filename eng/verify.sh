@@ -187,7 +187,11 @@ if [ "$mode" != --all ]; then
 fi
 echo "Suites to run: ${pending[*]:-none}. Programs: $form."
 if [ -n "${DRY_RUN:-}" ]; then
-  for name in "${names[@]}"; do printf '%-14s %s\n' "$name" "${outcomes[$name]:-would run${causes[$name]:+, for ${causes[$name]}}}"; done
+  for name in "${names[@]}"; do
+    plan="would run"
+    [ -z "${causes[$name]:-}" ] || plan+=", for ${causes[$name]}"
+    printf '%-14s %s\n' "$name" "${outcomes[$name]:-$plan}"
+  done
   exit
 fi
 # The suites run what this script builds, and the pods run on local clusters, whatever the caller has set.
