@@ -52,6 +52,11 @@ public sealed record LogStatus
     /// <summary>True while proposals are refused because the disk is full.</summary>
     public bool DiskFull { get; init; }
 
+    public LogFault Fault { get; init; }
+
+    /// <summary>True while committed entries have been waiting for several seconds, so that the state is out of date.</summary>
+    public bool IsBehind { get; init; }
+
     /// <summary>Why the log stopped; empty while it works.</summary>
     public string Failure { get; init; } = "";
 }

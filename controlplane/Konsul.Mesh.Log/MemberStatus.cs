@@ -12,6 +12,9 @@ public sealed record MemberStatus(ulong Id, bool IsVoter)
     /// <summary>The term of that entry; 0 where unknown.</summary>
     public ulong LastTerm { get; init; }
 
+    /// <summary>Whether it has been unable to store the leader's entries for several seconds, even if it responds.</summary>
+    public bool IsStalled { get; init; }
+
     /// <summary>Time since the last contact; null if unknown, zero for this server.</summary>
     public TimeSpan? SinceContact { get; init; }
 }

@@ -14,4 +14,7 @@ public enum ProposalRefusal
 
     /// <summary>There is no leader, and no election can currently succeed.</summary>
     NoLeader,
+
+    /// <summary>This server's disk or state machine makes no progress. Another server may take the request.</summary>
+    Stalled,
 }

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Raft;
 /// </summary>
 public interface ILogStorage
 {
-    /// <summary>The durable hard state at startup.</summary>
+    /// <summary>The hard state last written.</summary>
     HardState HardState { get; }
 
     /// <summary>The configuration at start, as of the applied index.</summary>

@@ -44,6 +44,7 @@ public sealed class ConsensusLog : IReplicatedLog
             Storage = storage,
             Jitter = random.Jitter,
             Applied = storage.Snapshot.Index,
+            ElectionTicks = options.ElectionTicks,
             AsyncStorageWrites = true,
             ForwardProposals = false,
             ReadEpoch = random.ReadEpoch,
@@ -54,7 +55,7 @@ public sealed class ConsensusLog : IReplicatedLog
         }));
         var effects = new NodeEffects(this, peers, new LeadershipRecorder(options.Metrics, time));
         _driver = new NodeDriver(node, effects, _proposals, _waiters, options.Timing, random.Jitter, options.Rules);
-        _tracker = new StatusTracker(_driver, storage, time);
+        _tracker = new StatusTracker(_driver, storage, options.Tick * options.Timing.StallTicks, time);
         _snapshots = new SnapshotTaker(this, options, storage, machine, time, logger);
         Installer = new SnapshotInstaller(this, options, storage, machine, time);
         Forwarder = new ProposalForwarder(this, options, storage, peers, time);
@@ -167,7 +168,7 @@ public sealed class ConsensusLog : IReplicatedLog
 
         if (_diskFull && _tracker.Status.Role == LogRole.Leader)
         {
-            return ValueTask.FromException<Committed>(DiskFullError());
+            return ValueTask.FromException<Committed>(StorageMonitor.RefusalFor(LogFault.DiskFull));
         }
 
         try
@@ -289,11 +290,10 @@ public sealed class ConsensusLog : IReplicatedLog
 
     internal void DiskFull(bool isFull)
     {
+        // The flag is set first and cleared last, so that the driver refuses no write while the status shows free space.
+        _diskFull |= isFull;
+        Post(() => _driver.SetDiskFull(isFull));
         _diskFull = isFull;
-        if (isFull)
-        {
-            Post(() => _driver.OnDiskFull(DiskFullError()));
-        }
     }
 
     internal void Stop(LogStoppedException? failure)
@@ -315,9 +315,6 @@ public sealed class ConsensusLog : IReplicatedLog
         _proposals.Close(_failure);
         _waiters.FailAll(_failure);
     }
-
-    private static ProposalRefusedException DiskFullError() =>
-        new(ProposalRefusal.DiskFull, "The disk that holds the Raft log is full.");
 
     private void StartLoops()
     {

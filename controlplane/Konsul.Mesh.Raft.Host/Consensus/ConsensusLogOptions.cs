@@ -4,10 +4,15 @@ namespace Konsul.Mesh.Raft.Host.Consensus;
 
 public sealed record ConsensusLogOptions
 {
+    public static readonly TimeSpan DefaultTick = TimeSpan.FromMilliseconds(10);
+
     public required RaftStorageOptions Storage { get; init; }
 
-    /// <summary>The tick interval. The election timeout is 40 ticks and the heartbeat interval 5. Default 10 ms.</summary>
-    public TimeSpan Tick { get; init; } = TimeSpan.FromMilliseconds(10);
+    /// <summary>The tick interval. The heartbeat interval is 5 ticks. Default 10 ms.</summary>
+    public TimeSpan Tick { get; init; } = DefaultTick;
+
+    /// <summary>The election timeout, which is randomized up to twice this. Default 40.</summary>
+    public int ElectionTicks { get; init; } = 40;
 
     public SnapshotSchedule Snapshots { get; init; } = new();
 

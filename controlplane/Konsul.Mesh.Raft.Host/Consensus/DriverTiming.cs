@@ -38,4 +38,10 @@ internal sealed record DriverTiming
 
     /// <summary>The timeout for transferring leadership to a chosen successor. Default 100 (1 s).</summary>
     public int TransferTicks { get; init; } = 100;
+
+    /// <summary>A disk or state machine that completes nothing for this long is stalled. Default 500 (5 s).</summary>
+    public int StallTicks { get; init; } = 500;
+
+    /// <summary>The longest that a candidate waits for slow voters. Default 2000 (20 s).</summary>
+    public int MaxPatienceTicks { get; init; } = 2000;
 }

@@ -67,6 +67,11 @@ internal sealed partial class NodeDriver
 
     private void RequestVotes()
     {
+        if (!MayCampaign)
+        {
+            return;
+        }
+
         // Another server may notice the loss a moment later, and refuse until then.
         _node.Campaign();
         _campaignIn = (_campaigns++ / QuickCampaigns) + _jitter.Next(2);

@@ -17,6 +17,8 @@ internal sealed partial class NodeDriver
     private TaskCompletionSource? _transfer;
     private int _transferTicks;
     private int _leaderlessTicks;
+    private long _nextHandoverAt;
+    private int _handovers;
 
     /// <summary>Hands leadership to <paramref name="target"/>.</summary>
     public void Transfer(ulong target, TaskCompletionSource done)
@@ -76,21 +78,51 @@ internal sealed partial class NodeDriver
     public void Campaign() => _node.Campaign();
 
     /// <summary>
-    /// Fails pending proposals and transfers leadership. Proposals not yet appended are rejected; those being written may still commit.
+    /// A leader that cannot store or apply offers leadership to each reachable voter in turn, until one takes it. Without its disk it
+    /// cannot vote, so it stays if the others are no quorum by themselves: as the leader it can at least serve reads.
     /// </summary>
-    public void OnDiskFull(Exception e)
+    private void HandOverIfFaulty()
     {
-        if (!IsLeader)
+        if (!IsLeader || Fault == LogFault.None || _ticks < _nextHandoverAt)
         {
             return;
         }
 
-        FailSent(new TimeoutException("The disk filled up before the write was committed; the write may or may not take effect"));
-        _proposals.FailAll(e);
-        _waiting.Clear();
-        if (Successors().FirstOrDefault() is var successor and not 0)
+        _nextHandoverAt = _ticks + _timing.TransferTicks;
+        var reachable = Successors().Where(IsInContact).ToList();
+        var votes = reachable.Count + (_storage.HasDiskFault ? 0 : 1);
+        if (reachable.Count > 0 && votes > _members.Voters.Length / 2)
         {
-            _node.TransferLeader(successor);
+            _node.TransferLeader(reachable[_handovers++ % reachable.Count]);
+        }
+    }
+
+    /// <summary>Fails the requests that would otherwise wait for as long as the fault lasts, so that clients try another server.</summary>
+    private void RefuseRequestsIfFaulty()
+    {
+        if (Fault == LogFault.None)
+        {
+            return;
+        }
+
+        // A state machine may only be busy with one large command, such as a restore, whose proposer wants its result.
+        if (_storage.HasDiskFault)
+        {
+            FailSent(StorageMonitor.UnknownOutcomeFor(Fault));
+            _unsure.Clear();
+        }
+
+        var refusal = StorageMonitor.RefusalFor(Fault);
+        foreach (var proposal in _waiting)
+        {
+            _proposals.Fail(proposal, refusal);
+        }
+
+        _waiting.Clear();
+        if (IsBehind)
+        {
+            FailReads(refusal);
+            _waiters.FailAll(refusal);
         }
     }
 

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Core;
 using Konsul.Mesh.Raft.Membership;
 
@@ -16,6 +17,8 @@ internal sealed partial class NodeDriver
     private readonly DriverTiming _timing;
     private readonly IJitter _jitter;
     private readonly HostRules _rules;
+    private readonly StorageMonitor _storage;
+    private readonly ElectionPatience _patience;
     private ulong _leader;
     private ulong _term;
     private RaftRole _role;
@@ -24,6 +27,8 @@ internal sealed partial class NodeDriver
     public NodeDriver(RaftNode node, INodeEffects effects, ProposalTable proposals, ReadWaiters waiters, DriverTiming timing, IJitter jitter, HostRules rules)
     {
         (_node, _effects, _proposals, _waiters, _timing, _jitter, _rules) = (node, effects, proposals, waiters, timing, jitter, rules);
+        _storage = new StorageMonitor(timing.StallTicks);
+        _patience = new ElectionPatience(timing.MaxPatienceTicks);
         var status = node.Status();
         (_leader, _role, _term, _members) = (status.SoftState.Leader, status.SoftState.Role, status.HardState.Term, status.Members);
     }
@@ -40,6 +45,18 @@ internal sealed partial class NodeDriver
 
     public ConfState Members => _members;
 
+    public LogFault Fault => _storage.Fault;
+
+    /// <inheritdoc cref="LogStatus.IsBehind"/>
+    public bool IsBehind => _storage.IsBehind;
+
+    /// <summary>
+    /// A server that cannot write would win votes that it cannot use. One that is still writing a vote would start the next election
+    /// before this one can end.
+    /// </summary>
+    private bool MayCampaign =>
+        _node.IsTermDurable && !_storage.HasDiskFault && !(_role == RaftRole.Candidate && _patience.IsWaiting(_ticks));
+
     public RaftStatus Status() => _node.Status();
 
     /// <summary>The core's <see cref="RaftNode.TicksToDeadline"/>, or 1 while the driver counts ticks for a retry or a timeout.</summary>
@@ -52,8 +69,15 @@ internal sealed partial class NodeDriver
 
     public void Tick()
     {
-        _node.Tick();
+        // Except on a leader, the core's clock only runs the election timer.
+        if (IsLeader || MayCampaign)
+        {
+            _node.Tick();
+        }
+
         _ticks++;
+        _storage.Observe(_ticks, _node.Position, _node.IsTermDurable);
+        HandOverIfFaulty();
         WatchLostLeader();
         RetryReads();
         RetryForwards();
@@ -67,11 +91,15 @@ internal sealed partial class NodeDriver
         _heard.Add(message.From);
         _lastHeard[message.From] = _ticks;
         WatchRefusal(message);
-        return _node.Step(message);
+        _patience.OnMessage(message, _ticks);
+        var declinesLeadership = message.Type == MessageType.TimeoutNow && Fault != LogFault.None;
+        return declinesLeadership ? StepResult.Ok : _node.Step(message);
     }
 
     /// <summary>From the append or the apply loop.</summary>
     public void Local(Message message) => _node.Step(message);
+
+    public void SetDiskFull(bool isFull) => _storage.IsDiskFull = isFull;
 
     public void Unreachable(ulong id) => _node.ReportUnreachable(id);
 
@@ -81,6 +109,7 @@ internal sealed partial class NodeDriver
     public void Pump()
     {
         Drain();
+        RefuseRequestsIfFaulty();
         StartReads();
         StartProposals();
         Drain();
@@ -147,10 +176,12 @@ internal sealed partial class NodeDriver
         if (role == RaftRole.Candidate)
         {
             DelayCampaign();
+            _patience.OnCampaign(term, _ticks);
         }
 
         if (isNews && leader != 0)
         {
+            _patience.OnLeaderElected();
             RetryForwardsNow();
         }
 

@@ -5,9 +5,12 @@ using Konsul.Mesh.Raft.Host.Storage;
 namespace Konsul.Mesh.Raft.Host.Consensus;
 
 /// <summary>Publishes the owner loop's view of leadership and membership to other threads, and tracks contact with peers.</summary>
-internal sealed class StatusTracker(NodeDriver driver, RaftStorage storage, TimeProvider time)
+internal sealed class StatusTracker(NodeDriver driver, RaftStorage storage, TimeSpan stallLimit, TimeProvider time)
 {
     private readonly ConcurrentDictionary<ulong, long> _contacts = new();
+
+    /// <summary>The followers' progress in this server's current time as the leader.</summary>
+    private readonly Dictionary<ulong, StallTimer> _replication = [];
     private long _leaderHeard;
     private ulong _leaderId;
     private ConsensusStatus? _consensus;
@@ -49,6 +52,7 @@ internal sealed class StatusTracker(NodeDriver driver, RaftStorage storage, Time
     public void PublishLeadership()
     {
         Volatile.Write(ref _leaderId, driver.Leader);
+        _replication.Clear();
         PublishStatus();
         PublishConsensus();
     }
@@ -76,6 +80,8 @@ internal sealed class StatusTracker(NodeDriver driver, RaftStorage storage, Time
         Term = driver.Term,
         Leader = driver.Leader == 0 ? "" : ServerId.Format(driver.Leader),
         CommitIndex = storage.HardState.Commit,
+        Fault = driver.Fault,
+        IsBehind = driver.IsBehind,
     };
 
     private MemberStatus Describe(ulong id, RaftStatus status, long now)
@@ -93,8 +99,20 @@ internal sealed class StatusTracker(NodeDriver driver, RaftStorage storage, Time
             IsLeader = id == status.SoftState.Leader,
             LastIndex = match,
             LastTerm = term,
+            IsStalled = id == NodeId ? driver.Fault != LogFault.None : driver.IsLeader && HasStalled(id, match, status.LastIndex, now),
             SinceContact = id == NodeId ? TimeSpan.Zero
                 : _contacts.TryGetValue(id, out var heard) ? time.GetElapsedTime(heard, now) : null,
         };
+    }
+
+    private bool HasStalled(ulong follower, ulong match, ulong lastIndex, long now)
+    {
+        if (!_replication.TryGetValue(follower, out var timer))
+        {
+            _replication[follower] = timer = new StallTimer((long)(stallLimit.TotalSeconds * time.TimestampFrequency));
+        }
+
+        timer.Observe(now, match, hasWork: match < lastIndex);
+        return timer.IsStalled;
     }
 }

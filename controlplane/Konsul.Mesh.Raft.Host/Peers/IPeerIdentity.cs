@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Raft.Host.Peers;
 /// <summary>Provides this server's certificate and validates its peers'. Called from any thread; must not block.</summary>
 public interface IPeerIdentity
 {
-    /// <summary>Leaf and key, ready for handshakes; null before the mesh has issued one. It may change at any time.</summary>
+    /// <summary>Leaf and key, ready for handshakes; null while the server has no usable one. It may change at any time.</summary>
     SslStreamCertificateContext? Current { get; }
 
     /// <summary>Whether a certificate, and therefore a trust bundle, is available.</summary>
@@ -19,4 +19,9 @@ public interface IPeerIdentity
     /// <param name="nodeId">The node ID in the certificate.</param>
     /// <param name="reason">For the log when refused.</param>
     bool Verify(X509Certificate2 leaf, X509Certificate2Collection others, PeerRole role, out ulong nodeId, out string reason);
+
+    /// <summary>A connection that this server dialed has failed, because one end does not accept the other's certificate.</summary>
+    void OnCertificateRejected()
+    {
+    }
 }

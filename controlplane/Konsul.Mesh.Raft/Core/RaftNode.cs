@@ -32,6 +32,19 @@ public sealed partial class RaftNode
 
     public ulong Id => _options.Id;
 
+    public LogPosition Position
+    {
+        get
+        {
+            var log = _core.Log;
+            var durable = log.Unstable.Snapshot is null ? log.Unstable.Offset - 1 : 0;
+            return new LogPosition(log.LastIndex, durable, log.Committed, log.Applied);
+        }
+    }
+
+    /// <summary>False from a change of term until the storage has written it, together with any vote that began it.</summary>
+    public bool IsTermDurable => _options.Storage.HardState.Term >= _core.Term;
+
     /// <summary>For tests that look at every step.</summary>
     internal RaftCore Core => _core;
 

@@ -27,6 +27,14 @@ public sealed class CalmTests
         Assert.True(Count(results, EventKind.MessageDropped) > 100 * Seeds);
     }
 
+    [Fact]
+    public void FrozenLeaders_EachHandsOver()
+    {
+        var results = Run(FocusedPlans.FrozenLeaders);
+
+        Assert.InRange(Count(results, EventKind.Elected) - Seeds, 2 * Seeds, 4 * Seeds);
+    }
+
     private static List<SimulationResult> Run(FaultPlan plan)
     {
         var results = Enumerable.Range(1, Seeds)

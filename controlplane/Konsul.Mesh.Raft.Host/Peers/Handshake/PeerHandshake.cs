@@ -122,8 +122,13 @@ internal sealed class PeerHandshake(
 
             return session;
         }
-        catch
+        catch (Exception e)
         {
+            if (role == PeerRole.Dialer && e is PeerRefusedException { Refusal: PeerRefusal.CertificateRejected })
+            {
+                identity.OnCertificateRejected();
+            }
+
             theirs?.Dispose();
             await tls.DisposeAsync();
             connection.Dispose();

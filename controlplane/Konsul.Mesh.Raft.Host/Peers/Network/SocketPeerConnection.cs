@@ -5,13 +5,13 @@ namespace Konsul.Mesh.Raft.Host.Peers.Network;
 
 internal sealed class SocketPeerConnection : IPeerConnection
 {
-    private readonly NetworkStream _stream;
+    private readonly PeerSocketStream _stream;
 
     public SocketPeerConnection(Socket socket)
     {
         LocalEndPoint = Plain((IPEndPoint)socket.LocalEndPoint!);
         RemoteEndPoint = Plain((IPEndPoint)socket.RemoteEndPoint!);
-        _stream = new NetworkStream(socket, ownsSocket: true);
+        _stream = new PeerSocketStream(socket);
     }
 
     public Stream Stream => _stream;

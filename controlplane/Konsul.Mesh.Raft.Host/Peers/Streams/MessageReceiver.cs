@@ -1,5 +1,6 @@
 using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
+using Konsul.Mesh.Raft.Host.Peers.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Raft.Host.Peers.Streams;
@@ -14,7 +15,11 @@ internal static class MessageReceiver
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.Retired);
         try
         {
-            await ReceiveAsync(context, session, either.Token);
+            var saidGoodbye = await DedicatedThread.RunAsync("konsul-raft-in", () => Receive(context, session, either.Token));
+            if (saidGoodbye)
+            {
+                session.NoteGoodbye();
+            }
         }
         catch (OperationCanceledException) when (session.Retired.IsCancellationRequested && !stopping.IsCancellationRequested)
         {
@@ -36,17 +41,17 @@ internal static class MessageReceiver
         }
     }
 
-    private static async Task ReceiveAsync(PeerContext context, PeerSession session, CancellationToken cancellationToken)
+    /// <returns>Whether the peer ended the stream on purpose.</returns>
+    private static bool Receive(PeerContext context, PeerSession session, CancellationToken cancellationToken)
     {
         var peer = session.Peer;
-        while (await session.Reader.ReadAsync(context.Options.Messages.MaxFrameBytes, cancellationToken))
+        while (DedicatedThread.Wait(session.Reader.ReadAsync(context.Options.Messages.MaxFrameBytes, cancellationToken)))
         {
             // Do not deliver buffered messages after the session is retired.
             cancellationToken.ThrowIfCancellationRequested();
             if (session.Reader.Kind == FrameKind.Goodbye)
             {
-                session.NoteGoodbye();
-                return;
+                return true;
             }
 
             if (session.Reader.Kind != FrameKind.Message)
@@ -63,8 +68,10 @@ internal static class MessageReceiver
             }
 
             context.Metrics.Received(peer.NodeId, peer.Class);
-            await context.Handler.OnMessageAsync(message, cancellationToken);
+            DedicatedThread.Wait(context.Handler.OnMessageAsync(message, cancellationToken).AsTask());
         }
+
+        return false;
     }
 
     public static void CheckEnds(Message message, ulong from, ulong to)

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
+using Konsul.Mesh.Raft.Host.Peers.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Raft.Host.Peers.Streams;
@@ -94,7 +95,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         context.Metrics.Opened(stream);
         using var stop = stopping.Register(session.Close);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.Retired);
-        var writing = WriteAsync(session, ended.Token);
+        var writing = DedicatedThread.RunAsync("konsul-raft-out", () => Write(session, ended.Token));
         var watching = WatchAsync(session);
         var reason = await Task.WhenAny(writing, watching).Unwrap();
         var lost = !session.EndedOnPurpose;
@@ -116,7 +117,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
     }
 
     /// <returns>Why it ended.</returns>
-    private async Task<string> WriteAsync(PeerSession session, CancellationToken ended)
+    private string Write(PeerSession session, CancellationToken ended)
     {
         using var writer = new FrameWriter(session.Stream, context.Time, context.Options.SendTimeout);
         try
@@ -124,7 +125,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
             while (true)
             {
                 var messages = 0;
-                foreach (var message in await _queue.TakeAsync(ended))
+                foreach (var message in _queue.Take(ended))
                 {
                     if (TryEncode(message, writer))
                     {
@@ -133,17 +134,17 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
 
                     if (writer.Written >= context.Options.MaxBatchBytes)
                     {
-                        await FlushAsync(writer, messages);
+                        Flush(writer, messages);
                         messages = 0;
                     }
                 }
 
-                await FlushAsync(writer, messages);
+                Flush(writer, messages);
             }
         }
         catch (OperationCanceledException) when (session.Retired.IsCancellationRequested)
         {
-            await MessageReceiver.SayGoodbyeAsync(context, session);
+            DedicatedThread.Wait(MessageReceiver.SayGoodbyeAsync(context, session));
             return "The connection was closed locally.";
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
@@ -152,7 +153,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         }
     }
 
-    private async Task FlushAsync(FrameWriter writer, int messages)
+    private void Flush(FrameWriter writer, int messages)
     {
         if (messages == 0)
         {
@@ -160,7 +161,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         }
 
         var bytes = writer.Written;
-        await writer.FlushAsync();
+        DedicatedThread.Wait(writer.FlushAsync());
         context.Metrics.Sent(node, stream, messages, bytes);
         Volatile.Write(ref _reported, 0);
     }

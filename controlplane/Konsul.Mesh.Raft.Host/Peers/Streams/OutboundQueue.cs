@@ -14,8 +14,7 @@ internal sealed class OutboundQueue(int maxMessages, long maxBytes)
     /// </summary>
     private const int CoalesceThreshold = 4;
 
-    private readonly Lock _lock = new();
-    private readonly Wakeup _filled = new();
+    private readonly object _lock = new();
     private List<Message> _waiting = [];
     private List<Message> _spare = [];
     private long _bytes;
@@ -45,29 +44,28 @@ internal sealed class OutboundQueue(int maxMessages, long maxBytes)
 
             _waiting.Add(message);
             _bytes += size;
+            Monitor.Pulse(_lock);
         }
 
-        _filled.Set();
         return (dropped, true);
     }
 
-    /// <summary>Waits for messages and takes them all. The list is valid until the next call.</summary>
-    public async ValueTask<List<Message>> TakeAsync(CancellationToken cancellationToken)
+    /// <summary>Blocks until there are messages, and takes them all. The list is valid until the next call.</summary>
+    public List<Message> Take(CancellationToken cancellationToken)
     {
-        while (true)
+        using var waking = cancellationToken.UnsafeRegister(static queue => ((OutboundQueue)queue!).WakeReader(), this);
+        lock (_lock)
         {
-            lock (_lock)
+            while (_waiting.Count == 0)
             {
-                if (_waiting.Count > 0)
-                {
-                    _spare.Clear();
-                    (_waiting, _spare) = (_spare, _waiting);
-                    _bytes = 0;
-                    return _spare;
-                }
+                cancellationToken.ThrowIfCancellationRequested();
+                Monitor.Wait(_lock);
             }
 
-            await _filled.WaitAsync(cancellationToken);
+            _spare.Clear();
+            (_waiting, _spare) = (_spare, _waiting);
+            _bytes = 0;
+            return _spare;
         }
     }
 
@@ -80,6 +78,14 @@ internal sealed class OutboundQueue(int maxMessages, long maxBytes)
             _waiting.Clear();
             _bytes = 0;
             return count;
+        }
+    }
+
+    private void WakeReader()
+    {
+        lock (_lock)
+        {
+            Monitor.Pulse(_lock);
         }
     }
 }

@@ -33,7 +33,7 @@ internal sealed class DriverTrio
     /// <summary>Ticks every server, then completes writes and delivers messages until idle.</summary>
     public void Tick()
     {
-        _servers.ForEach(s => s.Driver.Tick());
+        _servers.ForEach(s => s.Tick());
         Settle();
     }
 
@@ -81,7 +81,9 @@ internal sealed class DriverTrio
         private readonly ProposalTable _proposals;
         private readonly ReadWaiters _waiters = new(HostRules.All);
         private readonly HashSet<ulong> _elections = [];
+        private readonly Queue<Message> _unapplied = new();
         private List<Message> _sent = [];
+        private int _waitedTicks;
 
         public Server(ulong id)
         {
@@ -107,7 +109,15 @@ internal sealed class DriverTrio
 
         public NodeDriver Driver { get; }
 
-        public bool HasWork => _writes.Count > 0 || _sent.Count > 0;
+        public bool HasWork => (_writes.Count > 0 && !IsWaitingForDisk) || _sent.Count > 0;
+
+        /// <summary>How long the disk takes to sync whatever is queued.</summary>
+        public int SyncTicks { get; set; }
+
+        /// <summary>While set, the state machine keeps committed entries waiting.</summary>
+        public bool IsApplyFrozen { get; set; }
+
+        private bool IsWaitingForDisk => _waitedTicks < SyncTicks && _writes.Any(NeedsSync);
 
         /// <summary>To whom commands went, and in which term.</summary>
         public List<(ulong Leader, ulong Term, IReadOnlyList<PendingProposal> Commands)> Forwards { get; } = [];
@@ -115,7 +125,23 @@ internal sealed class DriverTrio
         /// <summary>How often it asked for real votes.</summary>
         public int Elections => _elections.Count;
 
-        public void Propose() => Driver.Propose(_proposals.Add("command"u8));
+        public PendingProposal Propose()
+        {
+            var proposal = _proposals.Add("command"u8);
+            Driver.Propose(proposal);
+            return proposal;
+        }
+
+        public void Tick()
+        {
+            _waitedTicks = _writes.Any(NeedsSync) ? _waitedTicks + 1 : 0;
+            while (!IsApplyFrozen && _unapplied.TryDequeue(out var message))
+            {
+                Apply(message);
+            }
+
+            Driver.Tick();
+        }
 
         public List<Message> TakeSent()
         {
@@ -128,7 +154,7 @@ internal sealed class DriverTrio
         public void Write()
         {
             Driver.Pump();
-            while (_writes.TryDequeue(out var message))
+            while (!IsWaitingForDisk && _writes.TryDequeue(out var message))
             {
                 _storage.Append(message.Entries.AsSpan());
                 if (message.Term != 0)
@@ -145,6 +171,12 @@ internal sealed class DriverTrio
 
         public void Apply(Message message)
         {
+            if (IsApplyFrozen)
+            {
+                _unapplied.Enqueue(message);
+                return;
+            }
+
             Answer(message);
             Driver.Applied(message.Entries[^1].Term);
         }
@@ -165,6 +197,9 @@ internal sealed class DriverTrio
         {
             // Not observed.
         }
+
+        private bool NeedsSync(Message write) =>
+            !write.Entries.IsEmpty || (write.Term != 0 && (write.Term, write.Vote) != (_storage.HardState.Term, _storage.HardState.Vote));
 
         private void Answer(Message message)
         {

@@ -90,6 +90,9 @@ internal sealed record FaultPlan
 
     public int PauseEvery { get; init; }
 
+    /// <summary>Freezes the leader's disk or state machine for nine seconds. Needs a plan without other faults.</summary>
+    public int FreezeEvery { get; init; }
+
     public int ChangeEvery { get; init; }
 
     public int TransferEvery { get; init; }

@@ -73,6 +73,16 @@ internal static class FocusedPlans
         MaxDelayMicroseconds = 200_000,
     };
 
+    /// <summary>One leader after another cannot store or apply, while clients keep writing through every server.</summary>
+    public static FaultPlan FrozenLeaders { get; } = new()
+    {
+        Clients = 5,
+        ThinkMilliseconds = 200,
+        OperationsPerClient = 150,
+        FaultMilliseconds = 30_000,
+        FreezeEvery = 1000,
+    };
+
     public static FaultPlan? Find(string name) => name switch
     {
         nameof(Removals) => Removals,
@@ -83,6 +93,7 @@ internal static class FocusedPlans
         nameof(Snapshots) => Snapshots,
         nameof(Transfers) => Transfers,
         nameof(LossyLinks) => LossyLinks,
+        nameof(FrozenLeaders) => FrozenLeaders,
         _ => null,
     };
 }

@@ -8,7 +8,13 @@ namespace Konsul.Mesh.Simulation.Faults;
 /// <summary>Injects the plan's faults, each kind on its own schedule.</summary>
 internal sealed class Nemesis(World world)
 {
+    private const long FreezeTime = 9 * Scheduler.Second;
+
+    /// <summary>The stall limit, and a transfer that may need a second attempt.</summary>
+    private const long HandoverLimit = 7 * Scheduler.Second;
+
     private readonly SeededRandom _random = world.Random;
+    private long _frozenUntil;
 
     public void Start()
     {
@@ -25,6 +31,7 @@ internal sealed class Nemesis(World world)
         Repeat(plan.DiskFullEvery, () => OnRunning(FillDisk));
         Repeat(plan.FlipEvery, FlipBit);
         Repeat(plan.PauseEvery, () => OnRunning(Pause));
+        Repeat(plan.FreezeEvery, FreezeLeader);
         if (plan.DiskStall > 0 || plan.ApplyStall > 0)
         {
             Repeat(300, Stall);
@@ -146,6 +153,37 @@ internal sealed class Nemesis(World world)
         world.Trace.Note(EventKind.Paused, run.Id);
         run.PausedUntil = world.Scheduler.Now + _random.Time(20 * Scheduler.Millisecond, 2 * Scheduler.Second);
         world.Scheduler.At(run.PausedUntil, run.Turns.Wake);
+    }
+
+    /// <summary>A server that has been behind the cluster for long must no longer lead, and must know that it is behind.</summary>
+    private void FreezeLeader()
+    {
+        var now = world.Scheduler.Now;
+        if (now < _frozenUntil + Scheduler.Second || world.Running.FirstOrDefault(run => run.Log.Driver.IsLeader) is not { } leader)
+        {
+            return;
+        }
+
+        _frozenUntil = now + FreezeTime;
+        var freezesDisk = _random.Chance(0.5);
+        world.Trace.Note(freezesDisk ? EventKind.DiskStall : EventKind.ApplyStall, leader.Id);
+        (leader.DiskStalledUntil, leader.ApplyStalledUntil) = freezesDisk ? (_frozenUntil, 0L) : (0L, _frozenUntil);
+        Later(FreezeTime - HandoverLimit - Scheduler.Millisecond, () =>
+        {
+            var position = leader.Log.Driver.Node.Position;
+            if (position.Applied < position.Committed)
+            {
+                Later(HandoverLimit, () => RequireHandover(leader));
+            }
+        });
+    }
+
+    private void RequireHandover(ServerRun frozen)
+    {
+        if (frozen.Log.Driver.IsLeader || !frozen.Log.Status.IsBehind)
+        {
+            throw world.Fail("stall", $"server {frozen.Id} is frozen, but still leads or does not report that it is behind");
+        }
     }
 
     private void Stall() => OnRunning(run =>

@@ -1,0 +1,78 @@
+namespace Konsul.Mesh.Raft.Host.Tests.Peers;
+
+/// <summary>Raft's messages do not wait for the thread pool. The test blocks the pool of the whole process, so it runs alone.</summary>
+[CollectionDefinition(nameof(BusyThreadPoolTests), DisableParallelization = true)]
+[Collection(nameof(BusyThreadPoolTests))]
+public sealed class BusyThreadPoolTests
+{
+    private const int Rounds = 20;
+
+    [Fact]
+    public async Task EveryPoolThreadIsBlocked_HeartbeatsAndEntriesStillArrive()
+    {
+        await using var one = PeerNode.Start(1);
+        await using var two = PeerNode.Start(2);
+        one.SetPeers(two);
+        SendRound(one, two, 0);
+        await two.HoldsAsync("both streams are open", node => node.Handler.Messages.Count == 2);
+
+        var delivered = 0;
+        WhileThePoolIsBlocked(() =>
+        {
+            for (; delivered < Rounds; delivered++)
+            {
+                var expected = two.Handler.Messages.Count + 2;
+                SendRound(one, two, (ulong)delivered + 1);
+                if (!SpinWait.SpinUntil(() => two.Handler.Messages.Count == expected, TimeSpan.FromSeconds(30)))
+                {
+                    return;
+                }
+            }
+        });
+
+        Assert.Equal(Rounds, delivered);
+    }
+
+    private static void SendRound(PeerNode from, PeerNode to, ulong number)
+    {
+        from.Send(to, PeerNode.Heartbeat(number));
+        from.Send(to, PeerNode.Append(number + 1, bytes: 100));
+    }
+
+    /// <summary>Caps the pool, and queues more blocking work than it may have threads.</summary>
+    private static void WhileThePoolIsBlocked(Action action)
+    {
+        ThreadPool.GetMinThreads(out var minimum, out _);
+        ThreadPool.GetMaxThreads(out var maximum, out var completionThreads);
+        var cap = Math.Max(minimum, Environment.ProcessorCount) + 1;
+        var release = new ManualResetEventSlim();
+        var blocked = Thread.CurrentThread.IsThreadPoolThread ? 1 : 0;
+        Assert.True(ThreadPool.SetMaxThreads(cap, completionThreads));
+        try
+        {
+            for (var i = 0; i < cap; i++)
+            {
+                ThreadPool.QueueUserWorkItem(_ =>
+                {
+                    Interlocked.Increment(ref blocked);
+                    release.Wait();
+                });
+            }
+
+            // Threads that the test runner holds never take an item, so a pool without free threads is blocked too.
+            Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref blocked) >= cap || FreeThreads() == 0, TimeSpan.FromSeconds(60)));
+            action();
+        }
+        finally
+        {
+            release.Set();
+            ThreadPool.SetMaxThreads(maximum, completionThreads);
+        }
+    }
+
+    private static int FreeThreads()
+    {
+        ThreadPool.GetAvailableThreads(out var free, out _);
+        return free;
+    }
+}
