@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Identity;
@@ -26,6 +27,7 @@ public sealed class IdentityClient : IIdentitySource
     private readonly IRandom _random;
     private readonly ILogger _logger;
     private readonly IdentityCache? _cache;
+    private readonly CacheWrites _cacheWrites = new();
     private volatile WorkloadIdentity? _current;
     private volatile TaskCompletionSource _wake = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource _sooner = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -309,13 +311,21 @@ public sealed class IdentityClient : IIdentitySource
             _logger.LogError(e, "A certificate change handler failed.");
         }
 
+        if (_cache is { } cache)
+        {
+            _cacheWrites.Run(() => Save(cache, identity));
+        }
+    }
+
+    private void Save(IdentityCache cache, WorkloadIdentity identity)
+    {
         try
         {
-            _cache?.Save(identity);
+            cache.Save(identity);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            _logger.LogWarning("Failed to cache the certificate in {Path}: {Reason}", _cache!.Path, e.Message);
+            _logger.LogWarning("Failed to cache the certificate in {Path}: {Reason}", cache.Path, e.Message);
         }
     }
 

@@ -56,12 +56,13 @@ internal sealed record TlsSettings(
         }
         else if (Roots is not null)
         {
-            options.CertificateChainPolicy = new X509ChainPolicy
+            var policy = new X509ChainPolicy
             {
                 TrustMode = X509ChainTrustMode.CustomRootTrust,
                 RevocationMode = X509RevocationMode.NoCheck,
             };
-            options.CertificateChainPolicy.CustomTrustStore.AddRange(Roots);
+            policy.CustomTrustStore.AddRange(Roots);
+            options.Trusting(policy);
         }
 
         return options;

@@ -1,11 +1,10 @@
-using System.Security.Cryptography.X509Certificates;
+using System.Net.Security;
 using System.Text;
 
 namespace Konsul.Mesh.Jwt;
 
 /// <summary>One download of a JWKS, and of any discovery document before it, under one timeout. Redirects are not followed.</summary>
-/// <param name="roots">Null for the system's roots.</param>
-public sealed class JwksFetcher(X509ChainPolicy? roots, bool useProxy, TimeSpan timeout, TimeProvider time) : IDisposable
+public sealed class JwksFetcher(SslClientAuthenticationOptions tls, bool useProxy, TimeSpan timeout, TimeProvider time) : IDisposable
 {
     private const int MaxBytes = 1024 * 1024;
 
@@ -15,7 +14,7 @@ public sealed class JwksFetcher(X509ChainPolicy? roots, bool useProxy, TimeSpan 
         AllowAutoRedirect = false,
         UseCookies = false,
         UseProxy = useProxy,
-        SslOptions = { CertificateChainPolicy = roots },
+        SslOptions = tls,
     })
     { MaxResponseContentBufferSize = MaxBytes };
 

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.NodeAgent.Configuration;
 
@@ -97,7 +98,7 @@ internal sealed partial class ConsulProvider(DiscoverOption option, TimeProvider
 
         // A redirect would carry the token to another host.
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false, UseCookies = false };
-        handler.SslOptions.CertificateChainPolicy = policy;
+        handler.SslOptions.Trusting(policy);
         return new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = MaxResponseBytes };
     }
 

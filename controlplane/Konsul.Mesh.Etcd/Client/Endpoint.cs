@@ -53,13 +53,14 @@ internal sealed class Endpoint : IDisposable
         tls.AllowTlsResume = false;
         if (options.TrustedRoots is { } roots)
         {
-            tls.CertificateChainPolicy = new X509ChainPolicy
+            var policy = new X509ChainPolicy
             {
                 TrustMode = X509ChainTrustMode.CustomRootTrust,
                 RevocationMode = X509RevocationMode.NoCheck,
                 DisableCertificateDownloads = true,
             };
-            tls.CertificateChainPolicy.CustomTrustStore.AddRange(roots);
+            policy.CustomTrustStore.AddRange(roots);
+            tls.Trusting(policy);
         }
 
         if (options.ClientCertificate is { } certificate)

@@ -42,7 +42,7 @@ internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func
                 RevocationMode = X509RevocationMode.NoCheck,
             };
             policy.CustomTrustStore.ImportFromPemFile(file);
-            handler.SslOptions.CertificateChainPolicy = policy;
+            handler.SslOptions.Trusting(policy);
         }
 
         return new(handler, settings.Servers[0], () => settings.TokenFile is { } path ? File.ReadAllText(path).Trim() : null, time)

@@ -56,7 +56,7 @@ internal sealed class HttpsCredentials : IDisposable
             DisableCertificateDownloads = true,
         };
         options.CertificateChainPolicy.CustomTrustStore.AddRange(trusted);
-        options.RemoteCertificateValidationCallback = (_, certificate, chain, _) => Accepts(certificate, chain, trusted);
+        options.RemoteCertificateValidationCallback = (_, certificate, chain, _) => Accepts(certificate, chain);
         return options;
     }
 
@@ -75,8 +75,7 @@ internal sealed class HttpsCredentials : IDisposable
 
     public void Dispose() => _poll.Dispose();
 
-    /// <summary>As in Go and so in Consul, an intermediate in the CA file is a trust anchor too; .NET anchors only at roots.</summary>
-    private bool Accepts(X509Certificate? certificate, X509Chain? chain, X509Certificate2Collection trusted)
+    private bool Accepts(X509Certificate? certificate, X509Chain? chain)
     {
         if (certificate is null || chain is null)
         {
@@ -84,13 +83,10 @@ internal sealed class HttpsCredentials : IDisposable
             return false;
         }
 
-        var status = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, s) => all | s.Status);
-        if ((status & ~(X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot)) == 0
-            && chain.ChainElements.Any(e => trusted.Any(ca => ca.RawDataMemory.Span.SequenceEqual(e.Certificate.RawDataMemory.Span))))
-        {
+        if (TrustAnchors.IsAnchored(chain))
             return true;
-        }
 
+        var status = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, s) => all | s.Status);
         _log.LogDebug("Rejected the HTTPS client certificate {Subject}: {Reason}", DisplayText.Of(certificate.Subject, 256), status);
         return false;
     }

@@ -1,9 +1,11 @@
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -132,7 +134,8 @@ internal sealed class JwksSource : IDisposable
     private async Task<string> FetchAsync(RemoteKeySet remote, CancellationToken stop)
     {
         var timeout = remote.RequestTimeoutMs > 0 ? TimeSpan.FromMilliseconds(remote.RequestTimeoutMs) : DefaultTimeout;
-        using var fetcher = new JwksFetcher(Trust(remote.JwksCluster?.TlsCertificates), useProxy: true, timeout, _time);
+        var tls = new SslClientAuthenticationOptions().Trusting(Trust(remote.JwksCluster?.TlsCertificates));
+        using var fetcher = new JwksFetcher(tls, useProxy: true, timeout, _time);
         return await fetcher.GetAsync(new Uri(remote.Uri), stop);
     }
 

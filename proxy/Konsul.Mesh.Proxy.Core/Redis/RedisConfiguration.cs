@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using StackExchange.Redis;
 
@@ -128,13 +129,8 @@ internal sealed class RedisConfiguration
             return $"the server's certificate is not valid for {host}";
         }
 
-        // .NET ends a chain only at a self-signed certificate, but an intermediate in the CA file is a trust anchor too.
-        const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
-        var isAnchored = chain.ChainElements
-            .Any(e => _trusted.Any(t => t.RawDataMemory.Span.SequenceEqual(e.Certificate.RawDataMemory.Span)));
-        var faults = chain.ChainStatus.Where(s => !isAnchored || (s.Status & ~NoRoot) != 0)
-            .Select(s => s.StatusInformation.Trim()).ToList();
-        return errors == SslPolicyErrors.None || (isAnchored && faults.Count == 0)
+        var faults = chain.ChainStatus.Select(s => s.StatusInformation.Trim());
+        return TrustAnchors.Remaining(chain, errors) == SslPolicyErrors.None
             ? null
             : $"the server's certificate, issued by \"{chain.ChainElements.FirstOrDefault()?.Certificate.Issuer}\", does not verify "
                 + $"against {(_trusted.Count > 0 ? _options.CaFile : "the system trust store")}: {string.Join(", ", faults.Distinct())}";

@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Core.Tracing;
@@ -54,7 +55,7 @@ internal sealed class CollectorHandler(TracingOptions options) : DelegatingHandl
                 RevocationMode = X509RevocationMode.NoCheck,
             };
             policy.CustomTrustStore.AddRange(roots);
-            sockets.SslOptions.CertificateChainPolicy = policy;
+            sockets.SslOptions.Trusting(policy);
         }
 
         return sockets;

@@ -43,7 +43,7 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
         Directory = new DatacenterDirectory(settings.Datacenter, time);
         Directory.NamesChanged += () => state.Store.Touch(Topic.Remote("", ""));
         Client = new DatacenterClient(Directory, certificate, time);
-        _forwarder = new RequestForwarder(Directory, Client, tokens, closing);
+        _forwarder = new RequestForwarder(Directory, Client, tokens, time, closing);
         _span = new DatacenterSpan(Directory, _forwarder, time);
         Services = new RemoteServices(Directory, Client, state.Store, time, log);
         Proof = new TrustProof(settings.JoinToken, settings.AclEnabled);

@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
@@ -94,8 +95,8 @@ internal sealed class KubernetesApi(
                 ConnectTimeout = TimeSpan.FromSeconds(5),
                 MaxConnectionsPerServer = 32,
                 PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-                SslOptions = { CertificateChainPolicy = policy.CustomTrustStore.Count > 0 ? policy : null },
             };
+            handler.SslOptions.Trusting(policy.CustomTrustStore.Count > 0 ? policy : null);
             return new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(10), MaxResponseContentBufferSize = 32 * 1024 * 1024 };
         });
     }

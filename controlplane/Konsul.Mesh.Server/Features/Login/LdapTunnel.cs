@@ -2,6 +2,7 @@ using System.Formats.Asn1;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
@@ -70,11 +71,8 @@ internal static class LdapTunnel
         var tls = new SslStream(stream);
         try
         {
-            var options = new SslClientAuthenticationOptions
-            {
-                TargetHost = url.IdnHost,
-                CertificateChainPolicy = TrustedRoots.Parse(config.CaCertificate),
-            };
+            var options = new SslClientAuthenticationOptions { TargetHost = url.IdnHost }
+                .Trusting(TrustedRoots.Parse(config.CaCertificate));
             await tls.AuthenticateAsClientAsync(options, cancellation);
             return tls;
         }

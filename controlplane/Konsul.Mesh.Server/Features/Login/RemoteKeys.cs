@@ -1,6 +1,8 @@
+using System.Net.Security;
 using System.Text.Json;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Jwt;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
@@ -14,8 +16,8 @@ internal sealed record RemoteKeys(JwtKeySet Keys, string Issuer)
     public static async Task<RemoteKeys> FetchAsync(JwksLocation location, TimeProvider time)
     {
         const string Failed = "the signing keys cannot be fetched";
-        var roots = TrustedRoots.Parse(location.CaCertificate);
-        using var fetcher = new JwksFetcher(roots, useProxy: !new Uri(location.Url).IsLoopback, Timeout, time);
+        var tls = new SslClientAuthenticationOptions().Trusting(TrustedRoots.Parse(location.CaCertificate));
+        using var fetcher = new JwksFetcher(tls, useProxy: !new Uri(location.Url).IsLoopback, Timeout, time);
         try
         {
             var (keys, issuer) = location.IsDiscovery

@@ -86,7 +86,7 @@ internal sealed class TlsOrigination(FileSecrets files)
             return "no server certificate was presented";
         }
 
-        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
+        if (TrustAnchors.Remaining(chain, errors).HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
         {
             var isOld = chain?.ChainStatus.Any(s => s.Status == X509ChainStatusFlags.NotTimeValid) == true;
             return isOld

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
@@ -28,7 +29,7 @@ internal sealed record ClientValidation(string CaFile, FileSecret<X509Certificat
         options.AllowTlsResume = false;
         options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
-            if (certificate is not null && errors == SslPolicyErrors.None)
+            if (certificate is not null && TrustAnchors.Remaining(chain, errors) == SslPolicyErrors.None)
             {
                 verified(new VerifiedClient(CaFile, $":{Convert.ToBase64String(certificate.GetRawCertData())}:"));
                 return true;

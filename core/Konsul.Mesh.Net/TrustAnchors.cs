@@ -1,0 +1,60 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Konsul.Mesh.Net;
+
+/// <summary>
+/// Makes every certificate of a CA file a trust anchor, as Go and Envoy do, so that the file may hold an issuing CA without its root. .NET
+/// ends a chain only at a self-signed certificate. It still checks the signatures, dates and constraints of a chain that ends earlier.
+/// </summary>
+public static class TrustAnchors
+{
+    private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+
+    /// <summary>Whether the chain passes through a certificate of its custom trust store, and lacks nothing but a trusted root.</summary>
+    public static bool IsAnchored(X509Chain chain)
+    {
+        var trusted = chain.ChainPolicy.CustomTrustStore;
+        var hasOtherFault = chain.ChainStatus.Any(status => (status.Status & ~NoRoot) != 0);
+        return !hasOtherFault && chain.ChainElements.Any(element => trusted.Any(anchor => AreEqual(anchor, element.Certificate)));
+    }
+
+    /// <summary>The errors that SslStream has passed to a validation callback, without the one for an anchored chain.</summary>
+    public static SslPolicyErrors Remaining(X509Chain? chain, SslPolicyErrors errors)
+    {
+        var isExcused = errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && chain is not null && IsAnchored(chain);
+        return isExcused ? errors & ~SslPolicyErrors.RemoteCertificateChainErrors : errors;
+    }
+
+    /// <summary>Has a TLS client verify its server by a policy's custom trust store.</summary>
+    /// <param name="policy">Null keeps the system's roots.</param>
+    public static SslClientAuthenticationOptions Trusting(this SslClientAuthenticationOptions options, X509ChainPolicy? policy)
+    {
+        options.CertificateChainPolicy = policy;
+        if (policy is not null)
+        {
+            options.RemoteCertificateValidationCallback = Validate;
+        }
+
+        return options;
+    }
+
+    /// <summary>Throws what SslStream would without a callback, because returning false loses the reason.</summary>
+    private static bool Validate(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    {
+        var remaining = Remaining(chain, errors);
+        if (remaining == SslPolicyErrors.RemoteCertificateChainErrors && chain is not null)
+        {
+            var faults = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
+            throw new AuthenticationException($"The remote certificate is invalid because of errors in the certificate chain: {faults}");
+        }
+
+        return remaining == SslPolicyErrors.None
+            ? true
+            : throw new AuthenticationException($"The remote certificate is invalid according to the validation procedure: {remaining}");
+    }
+
+    private static bool AreEqual(X509Certificate2 one, X509Certificate2 other) =>
+        one.RawDataMemory.Span.SequenceEqual(other.RawDataMemory.Span);
+}
