@@ -180,7 +180,8 @@ public sealed class CertificateAuthority : IDisposable
 
         var notAfter = Earlier(now + policy.Lifetime, LatestExpiry(now));
         var notBefore = Later(now - Backdate(notAfter - now), _notBefore);
-        var leaf = CertificateProfiles.Leaf(SubjectPublicKeyInfo.GetInstance(publicKey), _subject, id, policy)
+        var embeddedIssuer = PresentsImportedChain(id) ? Root.CrossSigned.Span : [];
+        var leaf = CertificateProfiles.Leaf(SubjectPublicKeyInfo.GetInstance(publicKey), _subject, id, policy, embeddedIssuer)
             .Sign(_key, notBefore, notAfter);
         return new SigningResult(
             new IssuedCertificate
@@ -215,7 +216,9 @@ public sealed class CertificateAuthority : IDisposable
     /// path to the previous mesh root, so that a proxy that missed the rotation can still connect and fetch the new trust bundle.
     /// </summary>
     private ImmutableArray<ReadOnlyMemory<byte>> IntermediatesFor(SpiffeId id) =>
-        id.Service is not null && !_importedChain.IsEmpty ? _importedChain : Root.CrossSigned.IsEmpty ? [] : [Root.CrossSigned];
+        PresentsImportedChain(id) ? _importedChain : Root.CrossSigned.IsEmpty ? [] : [Root.CrossSigned];
+
+    private bool PresentsImportedChain(SpiffeId id) => id.Service is not null && !_importedChain.IsEmpty;
 
     private string NotValid(DateTimeOffset now) => $"The root is valid from {_notBefore:u} to {_notAfter:u}; the current time is {now:u}.";
 

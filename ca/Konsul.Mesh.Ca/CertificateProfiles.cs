@@ -32,7 +32,9 @@ internal static class CertificateProfiles
     /// A leaf. Its subject is empty, because a common name would be a second, unchecked identity; the SAN extension is therefore critical
     /// (RFC 5280 section 4.2.1.6).
     /// </summary>
-    public static X509V3CertificateGenerator Leaf(SubjectPublicKeyInfo key, CaSubject issuer, SpiffeId id, LeafPolicy policy)
+    /// <param name="embeddedIssuer">See <see cref="EmbeddedIssuer"/>; empty for none.</param>
+    public static X509V3CertificateGenerator Leaf(
+        SubjectPublicKeyInfo key, CaSubject issuer, SpiffeId id, LeafPolicy policy, ReadOnlySpan<byte> embeddedIssuer)
     {
         GeneralName[] names =
         [
@@ -52,6 +54,12 @@ internal static class CertificateProfiles
             // instead. The leaf remains a valid X.509-SVID, and OpenSSL and Go ignore the extension.
             var serverOnly = new CertificatePolicies(new PolicyInformation(KeyPurposeID.id_kp_serverAuth));
             certificate.AddExtension(ApplicationPolicies, critical: false, serverOnly);
+        }
+
+        if (!embeddedIssuer.IsEmpty)
+        {
+            var access = new AuthorityInformationAccess(AccessDescription.IdADCAIssuers, Uri(EmbeddedIssuer.UrlOf(embeddedIssuer)));
+            certificate.AddExtension(X509Extensions.AuthorityInfoAccess, critical: false, access);
         }
 
         return WithKeyIds(certificate, KeyIdOf(key), issuer);

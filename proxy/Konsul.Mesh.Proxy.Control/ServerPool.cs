@@ -268,7 +268,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         using var chain = new X509Chain();
         chain.ChainPolicy.ExtraStore.AddRange(offered.Presented);
         var refusal = trust.Refusal(offered.Leaf, chain, offered.Bundle)
-            ?? IssuerRoots?.Refusal(offered.Leaf, offered.IssuerChain, domain, time.GetUtcNow());
+            ?? IssuerRoots?.Refusal(offered.LeafForIssuer, offered.IssuerChain, domain, time.GetUtcNow());
         if (refusal is not null)
         {
             return refusal;

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Control;
@@ -19,12 +20,13 @@ internal sealed class ServerTrust
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
 
     private readonly Lock _saving = new();
+    private readonly CacheWrites _cacheWrites = new();
     private readonly string? _path;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private volatile TrustBundle? _pinned;
     private TrustBundle? _given;
-    private bool _isUnsaved;
+    private volatile bool _isUnsaved;
     private long? _loggedAt;
 
     public ServerTrust(TrustBundle? given, string? cacheDirectory, TimeProvider time, ILogger log)
@@ -137,26 +139,29 @@ internal sealed class ServerTrust
 
     private void WriteCache(TrustBundle bundle)
     {
-        if (_path is null)
+        if (_path is { } path)
         {
-            return;
+            _cacheWrites.Run(() => Save(path, bundle));
         }
+    }
 
+    private void Save(string path, TrustBundle bundle)
+    {
         try
         {
-            Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
-            File.WriteAllText(_path + ".new", RootsFile.ToPem(bundle));
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.WriteAllText(path + ".new", RootsFile.ToPem(bundle));
             if (!OperatingSystem.IsWindows())
             {
-                File.SetUnixFileMode(_path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
+                File.SetUnixFileMode(path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
             }
 
-            File.Move(_path + ".new", _path, overwrite: true);
+            File.Move(path + ".new", path, overwrite: true);
             _isUnsaved = false;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log.Log(_isUnsaved ? LogLevel.Debug : LogLevel.Warning, "Cannot cache the CA roots in {Path}: {Reason}", _path, e.Message);
+            _log.Log(_isUnsaved ? LogLevel.Debug : LogLevel.Warning, "Cannot cache the CA roots in {Path}: {Reason}", path, e.Message);
             _isUnsaved = true;
         }
     }

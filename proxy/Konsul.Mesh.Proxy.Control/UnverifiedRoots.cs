@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Google.Protobuf;
 using Grpc.Core;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Wire.V1;
@@ -14,6 +15,12 @@ namespace Konsul.Mesh.Proxy.Control;
 internal sealed record UnverifiedRoots(
     TrustBundle Bundle, X509Certificate2 Leaf, X509Certificate2Collection Presented, X509Certificate2Collection IssuerChain)
 {
+    /// <summary>
+    /// The leaf to verify under the organization's root. A server offers one for the same key as <see cref="Leaf"/> but without host
+    /// names, which that root's name constraints may forbid.
+    /// </summary>
+    public X509Certificate2 LeafForIssuer { get; private init; } = Leaf;
+
     /// <summary>Sends no token, because the server could be anyone.</summary>
     /// <exception cref="RpcException">The call failed.</exception>
     /// <exception cref="InvalidDataException">The response is unusable.</exception>
@@ -45,15 +52,20 @@ internal sealed record UnverifiedRoots(
         }
 
         var bundle = new TrustBundle(domain, [.. response.Roots.Select(root => (ReadOnlyMemory<byte>)root.ToByteArray())]);
-        return new UnverifiedRoots(
-            bundle, leaf ?? throw new InvalidDataException("The server presented no certificate."), presented, LoadIssuerChain(response));
+        var proven = leaf ?? throw new InvalidDataException("The server presented no certificate.");
+        var issuerChain = LoadAll(response.IssuerChain);
+        var bare = response.ServerLeaf.IsEmpty ? proven : LoadAll([response.ServerLeaf])[0];
+        return new UnverifiedRoots(bundle, proven, presented, issuerChain) { LeafForIssuer = HaveOneKey(bare, proven) ? bare : proven };
     }
 
-    private static X509Certificate2Collection LoadIssuerChain(TrustBundleResponse response)
+    private static bool HaveOneKey(X509Certificate2 one, X509Certificate2 other) =>
+        one.GetKeyAlgorithm() == other.GetKeyAlgorithm() && one.GetPublicKey().AsSpan().SequenceEqual(other.GetPublicKey());
+
+    private static X509Certificate2Collection LoadAll(IEnumerable<ByteString> certificates)
     {
         try
         {
-            return [.. response.IssuerChain.Select(der => X509CertificateLoader.LoadCertificate(der.Span))];
+            return [.. certificates.Select(der => X509CertificateLoader.LoadCertificate(der.Span))];
         }
         catch (CryptographicException)
         {

@@ -162,7 +162,7 @@ public sealed class SvidVerifier
         }
 
         // Build's answer alone decides; the status flags only explain (CVE-2024-0057).
-        if (!chain.Build(leaf))
+        if (!chain.Build(leaf) && !BuildThroughEmbeddedIssuer(chain, leaf))
         {
             var status = string.Join(", ", chain.ChainStatus.Select(s => s.Status).Distinct());
             return SvidResult.Reject(SvidError.Untrusted, $"No chain to a root of trust domain {_bundle.TrustDomain}: {status}.");
@@ -192,6 +192,19 @@ public sealed class SvidVerifier
 
         proof = new Proof(id, bound, certificates.Max(From), certificates.Min(Until));
         return SvidResult.Accept(id) with { BoundTo = bound };
+    }
+
+    /// <summary>The presented certificates are left out, because OpenSSL tries only the first issuer that it finds.</summary>
+    private static bool BuildThroughEmbeddedIssuer(X509Chain chain, X509Certificate2 leaf)
+    {
+        if (EmbeddedIssuer.Of(leaf) is not { } issuer)
+        {
+            return false;
+        }
+
+        chain.ChainPolicy.ExtraStore.Clear();
+        chain.ChainPolicy.ExtraStore.Add(issuer);
+        return chain.Build(leaf);
     }
 
     private static DateTimeOffset From(X509Certificate2 certificate) => certificate.NotBefore.ToUniversalTime();

@@ -26,6 +26,8 @@ internal sealed class CaBootstrap(
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ElectionWait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IssuerRetry = TimeSpan.FromSeconds(2);
+    /// <summary>The same for every attempt, because an issuer may offer the intermediate of an earlier one.</summary>
+    private readonly Guid _newClusterId = Guid.NewGuid();
     private string _lastLogged = "";
     private KeyEncryptionKey? _firstKey;
 
@@ -150,7 +152,7 @@ internal sealed class CaBootstrap(
         var trust = primary is null ? null : await primary.GetTrustAsync(cancellationToken);
         _firstKey ??= await keys.GetOrCreateAsync(cancellationToken);
         var now = time.GetUtcNow();
-        var clusterId = trust?.ClusterId ?? Guid.NewGuid();
+        var clusterId = trust?.ClusterId ?? _newClusterId;
         var made = primary is null && issuer is not null
             ? await adoption.FetchFirstAsync(issuer, clusterId, settings().Key, _firstKey, cancellationToken)
             : CertificateAuthority.CreateRoot(clusterId, _firstKey.Bytes, now, settings().RootTtl, datacenter: primary?.Datacenter);

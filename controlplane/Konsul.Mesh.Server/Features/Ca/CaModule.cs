@@ -18,7 +18,8 @@ internal sealed class CaModule
         Issuer = new LeafIssuer(Authority, server.Datacenter, Settings, limiter, server.Parts.Mesh.Ca, time, server.Logger<LeafIssuer>());
         Certificate = server.Own(new ServerCertificate(
             Issuer, AdvertisedAddress.SubjectNames(server.Settings), random, time, server.Logger<ServerCertificate>()));
-        PeerIdentity = server.Own(new ServerPeerIdentity(Issuer, Authority, random, time, server.Logger<ServerPeerIdentity>()));
+        PeerIdentity = server.Own(
+            new ServerPeerIdentity(Issuer, Authority, server.Staleness, random, time, server.Logger<ServerPeerIdentity>()));
     }
 
     public CaManager Authority { get; }

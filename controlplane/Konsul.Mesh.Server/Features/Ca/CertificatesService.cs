@@ -7,7 +7,8 @@ using Konsul.Mesh.Wire.V1;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>The gRPC service <c>konsul.mesh.v1.Certificates</c>: signs a proxy's CSR and returns the chain.</summary>
-internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity callers) : Wire.V1.Certificates.CertificatesBase
+internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity callers, ServerCertificate own)
+    : Wire.V1.Certificates.CertificatesBase
 {
     public override Task<SignResponse> Sign(SignRequest request, ServerCallContext context)
     {
@@ -40,6 +41,7 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
         var response = new TrustBundleResponse { TrustDomain = issuer.Authority.TrustDomain.Name };
         response.Roots.AddRange(Roots());
         response.IssuerChain.AddRange(issuer.Authority.Root.Chain.Select(der => ByteString.CopyFrom(der.Span)));
+        response.ServerLeaf = ByteString.CopyFrom(own.WithoutHostNames().Span);
         return Task.FromResult(response);
     }
 

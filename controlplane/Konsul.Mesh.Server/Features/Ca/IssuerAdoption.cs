@@ -23,8 +23,8 @@ internal sealed class IssuerAdoption(ReplicatedState state, RootPublisher roots,
     public async Task<SealedRoot> FetchFirstAsync(
         IIssuer issuer, Guid clusterId, KeySpec key, KeyEncryptionKey kek, CancellationToken cancellation)
     {
-        var response = await issuer.FetchAsync(new IssuerRequest(TrustDomain.ForCluster(clusterId), key), cancellation);
-        return Validate(response!, clusterId, kek);
+        var response = await issuer.FetchAsync(new IssuerRequest(TrustDomain.ForCluster(clusterId), key, time.GetUtcNow()), cancellation);
+        return Validate(issuer, response!, clusterId, kek);
     }
 
     /// <summary>The intermediate that should replace the active CA; null if that is still right. Changes no state.</summary>
@@ -37,7 +37,7 @@ internal sealed class IssuerAdoption(ReplicatedState state, RootPublisher roots,
         var ca = state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
         RootPublisher.RequireNoRotation(ca);
         var active = IssuerTerm.Of(ca.Active.Certificate, ca.Active.SealedKey);
-        var request = new IssuerRequest(TrustDomain.ForCluster(ca.ClusterId), key)
+        var request = new IssuerRequest(TrustDomain.ForCluster(ca.ClusterId), key, time.GetUtcNow())
         {
             Active = isForced ? null : active,
             IsDue = active is not null && time.GetUtcNow() >= RenewAt(ca.Active, active),
@@ -45,19 +45,24 @@ internal sealed class IssuerAdoption(ReplicatedState state, RootPublisher roots,
         if (await issuer.FetchAsync(request, cancellation) is not { } response)
             return null;
 
-        var next = Validate(response, ca.ClusterId, keys.InUse(ca));
+        var next = Validate(issuer, response, ca.ClusterId, keys.InUse(ca));
         var known = ca.Roots.FirstOrDefault(root => root.Datacenter is null && CaImport.IsSame(next, CaManager.Sealed(ca, root)));
         if (known is { Active: true })
             return null;
         var objection = known is null
             ? IssuerTerm.Of(next.Certificate, next.Key)!.WhyNotReplace(active, time.GetUtcNow())
             : "has already been replaced";
-        return objection is null ? next : throw new IssuerException($"the intermediate in {response.Origin} {objection}");
+        if (objection is null)
+            return next;
+
+        issuer.OnRejected(response);
+        throw new IssuerException($"the intermediate in {response.Origin} {objection}");
     }
 
     /// <summary>Starts the rotation to a result of <see cref="FetchNextAsync"/>, and returns the ID of its root.</summary>
-    public Task<string> PublishAsync(SealedRoot next, CaSettings settings, string reason, CancellationToken cancellation)
+    public async Task<string> PublishAsync(SealedRoot next, CaSettings settings, string reason, CancellationToken cancellation)
     {
+        await MakeRoomAsync(cancellation);
         var activeExpiry = RootDescription.FromDer(state.View.Ca!.Active.Certificate.Span).NotAfter;
         var nextExpiry = RootDescription.FromDer(next.Certificate.Span).NotAfter;
         var now = time.GetUtcNow();
@@ -66,10 +71,27 @@ internal sealed class IssuerAdoption(ReplicatedState state, RootPublisher roots,
         TimeSpan[] limits = [settings.PublishWait, (activeExpiry - now) / 4, (nextExpiry - now) / 4];
         var wait = TimeSpan.FromTicks(Math.Max(limits.Min().Ticks, 0));
         var canCrossSign = activeExpiry - now > LeafPolicy.MinLifetime;
-        return roots.PublishAsync(settings with { PublishWait = wait }, reason, force: !canCrossSign, next, cancellation);
+        return await roots.PublishAsync(settings with { PublishWait = wait }, reason, force: !canCrossSign, next, cancellation);
     }
 
-    private SealedRoot Validate(IssuerResponse response, Guid clusterId, KeyEncryptionKey kek)
+    /// <summary>
+    /// Drops the oldest retired root from a full trust bundle, because the active CA may expire before any of them is due. Only a proxy
+    /// that has missed all later rotations still has a leaf from it, and that proxy cannot verify its peers anyway.
+    /// </summary>
+    private async Task MakeRoomAsync(CancellationToken cancellation)
+    {
+        var ca = state.View.Ca!;
+        var renewedBefore = time.GetUtcNow() - (2 * RenewalSchedule.RootSpread);
+        var oldest = ca.Roots.Where(root => root.RotatedOutAt < renewedBefore).MinBy(root => root.RotatedOutAt);
+        if (ca.Roots.Length < RotationPlanner.MaxRoots || oldest is null)
+            return;
+
+        var kept = ca.Roots.Remove(oldest)
+            .Select(root => root.CrossSigned?.IssuerId == oldest.Id ? root with { CrossSigned = null } : root);
+        await state.ProposeAsync(new SetRoots { Roots = [.. kept], Cas = ca.Index }, cancellation);
+    }
+
+    private SealedRoot Validate(IIssuer issuer, IssuerResponse response, Guid clusterId, KeyEncryptionKey kek)
     {
         try
         {
@@ -78,6 +100,8 @@ internal sealed class IssuerAdoption(ReplicatedState state, RootPublisher roots,
         }
         catch (FormatException e)
         {
+            issuer.OnRejected(response);
+
             // An import's errors name the fields of the API.
             var message = e.Message.TrimEnd('.')
                 .Replace("PrivateKeyPassword", "--ca-issuer-password-file", StringComparison.Ordinal)

@@ -18,10 +18,11 @@ internal sealed class IssuerFollower(
     /// <summary>How often <see cref="FollowAsync"/> is to be called.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
-    /// <summary>However long the interval is, the CA's remaining lifetime has room for this many checks.</summary>
+    /// <summary>However long the interval is, this many checks fit into the CA's remaining lifetime, and into a credential's.</summary>
     private const int MinChecksBeforeExpiry = 20;
 
     private long? _checkedAt;
+    private string? _checkedRoot;
     private TimeSpan _pause;
     private int _failures;
     private bool _hasWarnedOfSecondary;
@@ -34,7 +35,9 @@ internal sealed class IssuerFollower(
             return;
         }
 
-        var isPausing = _checkedAt is { } checkedAt && time.GetElapsedTime(checkedAt) < _pause;
+        // A restore can bring in a CA that has already expired.
+        var isSameRoot = state.View.Ca?.Active.Id == _checkedRoot;
+        var isPausing = isSameRoot && _checkedAt is { } checkedAt && time.GetElapsedTime(checkedAt) < _pause;
         if (isPausing || !choice.HasIssuer || state.View.Ca is not { Rotation: null } ca)
             return;
         if (primaryCa() is { } primary)
@@ -46,7 +49,7 @@ internal sealed class IssuerFollower(
 
         var status = await CheckAsync(cancellation);
         _failures = status.Problem.Length > 0 ? _failures + 1 : 0;
-        _checkedAt = time.GetTimestamp();
+        (_checkedAt, _checkedRoot) = (time.GetTimestamp(), ca.Active.Id);
         _pause = NextPause(ca);
         LogChange(status);
         await choice.ReportAsync(status, cancellation);
@@ -89,6 +92,9 @@ internal sealed class IssuerFollower(
     private TimeSpan NextPause(CaTable ca)
     {
         var interval = settings().Issuer.Interval;
+        if (choice.Current?.CredentialLifetime / MinChecksBeforeExpiry is { } keepAlive && keepAlive < interval)
+            interval = keepAlive;
+
         var pause = _failures == 0 ? interval : ExponentialBackoff.Delay(_failures, Tick, interval);
         var remaining = RootDescription.FromDer(ca.Active.Certificate.Span).NotAfter - time.GetUtcNow();
         var longest = remaining / MinChecksBeforeExpiry;

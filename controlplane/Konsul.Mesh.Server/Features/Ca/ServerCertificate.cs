@@ -22,6 +22,7 @@ internal sealed class ServerCertificate : IDisposable
 
     /// <summary>The intermediates that came with each open connection's certificate, to verify it again under a new bundle.</summary>
     private readonly ConditionalWeakTable<X509Certificate2, X509Certificate2Collection> _presented = [];
+    private volatile BareLeaf? _bare;
 
     public ServerCertificate(
         LeafIssuer issuer, IEnumerable<string> subjectNames, IRandom random, TimeProvider time, ILogger<ServerCertificate> log)
@@ -56,6 +57,25 @@ internal sealed class ServerCertificate : IDisposable
 
     /// <summary>Until the present certificate expires; null before the first.</summary>
     public TimeSpan? RemainingLife => _leaf.Current?.TargetCertificate.NotAfter.ToUniversalTime() - _time.GetUtcNow();
+
+    /// <summary>
+    /// A second leaf for the current key, with this server's SPIFFE ID alone. The name constraints of an organization's CA may forbid the
+    /// host names of the first, such as localhost, and a proxy could then not verify it under the organization's root.
+    /// </summary>
+    /// <returns>DER; empty unless a valid intermediate CA signs.</returns>
+    public ReadOnlyMemory<byte> WithoutHostNames()
+    {
+        var authority = _issuer.Authority;
+        if (authority.Root.Chain.IsEmpty || _leaf.Current is not { } shown || !authority.CanSignAt(_time.GetUtcNow()))
+            return default;
+        if (_bare is { } known && ReferenceEquals(known.Shown, shown) && ReferenceEquals(known.Signer, authority))
+            return known.Certificate;
+
+        using var key = shown.TargetCertificate.GetECDsaPublicKey()!;
+        var issued = _issuer.SignOwn(key, LeafPolicy.Default with { Lifetime = _issuer.Lifetime });
+        _bare = new BareLeaf(shown, authority, issued.Leaf);
+        return issued.Leaf;
+    }
 
     /// <summary>TLS options for an inbound connection.</summary>
     public SslServerAuthenticationOptions Handshake() => new()
@@ -118,4 +138,6 @@ internal sealed class ServerCertificate : IDisposable
         RevocationMode = X509RevocationMode.NoCheck,
         DisableCertificateDownloads = true,
     };
+
+    private sealed record BareLeaf(SslStreamCertificateContext Shown, CertificateAuthority Signer, ReadOnlyMemory<byte> Certificate);
 }

@@ -8,7 +8,15 @@ internal interface IIssuer
     /// <summary>Names the source for operators. It holds no credential.</summary>
     string Description { get; }
 
+    /// <summary>How long the issuer's credential lasts after a check has renewed it; null if checks renew none.</summary>
+    TimeSpan? CredentialLifetime => null;
+
     /// <summary>The intermediate that the mesh should sign with, not yet validated; null if the active one is still right.</summary>
     /// <exception cref="IssuerException">The source cannot be read.</exception>
     Task<IssuerResponse?> FetchAsync(IssuerRequest request, CancellationToken cancellation);
+
+    /// <summary>The mesh cannot use this result of <see cref="FetchAsync"/>, and will ask again.</summary>
+    void OnRejected(IssuerResponse response)
+    {
+    }
 }

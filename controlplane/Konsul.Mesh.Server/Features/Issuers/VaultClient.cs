@@ -100,7 +100,7 @@ internal sealed class VaultClient(VaultSettings settings) : IDisposable
         try
         {
             if (settings.CaPath.Length > 0)
-                options.CertificateChainPolicy = TrustOnly(settings.CaPath);
+                options.Trusting(TrustOnly(settings.CaPath));
             if (settings.CertFile.Length > 0)
                 options.ClientCertificateContext = ClientCertificate(settings);
         }

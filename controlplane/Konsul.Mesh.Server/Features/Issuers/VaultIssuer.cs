@@ -14,13 +14,21 @@ namespace Konsul.Mesh.Server.Features.Issuers;
 /// </summary>
 internal sealed class VaultIssuer(VaultSettings settings) : IIssuer
 {
+    /// <summary>The share of its lifetime for which a rejected intermediate is offered again.</summary>
+    private const double ReuseShare = 0.1;
+
     private readonly VaultLogin _login = new(settings);
+
+    /// <summary>Kept because each signature creates a valid CA, which Vault stores. A retry every 30 s would pile up thousands.</summary>
+    private volatile IssuerResponse? _rejected;
 
     public VaultSettings Settings => settings;
 
     public IssuerKind Kind => IssuerKind.Vault;
 
     public string Description => settings.ToString();
+
+    public TimeSpan? CredentialLifetime => _login.TokenLifetime;
 
     private string[] Mount => settings.PkiPath.Trim('/').Split('/');
 
@@ -38,6 +46,9 @@ internal sealed class VaultIssuer(VaultSettings settings) : IIssuer
             if (parent.NotAfter <= active.NotAfter)
                 throw new IssuerException($"the CA of {settings.PkiPath} expires at {parent.NotAfter:u}, so no renewal could last longer");
         }
+
+        if (Interlocked.Exchange(ref _rejected, null) is { } rejected && IsStillSuitable(rejected, parent, request))
+            return await WithCurrentChainAsync(vault, rejected, cancellation);
 
         var intermediate = IntermediateRequest.Create(request.Key);
         var body = new JsonObject
@@ -57,6 +68,36 @@ internal sealed class VaultIssuer(VaultSettings settings) : IIssuer
             Origin = "Vault's response",
             CertificatesPem = $"{certificate}\n{parent.Pem}\n{string.Join('\n', chain)}",
             KeyPem = intermediate.KeyPem,
+        };
+    }
+
+    public void OnRejected(IssuerResponse response) => _rejected = response;
+
+    private static bool IsStillSuitable(IssuerResponse rejected, RootDescription parent, IssuerRequest request)
+    {
+        try
+        {
+            using var certificate = X509Certificate2.CreateFromPem(rejected.CertificatesPem);
+            var signed = RootDescription.FromDer(certificate.RawData);
+            var isFresh = request.Now < signed.NotBefore + ((signed.NotAfter - signed.NotBefore) * ReuseShare);
+            return isFresh && signed.Key == request.Key && rejected.CertificatesPem.Contains(parent.Pem, StringComparison.Ordinal);
+        }
+        catch (CryptographicException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>The usual repair is to import the missing root into the engine, which completes its chain.</summary>
+    private async Task<IssuerResponse> WithCurrentChainAsync(VaultClient vault, IssuerResponse rejected, CancellationToken cancellation)
+    {
+        var chain = await vault.SendAsync([.. Mount, "ca_chain"], PkiNamespace, null, cancellation);
+        var isKnown = rejected.CertificatesPem.Contains(chain, StringComparison.Ordinal);
+        return isKnown ? rejected : new IssuerResponse
+        {
+            Origin = rejected.Origin,
+            CertificatesPem = $"{rejected.CertificatesPem}\n{chain}",
+            KeyPem = rejected.KeyPem,
         };
     }
 

@@ -12,6 +12,9 @@ internal sealed class VaultLogin(VaultSettings settings)
     /// <summary>The token from the last login.</summary>
     private volatile string _loggedIn = "";
 
+    /// <summary>The token's TTL as Vault created it; null unless it is renewable.</summary>
+    public TimeSpan? TokenLifetime { get; private set; }
+
     /// <summary>Gives the client a token that Vault accepts.</summary>
     /// <exception cref="IssuerException">There is none.</exception>
     public async Task AuthenticateAsync(VaultClient vault, CancellationToken cancellation)
@@ -36,7 +39,7 @@ internal sealed class VaultLogin(VaultSettings settings)
         return IsToken(token) ? token : throw new IssuerException($"{settings.TokenFile} does not contain one token");
     }
 
-    /// <summary>Renews the token once half of its TTL has passed.</summary>
+    /// <summary>Renews the token at every check, so that it has its whole TTL ahead when an outage of Vault begins.</summary>
     /// <returns>False if Vault rejects it.</returns>
     private async Task<bool> TryKeepAliveAsync(VaultClient vault, CancellationToken cancellation)
     {
@@ -44,7 +47,9 @@ internal sealed class VaultLogin(VaultSettings settings)
         {
             var response = await vault.SendAsync(["auth", "token", "lookup-self"], settings.Namespace, null, cancellation);
             var isRenewable = VaultClient.Find(response, "data", "renewable")?.ToString() == "true";
-            if (isRenewable && Seconds(response, "ttl") <= Seconds(response, "creation_ttl") / 2)
+            var lifetime = Seconds(response, "creation_ttl");
+            TokenLifetime = isRenewable && lifetime > 0 ? TimeSpan.FromSeconds(lifetime) : null;
+            if (TokenLifetime is not null)
                 await vault.SendAsync(["auth", "token", "renew-self"], settings.Namespace, [], cancellation);
             return true;
         }

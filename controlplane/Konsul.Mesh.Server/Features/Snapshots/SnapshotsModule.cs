@@ -6,9 +6,13 @@ namespace Konsul.Mesh.Server.Features.Snapshots;
 /// <summary>Saves and restores snapshots, and takes scheduled backups.</summary>
 internal static class SnapshotsModule
 {
-    public static void Map(ServerContext server, Keyring keys) => server.Map(new SnapshotEndpoints(
-        server.State, new SnapshotRestore(server.State, new SnapshotKeys(server.State, keys).PrepareAsync), server.Identity.Version,
-        server.Settings.DataDirectory));
+    public static void Map(ServerContext server, Keyring keyring)
+    {
+        var keys = new SnapshotKeys(server.State, keyring);
+        var roots = new SnapshotRoots(server.State, keyring, server.Time);
+        var restore = new SnapshotRestore(server.State, async (snapshot, c) => roots.Prepare(await keys.PrepareAsync(snapshot, c)));
+        server.Map(new SnapshotEndpoints(server.State, restore, server.Identity.Version, server.Settings.DataDirectory));
+    }
 
     public static void Start(ServerContext server) => server.Own(new BackupSchedule(
         server.Settings.Backup, server.Settings.DataDirectory, server.Datacenter, server.State,

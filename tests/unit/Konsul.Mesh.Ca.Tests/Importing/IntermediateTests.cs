@@ -31,6 +31,20 @@ public sealed class IntermediateTests : CaFixture
     }
 
     [Theory]
+    [InlineData("Next")]
+    [InlineData("Mesh")]
+    public async Task Leaf_AfterARenewal_VerifiesAtAPeerThatMissedIt(string nextName)
+    {
+        var previous = Import(_root.Issue("Mesh"));
+        var unrelated = Import(_root.Issue("Mesh"));
+
+        var peer = Present(CrossSign(Import(_root.Issue(nextName)), by: previous));
+
+        Assert.Equal((SvidError.None, SvidError.Untrusted), (Verify(peer, previous), Verify(peer, unrelated)));
+        await AssertOpenSslVerifiesAsync(peer, _root.Pem);
+    }
+
+    [Theory]
     [InlineData("Sibling")]
     [InlineData("Mesh")]
     public void Leaf_OfASiblingOrOfTheRoot_IsNotAMeshIdentity(string siblingName)

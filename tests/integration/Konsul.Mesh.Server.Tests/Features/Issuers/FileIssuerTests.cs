@@ -1,7 +1,10 @@
+using System.Formats.Asn1;
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.TestKit;
@@ -148,6 +151,75 @@ public sealed class FileIssuerTests : IDisposable
         await UntilActiveAsync(server, "Second");
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(50)]
+    public async Task Restore_SnapshotFromBeforeARenewal_KeepsTheCurrentRoots(int hoursLater)
+    {
+        Mount(Intermediate("First"));
+        await using var server = await StartAsync();
+        await server.MustPutAsync("/v1/kv/saved", "old");
+        var snapshot = (await server.GetAsync("/v1/snapshot")).Body;
+        _time.Jump(TimeSpan.FromHours(hoursLater));
+        Mount(Intermediate("Second", fromHour: hoursLater));
+        await UntilActiveAsync(server, "Second");
+        await server.MustPutAsync("/v1/kv/saved", "new");
+        var active = server.Server.State.Ca!.Active.Id;
+
+        using var response = await server.Client.PutAsync("/v1/snapshot", new ByteArrayContent(snapshot));
+
+        Assert.Equal((HttpStatusCode.OK, "old"), (response.StatusCode, (await server.GetAsync("/v1/kv/saved?raw")).Text));
+        Assert.Equal(active, server.Server.State.Ca!.Active.Id);
+        Assert.Equal(HttpStatusCode.OK, (await server.GetAsync("/v1/agent/connect/ca/leaf/web")).Status);
+    }
+
+    [Fact]
+    public async Task Files_RenewedWhileEightRootsAreTrusted_ReplaceTheOldest()
+    {
+        Mount(Intermediate("Number 0"));
+        await using var server = await StartAsync(leafTtl: TimeSpan.FromHours(72));
+
+        for (var hour = 1; hour <= 8; hour++)
+        {
+            _time.Jump(TimeSpan.FromHours(1));
+            Mount(Intermediate($"Number {hour}", fromHour: hour));
+            await UntilActiveAsync(server, $"Number {hour}");
+        }
+
+        Assert.Equal(Enumerable.Range(1, 8).Select(n => $"Number {n}"), server.Server.State.Ca!.Roots.Select(root => root.Name).Order());
+    }
+
+    [Fact]
+    public async Task Root_WithDnsNameConstraints_StillVerifiesTheServerForAProxy()
+    {
+        var root = ExternalCa.Root(options: new() { Extension = PermittingDnsNames("corp.test") });
+        Mount(root.Issue("Constrained"));
+        await using var server = await StartAsync();
+        var offered = await UnverifiedRoots.FetchAsync($"127.0.0.1:{server.Server.GrpcPort}", null, TimeProvider.System, default);
+
+        bool IsVerifiedBy(ExternalCa trusted)
+        {
+            var verifier = SvidVerifier.For(new TrustBundle(offered.Bundle.TrustDomain, [trusted.Certificate.RawData]));
+            var result = verifier.Verify(offered.LeafForIssuer, offered.IssuerChain, _time.GetUtcNow(), SvidUsage.Server);
+            return result is { Accepted: true, Id.IsServer: true };
+        }
+
+        Assert.Equal((true, false), (IsVerifiedBy(root), IsVerifiedBy(_root)));
+        Assert.Equal(offered.Leaf.GetPublicKey(), offered.LeafForIssuer.GetPublicKey());
+        Assert.True(offered.Leaf.MatchesHostname("localhost"));
+    }
+
+    private static X509Extension PermittingDnsNames(string name)
+    {
+        var writer = new AsnWriter(AsnEncodingRules.DER);
+        using (writer.PushSequence())
+        using (writer.PushSequence(new Asn1Tag(TagClass.ContextSpecific, 0)))
+        using (writer.PushSequence())
+            writer.WriteOctetString(Encoding.ASCII.GetBytes(name), new Asn1Tag(TagClass.ContextSpecific, 2));
+
+        return new X509Extension("2.5.29.30", writer.Encode(), critical: true);
+    }
+
     private static ExternalCa.Options Validity(int fromHour) =>
         new() { PathLength = 0, FromDay = (fromHour - 0.1) / 24, UntilDay = (fromHour + 48) / 24.0 };
 
@@ -162,12 +234,12 @@ public sealed class FileIssuerTests : IDisposable
     }
 
     /// <summary>Leaves of 5 s make the server trust its clock after 5 s.</summary>
-    private Task<TestServer> StartAsync(bool followsFiles = true)
+    private Task<TestServer> StartAsync(bool followsFiles = true, TimeSpan? leafTtl = null)
     {
         var files = new IssuerSettings { CertificatePaths = [_secret.Path], KeyFile = _secret.File("tls.key") };
         var issuer = (followsFiles ? files : new IssuerSettings()) with { Interval = TimeSpan.FromSeconds(1) };
-        return TestServer.StartAsync(
-            _time, _data.File("data"), s => s with { Ca = s.Ca with { Issuer = issuer, LeafTtl = TimeSpan.FromSeconds(5) } });
+        var ttl = leafTtl ?? TimeSpan.FromSeconds(5);
+        return TestServer.StartAsync(_time, _data.File("data"), s => s with { Ca = s.Ca with { Issuer = issuer, LeafTtl = ttl } });
     }
 
     /// <summary>Long enough for a server that would generate a root to do so.</summary>

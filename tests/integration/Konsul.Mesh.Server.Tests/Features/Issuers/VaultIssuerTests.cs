@@ -2,8 +2,11 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
+using Konsul.Mesh.Ca;
+using Konsul.Mesh.Ca.Import;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Issuers;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Processes;
@@ -122,6 +125,40 @@ public sealed class VaultIssuerTests : IAsyncLifetime
             (await Vault.WriteAsync("auth/token/lookup", new { token }))!["data"]!["last_renewal"] is not null);
 
         Assert.Equal("", await server.ProblemAsync());
+    }
+
+    [Fact]
+    public async Task Token_WithMostOfItsTtlLeft_IsRenewedBeforeAnOutageCanBegin()
+    {
+        await Vault.NewRootAsync(RootName);
+        var token = await Vault.NewTokenAsync(ttl: "24h");
+
+        await using var server = await StartAsync(Options() with { Token = token });
+
+        Assert.NotNull((await Vault.WriteAsync("auth/token/lookup", new { token }))!["data"]!["last_renewal"]);
+    }
+
+    [Fact]
+    public async Task Chain_WithoutItsRoot_IsSignedOnce_AndAdoptedWhenTheRootIsImported()
+    {
+        var root = ExternalCa.Root();
+        var engine = root.Issue("Engine", new() { PathLength = 1 });
+        await Vault.WriteAsync("pki/issuers/import/bundle", new { pem_bundle = engine.Pem + engine.KeyPem });
+        var issuer = new VaultIssuer(Options() with { Token = await Vault.NewTokenAsync() });
+        var request = new IssuerRequest(TrustDomain.ForCluster(Guid.NewGuid()), KeySpec.Default, DateTimeOffset.UtcNow);
+        var first = (await issuer.FetchAsync(request, default))!;
+        Assert.Contains("chain is incomplete", Assert.Throws<FormatException>(() => Import(first)).Message);
+
+        issuer.OnRejected(first);
+        await Vault.WriteAsync("pki/issuers/import/cert", new { pem_bundle = root.Pem });
+        var second = (await issuer.FetchAsync(request, default))!;
+
+        Assert.Equal(first.KeyPem, second.KeyPem);
+        Assert.Equal(2, Import(second).Chain.Length);
+        Assert.NotEqual(first.KeyPem, (await issuer.FetchAsync(request, default))!.KeyPem);
+
+        static SealedRoot Import(IssuerResponse response) => CaImport.Read(
+            Guid.NewGuid(), response.CertificatesPem, response.KeyPem, "", new byte[32], DateTimeOffset.UtcNow, isRenewed: true);
     }
 
     [Fact]
