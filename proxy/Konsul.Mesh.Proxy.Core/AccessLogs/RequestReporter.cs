@@ -83,6 +83,32 @@ internal sealed class RequestReporter
         _lanes[(int)ended.Lane].Inc();
     }
 
+    /// <summary>
+    /// Records input that is not HTTP, and so ends its connection, as a failed request. It is no client error, because the usual cause
+    /// is a service that is declared with the wrong protocol. A gateway's client has no destination yet, and is not recorded.
+    /// </summary>
+    public void RecordUnparsable(ConnectionState connection)
+    {
+        const int BadRequest = 400;
+        var model = connection.Listener.Model;
+        var cluster = connection.Destination is { } dialed ? model.Capture?.Find(dialed) : model.Ingress is null ? model.Cluster : null;
+        if ((connection.Traffic ?? cluster?.Traffic) is not { } recorders)
+        {
+            return;
+        }
+
+        var result = connection.Decision is { Allowed: false } ? CallResult.Denied : CallResult.Error;
+        var edge = Edges is null ? null : recorders.HttpEdge(Edges, isGrpc: false);
+        var sample = new RequestSample(result, ResponseFlag.DPE, TimeSpan.Zero, 0, 0) { Status = BadRequest, IsKnownOnlyHere = true };
+        edge?.RecordRequest("", [], sample);
+        recorders.Http(isGrpc: false).Record(BadRequest, ResponseFlag.DPE, TimeSpan.Zero, 0, 0, null);
+        if (NeedsEntries)
+        {
+            var entry = CreateEntry(connection.Listener, connection.Remote, TimeSpan.Zero, ResponseFlag.DPE);
+            Write(entry with { Connection = connection, Cluster = cluster }, edge, result);
+        }
+    }
+
     public void RecordFallback(FallbackReason reason) => _fallbacks[(int)reason].Inc();
 
     /// <summary>Reports the requests that stay open: streams, WebSockets and calls that hang.</summary>

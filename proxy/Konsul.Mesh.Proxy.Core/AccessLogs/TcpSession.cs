@@ -20,6 +20,7 @@ internal sealed class TcpSession : IRelayTraffic
     private EdgeState? _edge;
     private long _received;
     private long _sent;
+    private long _responseTicket;
     private bool _isObserved;
 
     public TcpSession(RequestReporter reporter, TrafficRecorders recorders, ListenerState listener, EndPoint? remote)
@@ -64,14 +65,14 @@ internal sealed class TcpSession : IRelayTraffic
         OpenMetrics();
         _edge = IsAbandoned ? null : FindEdge();
         _edge?.OpenConnection();
-        _edge?.AddBytes(_received, _sent);
+        _edge?.AddBytes(_received, _sent, ref _responseTicket);
     }
 
     public void AddReceived(int bytes)
     {
         _received += bytes;
         OpenMetrics().Received.Inc(bytes);
-        _edge?.AddBytes(bytes, 0);
+        _edge?.AddBytes(bytes, 0, ref _responseTicket);
     }
 
     public void AddSent(int bytes)
@@ -79,7 +80,7 @@ internal sealed class TcpSession : IRelayTraffic
         Observe(Outcome.Success);
         _sent += bytes;
         OpenMetrics().Sent.Inc(bytes);
-        _edge?.AddBytes(0, bytes);
+        _edge?.AddBytes(0, bytes, ref _responseTicket);
     }
 
     /// <summary>A reset before the upstream's first byte is a failure. Later ones are how some protocols close.</summary>
@@ -119,7 +120,7 @@ internal sealed class TcpSession : IRelayTraffic
             edge?.AddBytes(_received, _sent);
         }
 
-        edge?.CloseConnection(wasOpened: _edge is not null, result, flag, Endpoint?.Endpoint.Id);
+        edge?.CloseConnection(wasOpened: _edge is not null, result, flag, Endpoint?.Endpoint.Id, ref _responseTicket);
         if (_reporter.NeedsEntries)
         {
             var entry = _reporter.CreateEntry(_listener, Remote, _reporter.Time.GetElapsedTime(_started), flag) with

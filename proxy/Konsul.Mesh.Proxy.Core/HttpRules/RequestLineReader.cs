@@ -30,6 +30,9 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
     /// <summary>Bytes before the next request line; <see cref="long.MaxValue"/> while that is unknown.</summary>
     private long _remaining;
 
+    /// <summary>Whether Kestrel has begun to read a request's head. When the connection is over, that was no valid request.</summary>
+    public bool HasUnparsedInput { get; private set; }
+
     PipeReader IDuplexPipe.Input => this;
 
     PipeWriter IDuplexPipe.Output => connection.Output;
@@ -44,7 +47,7 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
         }
 
         _connectionOptions.Clear();
-        _isInHead = false;
+        (_isInHead, HasUnparsedInput) = (false, false);
         (_isInChunkedBody, _chunks) = (request.Headers.TransferEncoding.Count > 0, default);
         _remaining = _isInChunkedBody ? long.MaxValue : request.Headers.ContentLength ?? 0;
         if (_sent is not var (method, target))
@@ -165,6 +168,7 @@ internal sealed class RequestLineReader(IDuplexPipe connection) : PipeReader, ID
 
         var reader = new SequenceReader<byte>(_buffer);
         reader.AdvancePastAny((byte)'\r', (byte)'\n');
+        HasUnparsedInput |= !reader.End;
         if (!reader.TryReadTo(out ReadOnlySpan<byte> line, (byte)'\n'))
         {
             return result;

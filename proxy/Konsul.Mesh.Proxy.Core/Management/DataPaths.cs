@@ -63,7 +63,7 @@ internal sealed class DataPaths : IDisposable
         YarpServices = new ServiceCollection().AddLogging().AddHttpForwarder().BuildServiceProvider();
         var yarp = new YarpSender(YarpServices.GetRequiredService<IHttpForwarder>(), options, time);
         _dispatcher = new RequestDispatcher(services, yarp, inbound, outbound, ingress, new ExposedPathForwarder(_exposedApps));
-        Http = new KestrelHost(options, drain, _pending, time, loggers);
+        Http = new KestrelHost(options, drain, _pending, reporter, time, loggers);
 
         // Connections.
         var tcp = new TcpProxy(identity, limiter, reporter, options.Buffers, options.MaxAttempts, time, log);

@@ -13,6 +13,7 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
     private EdgeStats? _stats;
     private CallTable? _calls;
     private BreakdownTable? _breakdown;
+    private UnansweredConnections _unanswered = new();
     private long _open;
 
     public EdgeKey Key => key;
@@ -95,11 +96,24 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
         }
     }
 
-    /// <summary>An open connection that an intention closes counts a second time, so that denials never exceed connections.</summary>
-    public void CloseConnection(bool wasOpened, CallResult result, ResponseFlag flag, string? instance)
+    /// <summary>Counts the bytes of an open connection.</summary>
+    /// <param name="ticket">Belongs to the connection and starts at 0; see <see cref="UnansweredConnections"/>.</param>
+    public void AddBytes(long received, long sent, ref long ticket)
     {
         lock (_lock)
         {
+            AddBytes(received, sent);
+            _unanswered.OnBytes(ref ticket, received, sent);
+        }
+    }
+
+    /// <summary>An open connection that an intention closes counts a second time, so that denials never exceed connections.</summary>
+    public void CloseConnection(bool wasOpened, CallResult result, ResponseFlag flag, string? instance, ref long ticket)
+    {
+        lock (_lock)
+        {
+            var unanswered = _unanswered.Settle(ref ticket);
+            Stats.Outcomes = Stats.Outcomes.Plus(result == CallResult.Success ? unanswered : default);
             _open -= wasOpened ? 1 : 0;
             Stats.Connections += !wasOpened || result == CallResult.Denied ? 1 : 0;
             Count(Stats, result, flag);
@@ -123,6 +137,7 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
             (stats, calls, _stats, _calls) = (_stats!, _calls, null, null);
             (breakdown, _breakdown) = (_breakdown, null);
             stats.Open += _open;
+            stats.Outcomes = stats.Outcomes.Plus(_unanswered.EndInterval());
             if (_open > 0)
             {
                 Begin();

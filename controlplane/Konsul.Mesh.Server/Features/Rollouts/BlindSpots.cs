@@ -61,13 +61,18 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
         return null;
     }
 
-    /// <summary>Finds a destination that a gateway no longer calls. No report has the requests that fail in the TLS handshake.</summary>
+    /// <summary>
+    /// Finds a destination that is no longer called. No report has the requests that fail in a gateway's TLS handshake, nor the clients
+    /// that wait for a greeting, as MySQL's do, while their proxy waits for HTTP. In a whole mesh, only steady calls count.
+    /// </summary>
     private string? SilentDestination() => (
         from before in rollout.Baselines
         let scope = rollout.Scopes[before.Group.Scope]
-        where scope is { Source: not null, HasWildcard: true }
-        where before.CallsIn(seconds) > MinCallsBefore && !_calls.ContainsKey(before.Group)
-        select $"{scope.Subject} has stopped calling one of its destinations.").FirstOrDefault();
+        where scope.HasWildcard && before.CallsIn(seconds) > MinCallsBefore && !_calls.ContainsKey(before.Group)
+        where scope.Source is not null || (before is { IsSteady: true, Group.Destination: not null } && !HasPredictedDenials(before.Group))
+        select scope.Source is not null
+            ? $"{scope.Subject} has stopped calling one of its destinations."
+            : $"The steady calls to a service that {scope.Subject} affects have stopped.").FirstOrDefault();
 
     /// <summary>Looks at each caller and each datacenter whose calls were steady. One that calls in bursts may just be idle.</summary>
     private string? SilentCaller()

@@ -90,7 +90,7 @@ internal sealed class TrafficStats
         for (var i = 0; i < edge.Latency.Count; i++)
             Values[LatencyIndex + i] = edge.Latency[i];
         if (edge.Outcomes is { } outcomes)
-            AddOutcomes(outcomes, edge.Requests);
+            AddOutcomes(outcomes, edge.Requests, edge.Connections);
         if (edge.Flags.Count == 0)
             return;
         foreach (var (flag, count) in edge.Flags)
@@ -166,13 +166,13 @@ internal sealed class TrafficStats
     }
 
     /// <summary>Limits the counts here, because an older server passes them on unchecked.</summary>
-    private void AddOutcomes(OutcomeReport outcomes, ulong requests)
+    private void AddOutcomes(OutcomeReport outcomes, ulong requests, ulong connections)
     {
         var overdue = Math.Min(outcomes.Overdue, ReportValidator.MaxCount);
         AddOutcome(RequestOutcome.Overdue, overdue);
         AddOutcome(RequestOutcome.Late, Math.Min(outcomes.Late, requests));
         AddOutcome(RequestOutcome.LateErrors, Math.Min(outcomes.LateErrors, Math.Min(outcomes.Late, requests)));
-        AddOutcome(RequestOutcome.Unanswered, Math.Min(outcomes.Unanswered, requests + overdue));
+        AddOutcome(RequestOutcome.Unanswered, Math.Min(outcomes.Unanswered, requests + connections + overdue));
         AddOutcome(RequestOutcome.Unfinished, Math.Min(outcomes.Unfinished, requests + overdue));
         AddOutcome(RequestOutcome.Retried, Math.Min(outcomes.Retried, requests));
         AddOutcome(RequestOutcome.Redirects, Math.Min(outcomes.Redirects, requests));

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
@@ -68,7 +69,8 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         _server.StartAsync(application, cancellation);
 
     /// <summary>Takes ownership of the connection, and completes when it is over.</summary>
-    public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2)
+    /// <returns>False if the client sent something that was not HTTP/1.x, which Kestrel answers by itself.</returns>
+    public async Task<bool> ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2)
     {
         using var affinity = new ConnectionAffinity(_time);
         connection.Features.Set(state);
@@ -78,9 +80,11 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
             state.Drain = () => connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
         }
 
-        connection.Transport = isHttp2 ? connection : new RequestLineReader(connection);
+        var requestLines = isHttp2 ? null : new RequestLineReader(connection);
+        connection.Transport = requestLines ?? (IDuplexPipe)connection;
         var isAccepted = (isHttp2 ? _transport.Http2 : _transport.Http1).TryEnqueue(connection);
         await (isAccepted ? connection.Done : connection.DisposeAsync().AsTask());
+        return requestLines is not { HasUnparsedInput: true };
     }
 
     /// <summary>Waits for the open connections, and aborts those that are left at <paramref name="limit"/>.</summary>

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
@@ -32,6 +33,7 @@ internal sealed class KestrelHost : IAsyncDisposable
     private readonly ProxyEngineOptions _options;
     private readonly DrainState _drain;
     private readonly PendingConnections _pending;
+    private readonly RequestReporter _reporter;
     private readonly TimeProvider _time;
     private readonly PendingConnections _http1 = new();
 
@@ -47,10 +49,10 @@ internal sealed class KestrelHost : IAsyncDisposable
     private int _stopped;
 
     public KestrelHost(
-        ProxyEngineOptions options, DrainState drain, PendingConnections pending, TimeProvider time,
+        ProxyEngineOptions options, DrainState drain, PendingConnections pending, RequestReporter reporter, TimeProvider time,
         ILoggerFactory loggers)
     {
-        (_options, _drain, _pending, _time) = (options, drain, pending, time);
+        (_options, _drain, _pending, _reporter, _time) = (options, drain, pending, reporter, time);
         _kestrel = new EmbeddedKestrel(options, time, loggers, _closing.Token);
         _http2 = new Http2Host(loggers.CreateLogger<Http2Host>());
     }
@@ -75,7 +77,12 @@ internal sealed class KestrelHost : IAsyncDisposable
         connection.Interceptor = lane;
         if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection)))
         {
-            await _kestrel.ServeAsync(connection, state, isHttp2);
+            var isUnderstood = await _kestrel.ServeAsync(connection, state, isHttp2);
+            if (!isUnderstood)
+            {
+                _reporter.RecordUnparsable(state);
+            }
+
             return;
         }
 

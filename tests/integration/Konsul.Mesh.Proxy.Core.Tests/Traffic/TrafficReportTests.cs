@@ -182,6 +182,60 @@ public sealed class TrafficReportTests : IAsyncDisposable
         Assert.Empty(_api.Engine.CollectTraffic().Edges);
     }
 
+    [Theory]
+    [InlineData(Lane.Fast, "*1\r\n$4\r\nPING\r\n")]
+    [InlineData(Lane.Pipeline, "*1\r\n$4\r\nPING\r\n")]
+    [InlineData(Lane.Fast, "a message without a line feed")]
+    public async Task Connection_ThatIsNotHttp_IsOneFailedRequest(Lane lane, string sent)
+    {
+        await StartHttpAsync(Sidecar.LongTimeouts with { FastestLane = lane });
+        new TcpClient("127.0.0.1", _port).Dispose();
+        using var client = new TcpClient("127.0.0.1", _port);
+        var stream = client.GetStream();
+
+        await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(sent));
+        client.Client.Shutdown(SocketShutdown.Send);
+
+        var (key, stats) = await _web.EdgeAsync(s => s.Errors > 0);
+        Assert.Equal(("web", "api", 1, 1), (key.Source, key.Destination, stats.Requests, stats.Errors));
+        Assert.Equal([(ResponseFlag.DPE, 1L)], stats.Flags);
+    }
+
+    [Fact]
+    public async Task Tcp_ToAServiceThatIsDeclaredHttp_IsAFailedRequestAtTheDestination()
+    {
+        await StartHttpAsync(Sidecar.LongTimeouts);
+        await using var caller = await Sidecar.StartAsync(_certs, "web");
+        using var client = new TcpClient("127.0.0.1", await caller.AddUpstreamAsync("api", ServiceProtocol.Tcp, ("a", _api.InboundPort)));
+
+        await client.GetStream().WriteAsync("*1\r\n$4\r\nPING\r\n"u8.ToArray());
+        await TcpEcho.ReadToEndAsync(client);
+
+        var (_, stats) = await _api.EdgeAsync(s => s.Errors > 0);
+        Assert.Equal([(ResponseFlag.DPE, 1L)], stats.Flags);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Tcp_WhoseClientGetsNoResponse_IsUnansweredOnce(bool staysOpen)
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        await StartAsync(((IPEndPoint)silent.LocalEndpoint).Port, ServiceProtocol.Tcp);
+        using var client = new TcpClient("127.0.0.1", _port);
+        await client.GetStream().WriteAsync("hello"u8.ToArray());
+        using var accepted = await silent.AcceptTcpClientAsync();
+        await accepted.GetStream().ReadExactlyAsync(new byte[5]);
+        var whileOpen = staysOpen ? (await _web.EdgeAsync(s => s.Outcomes.Unanswered > 0)).Stats.Outcomes.Unanswered : 0;
+
+        client.Client.Shutdown(SocketShutdown.Send);
+        accepted.Client.Shutdown(SocketShutdown.Send);
+
+        var (_, afterwards) = await _web.EdgeAsync(s => s.Open == 0);
+        Assert.Equal((1, 0), (whileOpen + afterwards.Outcomes.Unanswered, afterwards.Errors));
+    }
+
     [Fact]
     public async Task Tcp_Denied_BothEndsCountEachConnectionOnce()
     {

@@ -46,6 +46,22 @@ public sealed class CanaryTests : GuardedServer
     }
 
     [Fact]
+    public async Task Canary_LosesItsInstanceInTheLastStep_IsNotPromotedOnTheCallsThatFailOver()
+    {
+        await PassAsync(10, Subset("v1", 100, 0));
+        await StartAsync(Request);
+        while (Current is { IsRunning: true, Canary.Weight: < 100 and var weight })
+            await PassAsync(5, Subset("v1", 100 - weight, 0), Subset("v2", weight, 0));
+        await PassAsync(10, Subset("v2", 100, 0));
+
+        await MustAsync("PUT /v1/catalog/deregister", "{'Node':'v2'}");
+        await PassAsync(100, Subset("v1", 100, 0));
+
+        Assert.Equal((RolloutStatus.Inconclusive, "", "v1"), (Current.Status, Split, View.Config.Resolver("api")!.DefaultSubset));
+        Assert.StartsWith("The subset v2 has no healthy instance", Current.Reason);
+    }
+
+    [Fact]
     public async Task Promote_OnRequest_ShiftsEverythingOnce()
     {
         await StartAsync(Request);
