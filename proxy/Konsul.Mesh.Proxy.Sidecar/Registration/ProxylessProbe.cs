@@ -11,9 +11,11 @@ namespace Konsul.Mesh.Proxy.Sidecar.Registration;
 internal sealed class ProxylessProbe(ServiceOptions service, string address, Func<bool> hasServer, HandshakeProbe handshakes)
 {
     private const string Loopback = "127.0.0.1";
+    private const int MaxClosedConnections = 3;
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PrefaceTimeout = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
 
     private bool _wasServing;
     private bool _isBehindNat;
@@ -38,7 +40,24 @@ internal sealed class ProxylessProbe(ServiceOptions service, string address, Fun
         return _isBehindNat ? null : problem;
     }
 
+    /// <summary>
+    /// A gRPC server closes the connections that are still in their handshake whenever it gets a listener, as it does when this agent has
+    /// restarted. It takes new ones at once, so only a server that keeps closing them is not serving.
+    /// </summary>
     private static async Task<string?> ConnectAsync(string host, int port, TimeProvider time, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            var (problem, wasClosed) = await ConnectOnceAsync(host, port, time, cancellation);
+            if (!wasClosed || attempt == MaxClosedConnections)
+                return problem;
+
+            await Task.Delay(ReconnectDelay, time, cancellation);
+        }
+    }
+
+    private static async Task<(string? Problem, bool WasClosed)> ConnectOnceAsync(
+        string host, int port, TimeProvider time, CancellationToken cancellation)
     {
         using var limit = new CancellationTokenSource(ConnectTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
@@ -52,16 +71,16 @@ internal sealed class ProxylessProbe(ServiceOptions service, string address, Fun
 
             // An HTTP/2 server speaks first, and a TLS server never does.
             return await socket.ReceiveAsync(new byte[1], either.Token) > 0
-                ? $"Port {port} accepts plaintext without intentions. Restart the app with xDS credentials and GRPC_XDS_BOOTSTRAP."
-                : $"{target} closed the connection.";
+                ? ($"Port {port} accepts plaintext without intentions. Restart the app with xDS credentials and GRPC_XDS_BOOTSTRAP.", false)
+                : ($"{target} closed the connection.", true);
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            return $"{target}: {e.Message}";
+            return ($"{target}: {e.Message}", isConnected);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return isConnected ? null : $"{target}: the connection attempt timed out";
+            return (isConnected ? null : $"{target}: the connection attempt timed out", false);
         }
     }
 }

@@ -9,10 +9,19 @@ namespace Konsul.Mesh.Server.Features.Federation;
 /// <summary>Streams a request to a server in another datacenter, and the response back. The caller's token must be valid there.</summary>
 /// <param name="tokens">Supplies the default token for requests without one.</param>
 /// <param name="closing">Signaled when the server drains.</param>
-internal sealed class RequestForwarder(DatacenterDirectory directory, DatacenterClient client, AgentTokens tokens, CancellationToken closing)
+internal sealed class RequestForwarder(
+    DatacenterDirectory directory, DatacenterClient client, AgentTokens tokens, TimeProvider time, CancellationToken closing)
 {
     /// <summary>Lists the datacenters that forwarded a request, to detect loops.</summary>
     private const string Via = ApiContext.ViaHeader;
+
+    /// <summary>The slowest upload that still meets the deadline.</summary>
+    private const double MinUploadBytesPerSecond = 32 * 1024;
+
+    /// <summary>For trying several servers, and for the work of the one that responds.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan UnknownUploadTime = TimeSpan.FromHours(1);
 
     private static readonly UriCreationOptions AsSent = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
@@ -41,7 +50,7 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
     /// <exception cref="ApiException">It cannot be reached, or refuses.</exception>
     public async Task<byte[]> FetchAsync(ApiContext context, string datacenter, CancellationToken cancellation)
     {
-        using var answer = await client.SendAsync(datacenter, Make, cancellation);
+        using var answer = await SendInTimeAsync(context, datacenter, Make, cancellation);
         return await DatacenterClient.ReadAsync(answer, cancellation);
 
         HttpRequestMessage Make(string server)
@@ -69,7 +78,7 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.Aborted, closing);
         try
         {
-            using var answer = await client.SendAsync(datacenter, server => Copy(context, server, passed), ended.Token);
+            using var answer = await SendInTimeAsync(context, datacenter, server => Copy(context, server, passed), ended.Token);
             if (!passesFaults && (int)answer.StatusCode >= 500)
                 throw ApiException.DatacenterUnreachable();
             await ReturnAsync(answer, context.Http.Response, ended.Token);
@@ -77,6 +86,43 @@ internal sealed class RequestForwarder(DatacenterDirectory directory, Datacenter
         catch (Exception e) when (!context.Aborted.IsCancellationRequested && e is HttpRequestException or IOException or OperationCanceledException)
         {
             throw ApiException.DatacenterUnreachable("the response was truncated");
+        }
+    }
+
+    /// <summary>How long the response's headers may take.</summary>
+    /// <param name="uploadBytes">Null for a body of unknown length.</param>
+    internal static TimeSpan TimeoutOf(QueryParameters query, long? uploadBytes)
+    {
+        var blocks = query.Has("index") || query.Has("hash");
+        var wait = GoDuration.TryParse(query.Value("wait"), out var asked) && asked > TimeSpan.Zero ? asked : ReadOptions.DefaultWait;
+        var longestWait = wait < ReadOptions.MaxWait ? wait : ReadOptions.MaxWait;
+
+        // A server adds up to a sixteenth to the wait, as jitter.
+        var blocking = blocks ? longestWait * 17 / 16 : TimeSpan.Zero;
+        var upload = uploadBytes is { } bytes ? TimeSpan.FromSeconds(bytes / MinUploadBytesPerSecond) : UnknownUploadTime;
+        return ResponseTimeout + blocking + (upload < UnknownUploadTime ? upload : UnknownUploadTime);
+    }
+
+    /// <summary>Pings would not end the wait after a GOAWAY; see <see cref="DatacenterClient.PollAsync"/>.</summary>
+    private async Task<HttpResponseMessage> SendInTimeAsync(
+        ApiContext context, string datacenter, Func<string, HttpRequestMessage> make, CancellationToken cancellation)
+    {
+        TimeSpan timeout;
+        lock (context)
+        {
+            var hasBody = context.Http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
+            timeout = TimeoutOf(context.Query, hasBody ? context.Http.Request.ContentLength : 0);
+        }
+
+        using var deadline = new CancellationTokenSource(timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        try
+        {
+            return await client.SendAsync(datacenter, make, either.Token);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            throw ApiException.DatacenterUnreachable("the request got no response");
         }
     }
 

@@ -40,6 +40,26 @@ public sealed class XdsRestartTests(ProxylessMesh mesh) : ProxylessTestBase(mesh
     }
 
     [Fact]
+    public async Task Agent_RestartedAgainAndAgain_NeverReportsTheAppCritical()
+    {
+        var (agent, _) = await StartServiceAsync(Go, "flapping");
+        for (var restart = 0; restart < 8; restart++)
+        {
+            await agent.Process.EndAsync(Signal.Kill);
+            agent = await Mesh.AddAgentAsync("flapping", Mesh.Servers["flapping"].Port);
+            await agent.Process.WaitForLineAsync("Registered flapping");
+
+            // The app subscribes again after a backoff of its own, and a probe may be open at that moment.
+            await Mesh.ConfigureAsync("service-intentions", "flapping", """ "Sources": [{"Name": "*", "Action": "deny"}] """);
+            await Mesh.Clients[Go].UntilAsync("xds:///flapping", Denied);
+            await Mesh.AllowAsync("flapping");
+            await Mesh.Clients[Go].UntilAsync("xds:///flapping", "flapping");
+
+            Assert.DoesNotContain("critical", agent.Process.Output);
+        }
+    }
+
+    [Fact]
     public async Task Server_Frozen_IsCriticalUntilItResumes()
     {
         var servers = ProxylessMesh.Languages.Select(language => Mesh.Servers[language].Process).ToList();
