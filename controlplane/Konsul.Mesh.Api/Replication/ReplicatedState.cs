@@ -138,6 +138,7 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
                 ProposalRefusal.Overloaded => new ApiException(
                     503, "rate limit exceeded for operation that can only be performed by the leader, try again later"),
                 ProposalRefusal.NoLeader => ApiException.NoLeader(),
+                ProposalRefusal.Stalled => ApiException.NoLeader(e.Message),
                 _ => ApiException.Failed(e.Message),
             };
         }
@@ -164,6 +165,10 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
         {
             throw ApiException.Failed(e.Message);
         }
+        catch (ProposalRefusedException e) when (e.Refusal is ProposalRefusal.Stalled or ProposalRefusal.DiskFull)
+        {
+            throw ApiException.NoLeader(e.Message);
+        }
         catch (Exception e) when (e is ProposalRefusedException or LogStoppedException)
         {
             throw ApiException.NoLeader();
@@ -176,6 +181,7 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
         ProposalRefusal.Overloaded => "overloaded",
         ProposalRefusal.DiskFull => "disk_full",
         ProposalRefusal.NoLeader => "no_leader",
+        ProposalRefusal.Stalled => "stalled",
         _ => "unavailable",
     };
 

@@ -24,6 +24,7 @@ internal sealed class ServerContext
         Identity = ServerIdentity.Of(settings);
         State = new ReplicatedState(store, Identity.NodeName, parts.Mesh.Log, Time);
         Own(new StateMetrics(State, parts.Mesh.Log));
+        Staleness = new StalenessMonitor(State, parts.Readiness, Logger<StalenessMonitor>());
         AclSettings = new AclSettings
         {
             Enabled = settings.AclEnabled,
@@ -46,6 +47,8 @@ internal sealed class ServerContext
     public ServerIdentity Identity { get; }
 
     public ReplicatedState State { get; }
+
+    public StalenessMonitor Staleness { get; }
 
     public AclSettings AclSettings { get; }
 

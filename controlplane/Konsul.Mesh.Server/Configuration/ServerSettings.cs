@@ -82,6 +82,8 @@ internal sealed record ServerSettings
     /// <summary>The Raft port was not set explicitly, so another one may be used if it is taken.</summary>
     public bool AllowRaftPortFallback { get; init; }
 
+    public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(400);
+
     /// <summary>Where others reach this server; null: derived from what it listens on.</summary>
     public string? Advertise { get; init; }
 
@@ -179,6 +181,12 @@ internal sealed record ServerSettings
                 throw Usage("--data-dir is required: a member of a cluster cannot run with persistence disabled");
         }
 
+        var electionTimeout = values.Duration("raft-election-timeout");
+        if (electionTimeout is not { TotalMilliseconds: >= 100, TotalMinutes: <= 1 })
+            throw Usage("--raft-election-timeout must be between 100ms and 1m");
+        if (etcd is not null && values.IsSet("raft-election-timeout"))
+            throw Usage("--raft-election-timeout cannot be used with --log etcd");
+
         var backup = BackupSettings.From(values);
         var kekCommand = KekCommandSettings.From(values);
 
@@ -214,6 +222,7 @@ internal sealed record ServerSettings
             Metrics = values.HostPortOrNull("metrics-addr"),
             Raft = values.HostPortOrNull("raft-addr") ?? new HostPort(host, 7000),
             AllowRaftPortFallback = dev && values.HostPortOrNull("raft-addr") is null,
+            ElectionTimeout = electionTimeout,
             ManagementToken = token,
             KeyListPolicy = values.Flag("acl-key-list-policy"),
             OwnTokens = [.. Token(values, "default"), .. Token(values, "dns")],

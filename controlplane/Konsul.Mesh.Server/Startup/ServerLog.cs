@@ -11,6 +11,7 @@ using Konsul.Mesh.Raft.Host.Storage;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Cluster;
+using Konsul.Mesh.Server.Features.Storage;
 using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
 
@@ -30,6 +31,7 @@ internal sealed class ServerLog : IAsyncDisposable
     public ServerLog(ServerSettings settings, ServerParts parts, ClusterHost host)
     {
         (_settings, _parts, _host) = (settings, parts, host);
+        SlowSyncs = new SlowSyncs(parts.Time);
 
         // Subscribe first, so that metrics are exported as 0 before their first event.
         parts.Metrics.IncludeMeters(PeerMetrics.Name, RaftMetrics.Name);
@@ -37,6 +39,8 @@ internal sealed class ServerLog : IAsyncDisposable
     }
 
     public static string RaftFolderIn(string dataDirectory) => Path.Combine(dataDirectory, RaftFolder);
+
+    public SlowSyncs SlowSyncs { get; }
 
     /// <summary>Null when the log is in etcd.</summary>
     public ClusterNode? Node { get; private set; }
@@ -56,8 +60,9 @@ internal sealed class ServerLog : IAsyncDisposable
         {
             Log = _settings.TuneLog(new ConsensusLogOptions
             {
-                Storage = new RaftStorageOptions { Directory = RaftFolderIn(_settings.DataDirectory), OnSync = _raftMetrics.Synced },
+                Storage = new RaftStorageOptions { Directory = RaftFolderIn(_settings.DataDirectory), OnSync = OnSync },
                 Metrics = _raftMetrics,
+                ElectionTicks = (int)(_settings.ElectionTimeout / ConsensusLogOptions.DefaultTick),
 
                 // The same on every server, so that any leader takes what another server has accepted. Base64 adds a third to a value.
                 MaxProposalBytes = KvSizes.HighestLimit * 3 / 2,
@@ -70,6 +75,12 @@ internal sealed class ServerLog : IAsyncDisposable
         var logger = _parts.Logging.Factory.CreateLogger<ClusterNode>();
         Node = await Task.Run(() => Start(options, identity, logger));
     });
+
+    private void OnSync(TimeSpan took)
+    {
+        _raftMetrics.Synced(took);
+        SlowSyncs.Record(took);
+    }
 
     private ClusterNode Start(ClusterOptions options, IPeerIdentity identity, ILogger logger)
     {

@@ -39,6 +39,7 @@ using Konsul.Mesh.Server.Features.Rollouts;
 using Konsul.Mesh.Server.Features.Secrets;
 using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Features.Snapshots;
+using Konsul.Mesh.Server.Features.Storage;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.Server.Features.Transactions;
 using Konsul.Mesh.Server.Features.WebUi;
@@ -61,6 +62,7 @@ internal sealed class ServerModules
     private readonly DatacenterLinks _links;
     private readonly DiscoveryService _discovery;
     private readonly DiagnosticsModule _diagnostics;
+    private readonly StorageModule _storage;
     private readonly LivenessModule _liveness;
     private readonly DatabaseModule _database;
     private readonly AuditLog? _audit;
@@ -83,7 +85,9 @@ internal sealed class ServerModules
         var federation = new FederationModule(server, _ca, tokens);
         _links = federation.Links;
         var api = new ApiSettings(server.Datacenter) { Tokens = tokens, Remote = _links };
-        bool HasLeader() => StatusEndpoints.LeaderAddress(state, server.Identity).Length > 0;
+
+        // A proxy leaves a server that reports no leader, for one that has.
+        bool HasLeader() => !server.Staleness.IsStale && StatusEndpoints.LeaderAddress(state, server.Identity).Length > 0;
         var fleet = new FleetModule(server, HasLeader);
         _liveness = new LivenessModule(server, fleet);
         _discovery = ProxiesModule.Map(server, _links.Services, HasLeader, _liveness.Presence);
@@ -106,7 +110,8 @@ internal sealed class ServerModules
         _etcd = server.Own(new EtcdApi(state, Sessions.Renewal));
         Cluster = new ClusterModule(server, _links);
         Queries = new QueriesModule(server, api, _links);
-        _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate);
+        _storage = new StorageModule(server, Log.SlowSyncs, _audit?.Writer);
+        _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate, _storage);
         _database = new DatabaseModule(server, Keys.Cipher);
         Rollouts = new RolloutsModule(server, Traffic.Store, _discovery, _links, api);
 
@@ -183,7 +188,8 @@ internal sealed class ServerModules
         bool IsLeader() => _server.State.Log.Status.Role == LogRole.Leader;
         var gate = new RequestGate(settings.Protection, IsLeader, protection, parts.Time, _server.Logger<RequestGate>());
         Listeners = _server.Own(await ServerListeners.StartAsync(
-            settings, parts, _ca.Certificate, _https, protection, gate, Api, new CertificatesService(_ca.Issuer, _callers),
+            settings, parts, _ca.Certificate, _https, protection, gate, Api,
+            new CertificatesService(_ca.Issuer, _callers, _ca.Certificate),
             _server.Acl.Enabled ? new AuthorizedDiscovery(_discovery, _callers) : _discovery, Traffic.Reports, _peering.Acceptor,
             _server.Clients,
             _diagnostics.Misdirected, _audit, cancellation));
@@ -228,6 +234,7 @@ internal sealed class ServerModules
             _ca.PeerIdentity.Start(Log.Node.NodeId);
         _ = Checks.Local.ResumeAsync();
         Cluster.Start();
+        _storage.Start();
         orphans.Start();
         liveness.Start();
         rotation.Start();

@@ -18,6 +18,7 @@ internal sealed class AuditWriter : IAsyncDisposable
     private const int MaxBacklogBytes = 16 * 1024 * 1024;
 
     private const int BatchDelayMilliseconds = 50;
+    private const long NotWriting = long.MinValue;
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(5);
 
@@ -32,7 +33,8 @@ internal sealed class AuditWriter : IAsyncDisposable
 
     /// <summary>Records dropped since the last drop notice in the file.</summary>
     private long _dropped;
-    private int _failing;
+    private string? _failure;
+    private long _writeStartedAt = NotWriting;
 
     public AuditWriter(AuditFile file, MetricRegistry metrics, TimeProvider time, ILogger<AuditWriter> log)
     {
@@ -44,7 +46,18 @@ internal sealed class AuditWriter : IAsyncDisposable
     }
 
     /// <summary>Whether the last attempt to write failed.</summary>
-    public bool IsFailing => Volatile.Read(ref _failing) == 1;
+    public bool IsFailing => Volatile.Read(ref _failure) is not null;
+
+    /// <summary>Why records do not reach the file; null if they do. A write that hangs has not failed yet, but counts here.</summary>
+    public string? Problem
+    {
+        get
+        {
+            var startedAt = Volatile.Read(ref _writeStartedAt);
+            var hangs = startedAt != NotWriting && _time.GetElapsedTime(startedAt) > WriteTimeout;
+            return hangs ? "the disk does not respond" : Volatile.Read(ref _failure);
+        }
+    }
 
     public void Enqueue(ReadOnlySpan<byte> line) => Add(line, waits: false);
 
@@ -111,7 +124,9 @@ internal sealed class AuditWriter : IAsyncDisposable
                 (batch, _next) = (_next, batch);
             }
 
+            Volatile.Write(ref _writeStartedAt, _time.GetTimestamp());
             var written = TryWrite(batch);
+            Volatile.Write(ref _writeStartedAt, NotWriting);
             batch.Written?.SetResult(written);
             batch = batch.Reset();
         }
@@ -127,7 +142,7 @@ internal sealed class AuditWriter : IAsyncDisposable
             _file.Append(dropped == 0 ? batch.Lines.WrittenSpan : [.. Gap(dropped), .. batch.Lines.WrittenSpan]);
             Interlocked.Add(ref _dropped, -dropped);
             _records.With("written").Inc(batch.Count);
-            if (Interlocked.Exchange(ref _failing, 0) == 1)
+            if (Interlocked.Exchange(ref _failure, null) is not null)
                 _log.LogInformation("The audit log is writable again; {Count} records were dropped", dropped);
             return true;
         }
@@ -150,7 +165,7 @@ internal sealed class AuditWriter : IAsyncDisposable
 
     private void Fail(string reason)
     {
-        if (Interlocked.Exchange(ref _failing, 1) == 0)
+        if (Interlocked.Exchange(ref _failure, reason) is null)
         {
             _log.LogError(
                 "Cannot write the audit log {File}: {Reason}. Refusing secret and ACL requests and dropping other records",

@@ -43,9 +43,9 @@ internal sealed class ServerHealthEvaluator(Func<ImmutableSortedSet<string>> dis
         }
     }
 
-    /// <summary>In contact, and not too far behind. Without a leader no server is healthy.</summary>
+    /// <summary>In contact, not stalled, and not too far behind. Without a leader no server is healthy.</summary>
     private static bool IsHealthy(MemberStatus member, MemberStatus? leader, AutopilotConfig config) =>
-        leader is not null
+        leader is not null && !member.IsStalled
         && (member.IsLeader || (member.SinceContact <= config.LastContactThreshold && member.LastIndex + config.MaxTrailingLogs >= leader.LastIndex));
 
     private ServerHealth Describe(string id, MemberStatus member, ServerMember? known, bool healthy, DateTimeOffset now)

@@ -6,6 +6,7 @@ using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.Server.Scheduling;
 
 namespace Konsul.Mesh.Server.Features.Cluster;
 
@@ -25,7 +26,7 @@ internal sealed class ClusterModule(ServerContext server, DatacenterLinks links)
 
     public void Map(ClusterHost host) => server.Map(
         new JoinEndpoints(server.State, Members),
-        new StatusEndpoints(server.State, server.Identity, HealthAsync),
+        new StatusEndpoints(server.State, server.Identity, server.Staleness, HealthAsync),
         new PeerEndpoints(host, server.Datacenter),
         new RaftEndpoints(server.State, (id, c) => _membership?.ForgetAsync(id, c) ?? throw ApiException.NoLeader()),
         new AutopilotEndpoints(server.State, HealthAsync));
@@ -55,5 +56,8 @@ internal sealed class ClusterModule(ServerContext server, DatacenterLinks links)
     {
         _membership!.Start();
         _audit!.Start();
+        var log = server.Logger<StalenessMonitor>();
+        server.Own(new PeriodicTask("Cannot check the log", server.Staleness.CheckAsync, StalenessMonitor.Interval, server.Time, log))
+            .Start();
     }
 }

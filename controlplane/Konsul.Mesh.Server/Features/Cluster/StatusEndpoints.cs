@@ -5,11 +5,14 @@ using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Cluster;
 
 /// <summary><c>/v1/status/*</c>: the leader and peers. Needs no token, as in Consul.</summary>
-internal sealed class StatusEndpoints(ReplicatedState state, ServerIdentity identity, Func<CancellationToken, Task<ClusterHealth>> health) : IEndpoints
+internal sealed class StatusEndpoints(
+    ReplicatedState state, ServerIdentity identity, StalenessMonitor staleness, Func<CancellationToken, Task<ClusterHealth>> health)
+    : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -17,8 +20,9 @@ internal sealed class StatusEndpoints(ReplicatedState state, ServerIdentity iden
         new ApiRoute("/v1/status/peers").Get(RouteRule.Anonymous, PeersAsync),
     ];
 
+    /// <summary>Proxies and load balancers take a leader as proof that this server is usable, so a stale server names none.</summary>
     private Task LeaderAsync(ApiContext context) =>
-        context.JsonAsync(w => w.WriteStringValue(LeaderAddress(state, identity)));
+        context.JsonAsync(w => w.WriteStringValue(staleness.IsStale ? "" : LeaderAddress(state, identity)));
 
     /// <summary>
     /// Empty without a leader. Just after the first start the leader may not have registered its address, and only it knows it.

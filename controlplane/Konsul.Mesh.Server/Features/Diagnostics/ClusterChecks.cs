@@ -35,9 +35,12 @@ internal sealed class ClusterChecks(MeshFacts facts)
 
         foreach (var server in health.Servers.Where(s => !s.IsHealthy))
         {
-            yield return Finding.Warning(
-                $"The server is unreachable or behind the leader. The cluster tolerates {health.FailureTolerance} more failures.",
-                $"Start it, or remove it with `konsulctl raft remove-peer --id {server.Id}`.").About(server.Name);
+            var hasStorageProblem = facts.Servers.Any(report => report.Name == server.Name && StorageFindings.Explains(report));
+            var (problem, fix) = hasStorageProblem
+                ? ("cannot keep its log", "Repair what the check of the servers' storage names.")
+                : ("is unreachable or behind the leader", $"Start it, or remove it with `konsulctl raft remove-peer --id {server.Id}`.");
+            yield return Finding.Warning($"The server {problem}. The cluster tolerates {health.FailureTolerance} more failures.", fix)
+                .About(server.Name);
         }
 
         foreach (var name in silent.Where(name => health.Servers.Any(s => s.Name == name && s.IsHealthy)))
@@ -47,6 +50,12 @@ internal sealed class ClusterChecks(MeshFacts facts)
                 "Upgrade it if it runs an older version; otherwise check the network between the servers.").About(name);
         }
     }
+
+    public IEnumerable<Finding> Storage() =>
+        from server in facts.Servers
+        where server.Status?.Storage is not null
+        from finding in new StorageFindings(server.Status!.Storage).All()
+        select finding.About(server.Name);
 
     public IEnumerable<Finding> Versions()
     {

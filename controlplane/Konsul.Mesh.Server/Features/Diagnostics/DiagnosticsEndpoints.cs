@@ -47,6 +47,9 @@ internal sealed class DiagnosticsEndpoints(
         await ResolveAsync(facts, services.Upstreams.Select(u => u.Path), context.Aborted);
 
         var isOperator = context.Access.Allows(AclResource.Operator, AclAccess.Read, "");
+
+        // A server that is stalled cannot confirm a read, but the others may well have a leader.
+        hasLeader |= StorageFindings.Explains(facts.Servers[0]) && state.Log.Status.Leader.Length > 0;
         var servers = isOperator && hasLeader ? await health(context.Aborted) : null;
         var readsAny = context.Sees.WholeCatalog || facts.View.Catalog.ServiceNames.Any(s => s != Names.ServerService && Includes(s));
         var leafTtl = LeafLifetime(facts.View.Ca);
@@ -54,6 +57,7 @@ internal sealed class DiagnosticsEndpoints(
         CheckResult[] results =
         [
             new("cluster", "quorum", "There is a leader, and every server is healthy", Operator(() => cluster.Quorum(servers))),
+            new("cluster", "server-storage", "The servers' disks respond and have room", Operator(cluster.Storage)),
             new("cluster", "server-versions", "The servers run one version", Operator(cluster.Versions)),
             new("cluster", "server-clocks", "The servers' clocks agree", Operator(cluster.Clocks)),
             new("cluster", "ca", "The CA and the servers have valid certificates", Operator(() => cluster.Authority(ca))),
@@ -73,6 +77,7 @@ internal sealed class DiagnosticsEndpoints(
             new("services", "upstreams", "Every upstream has an endpoint",
                 Catalog(() => services.Endpoints().Concat(new PeeringFindings(facts).EmptyExports(Includes)))),
             new("services", "access", "No upstream lacks an intention", Catalog(services.Access)),
+            new("services", "protocols", "Callers speak the protocol that their upstreams declare", Catalog(services.Protocols)),
             new("services", "gateways", "Gateways are running and configured", Catalog(config.Gateways)),
             new("config", "intentions", "Intentions name registered services", Catalog(config.Intentions)),
             new("config", "config-entries", "Config entries name registered services and can apply",

@@ -94,6 +94,12 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
         where decided.Decision is { Allowed: false, IntentionId: "", Permissions: null } && facts.Sees.IntentionsOf(decided.Destination)
         select _paths.DeniedByDefault(upstream.Source, decided.Destination).About($"{upstream.Source} => {upstream.Path.Service}");
 
+    public IEnumerable<Finding> Protocols() =>
+        from edge in facts.RecentTraffic?.Value.Edges((source, destination) => includes(source) && facts.Sees.Service(destination)) ?? []
+        let finding = ProtocolFindings.Mismatch(edge.Source, edge.Destination, edge.Stats)
+        where finding is not null && edge.Source.Length > 0
+        select finding.About($"{edge.Source} => {edge.Destination}");
+
     private static IEnumerable<string> ClustersOf(UpstreamPath path) =>
         path.Rules.SelectMany(r => r.Shares).Where(s => s.Parts > 0).Select(s => s.Cluster).Distinct();
 

@@ -16,7 +16,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <summary>Asks every server of the datacenter about itself and its discovery streams.</summary>
 internal sealed class StatusCollector(
     ReplicatedState state, DiscoveryService discovery, ServerCertificate certificate, MisdirectedClients misdirected,
-    Func<IServerPeers?> peers, TimeProvider time)
+    Func<StorageStatus> storage, Func<IServerPeers?> peers, TimeProvider time)
 {
     private const int MaxUnreadable = 50;
 
@@ -50,6 +50,7 @@ internal sealed class StatusCollector(
             CertificateExpiryMs = (now + certificate.RemainingLife)?.ToUnixTimeMilliseconds() ?? 0,
             MisdirectedClients = { misdirected.Recent },
             Streams = { streams },
+            Storage = storage(),
         };
     }
 

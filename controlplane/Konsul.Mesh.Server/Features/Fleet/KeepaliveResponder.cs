@@ -13,15 +13,8 @@ namespace Konsul.Mesh.Server.Features.Fleet;
 internal sealed class KeepaliveResponder(
     ReplicatedState state, Heartbeats heartbeats, FleetPace pace, StreamBalancer balancer, Func<bool> hasLeader, TimeProvider time)
 {
-    private static readonly TimeSpan BarrierInterval = TimeSpan.FromSeconds(2);
-
     /// <summary>A proxy that was asked to move and stayed has found no server with room.</summary>
     private static readonly TimeSpan ShedInterval = TimeSpan.FromHours(1);
-
-    private readonly Lock _lock = new();
-    private Task? _barrier;
-    private long _barrierAt;
-    private volatile bool _isStale;
 
     public KeepaliveAck Respond(Session session, Keepalive keepalive)
     {
@@ -33,9 +26,8 @@ internal sealed class KeepaliveResponder(
             HasRoom = balancer.HasRoom,
         };
 
-        // Without a leader HTTP heartbeats would fail too, and add load during the election.
-        if (keepalive.Heartbeat is { } heartbeat && (!ack.HasLeader || !IsStale())
-            && session.FindCheck(state.View.Catalog, heartbeat) is { } check)
+        // Also without a leader: HTTP heartbeats would fail too, and the proxy is alive while it looks for another server.
+        if (keepalive.Heartbeat is { } heartbeat && session.FindCheck(state.View.Catalog, heartbeat) is { } check)
         {
             heartbeats.Record(check);
             ack.HeartbeatAccepted = true;
@@ -45,25 +37,6 @@ internal sealed class KeepaliveResponder(
             (ack.Shed, session.ShedAt) = (true, time.GetTimestamp());
         session.IsEstablished = true;
         return ack;
-    }
-
-    /// <summary>One read barrier in the background, for all proxies, finds a server that knows a leader but cannot follow it.</summary>
-    private bool IsStale()
-    {
-        lock (_lock)
-        {
-            if (_barrier is null || (_barrier.IsCompleted && (_isStale || time.GetElapsedTime(_barrierAt) >= BarrierInterval)))
-                (_barrierAt, _barrier) = (time.GetTimestamp(), CheckAsync());
-        }
-
-        return _isStale;
-
-        async Task CheckAsync()
-        {
-            var barrier = state.BarrierAsync(CancellationToken.None);
-            await barrier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _isStale = !barrier.IsCompletedSuccessfully && hasLeader();
-        }
     }
 
     /// <summary>The state of one stream. Not thread-safe.</summary>

@@ -10,7 +10,10 @@ namespace Konsul.Mesh.Server.Features.Liveness;
 internal sealed class LivenessModule(ServerContext server, FleetModule fleet)
 {
     public LocalPresence Presence { get; } =
-        new(() => server.State.View.Catalog, server.Presence, server.Pace, fleet.Admission, fleet.Balancer, server.Time);
+        new(() => server.State.View.Catalog, server.Presence, server.Pace, fleet.Admission, fleet.Balancer, server.Time)
+        {
+            IsStale = () => server.Staleness.IsStale,
+        };
 
     public void Map() => server.PeerCalls.Add(PeerCallKind.ListConnected, Presence.OnCall);
 

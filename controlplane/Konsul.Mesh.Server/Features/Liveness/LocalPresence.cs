@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Grpc.Core;
 using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Discovery.Streams;
 using Konsul.Mesh.Server.Features.Fleet;
+using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
@@ -22,8 +24,14 @@ internal sealed class LocalPresence(
     /// </summary>
     private readonly ConcurrentDictionary<ProxyKey, long> _unchecked = new();
 
+    /// <summary>While it is true, new streams are refused: they would take a proxy back to an older configuration.</summary>
+    public Func<bool> IsStale { get; init; } = static () => false;
+
     public void Enter(string node, string proxyId, bool honorsPushback)
     {
+        if (IsStale())
+            throw new RpcException(new Status(StatusCode.Unavailable, $"Try another server: {StalenessMonitor.Reason}."));
+
         // The stream of an unknown proxy only waits for its registration.
         var key = new ProxyKey(node, proxyId);
         if (catalog().Instance(node, proxyId) is not null && admission.Admit(key, honorsPushback) is { } delay)

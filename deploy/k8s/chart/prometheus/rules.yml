@@ -149,6 +149,27 @@ groups:
         annotations:
           summary: The disk of server {{ $labels.instance }} is full.
           fix: Free space on the volume of its data directory or enlarge it. Do not delete files inside the directory.
+      - alert: KonsulDiskFilling
+        expr: konsul_server_disk_low == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.disk }} disk of server {{ $labels.instance }} is nearly full.
+          fix: '`konsulctl check` shows the path. Free space on that volume or enlarge it.'
+      - alert: KonsulServerStalled
+        expr: konsul_server_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Server {{ $labels.instance }} cannot store or apply the replicated log.
+          fix: '`konsulctl check` names the cause, such as a frozen disk. The server recovers by itself when that ends.'
+      - alert: KonsulAuditLogFailing
+        expr: konsul_server_audit_failing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Server {{ $labels.instance }} cannot write its audit log, and refuses requests for secrets and ACLs.
+          fix: '`konsulctl check` shows the error. Free space on the volume of --audit-file, or make the file writable.'
       - alert: KonsulApiErrors
         expr: |-
           sum by (datacenter) (rate(konsul_http_requests_total{route=~"/v[13]/.*", status=~"5.."}[5m]))

@@ -64,6 +64,9 @@ tests:
       - {series: 'konsul_raft_fsync_duration_seconds_bucket{instance="s1", le="0.5"}', values: 0+100x60}
       - {series: 'konsul_raft_fsync_duration_seconds_bucket{instance="s1", le="+Inf"}', values: 0+100x60}
       - {series: 'konsul_raft_disk_full{instance="s1"}', values: 0x30 1x29}
+      - {series: 'konsul_server_disk_low{instance="s1", disk="audit"}', values: 0x30 1x29}
+      - {series: 'konsul_server_stalled{instance="s1"}', values: 0x30 1x29}
+      - {series: 'konsul_server_audit_failing{instance="s1"}', values: 0x30 1x29}
       - {series: 'konsul_http_requests_total{route="/v1/kv/", status="200"}', values: 0+100x60}
       - {series: 'konsul_http_requests_total{route="/v1/kv/", status="500"}', values: 0+4x30 130+10x29}
       - {series: 'konsul_http_requests_total{route="/health/ready", status="503"}', values: 0+100x60}
@@ -114,6 +117,9 @@ tests:
           - {labels: '{alertname="KonsulServerLagging"}', value: 1}
           - {labels: '{alertname="KonsulSlowDisk"}', value: 1}
           - {labels: '{alertname="KonsulDiskFull"}', value: 1}
+          - {labels: '{alertname="KonsulDiskFilling"}', value: 1}
+          - {labels: '{alertname="KonsulServerStalled"}', value: 1}
+          - {labels: '{alertname="KonsulAuditLogFailing"}', value: 1}
           - {labels: '{alertname="KonsulApiErrors"}', value: 1}
           - {labels: '{alertname="KonsulStateDiverged"}', value: 1}
           - {labels: '{alertname="KonsulRootCertificateExpiring"}', value: 1}

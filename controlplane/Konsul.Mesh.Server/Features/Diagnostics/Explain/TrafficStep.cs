@@ -23,6 +23,9 @@ internal sealed class TrafficStep(ResolvedCall call, RoutedCall routed)
         if (total == 0)
             return Finding.Skipped("No call ended in the last minute.");
 
+        if (ProtocolFindings.Mismatch(call.Source, call.Destination, calls) is { } mismatch)
+            return mismatch;
+
         var summary = $"In the last minute {calls.Errors} of {total} calls failed and {calls.Denied} were denied.";
         var noneConnected = calls.Flags.GetValueOrDefault(ConnectFailedFlag) >= total;
         if (noneConnected && routed.Hops.Find(hop => hop.IsAtPeer)?.Target.Peer is { } peer)
