@@ -28,6 +28,7 @@ if [ $# -eq 0 ]; then
   package+=(
     [h2load]=nghttp2-client [wrk]=wrk [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [unbound]=unbound [patroni]=patroni
     [slowhttptest]=slowhttptest [systemd-analyze]=systemd [chromium]=chromium [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients
+    [mkfs.ext4]=e2fsprogs
   )
   compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null || missing+=(libfaketime)
 fi

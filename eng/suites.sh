@@ -66,7 +66,7 @@ suite e2e programs shared 'eng/test.sh e2e' \
   "${harness[@]}" "$e2e"/{Attacks,Capture,Diagnosis,InProcess,Monitoring,Platforms,Traffic} "${engine[@]}" "${server[@]}" \
   "${hosting[@]}" "${library[@]}" "$core".{ApiClient,Contracts,Injection,Model} "$plane".{Api,Discovery} ca cli \
   deploy/{grafana,prometheus} docs/guides/monitoring.md \
-  "$features"/{Ca,ConfigEntries,Diagnostics,Fleet,Intentions,Monitoring,Proxies,Registration,Rehearsal,Secrets,Traffic}
+  "$features"/{Ca,ConfigEntries,Diagnostics,Fleet,Intentions,Monitoring,Proxies,Registration,Rehearsal,Secrets,Storage,Traffic}
 suite deployments programs shared 'eng/test.sh deployments' \
   "${harness[@]}" "$e2e"/{Agents,Deployments,Secrets} "${server[@]}" "${hosting[@]}" agent/Konsul.Mesh.Proxy.NodeAgent \
   "$sidecar"/{Joining,Options,Registration,Restart,Secrets} "$features"/{Audit,Database,Login,NodeAgents,Secrets,Vault} \
@@ -96,7 +96,7 @@ suite release release shared eng/test-release.sh \
   'client/*/PublicAPI.*'
 
 suite soak programs alone 'eng/soak.sh 1 1' \
-  "${harness[@]}" "$e2e/Soak" eng/soak.sh "$plane".{Etcd,Log,Raft,Raft.Host}
+  "${harness[@]}" "$e2e"/{Deployments,Soak} eng/soak.sh "$plane".{Etcd,Log,Raft,Raft.Host} "$features"/{Ca,Issuers,Storage}
 suite neighbors programs alone 'eng/test.sh neighbors' \
   "${harness[@]}" "$e2e/Neighbors" "${engine[@]}"
 suite proxyless programs alone 'eng/test.sh proxyless' \

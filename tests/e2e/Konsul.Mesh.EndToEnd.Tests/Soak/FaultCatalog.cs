@@ -27,7 +27,7 @@ internal sealed class FaultCatalog(SoakMesh mesh, Func<string> lockHolder, Rando
             Interrupt("agent-down", [Any(SoakMesh.Agents)]),
             Interrupt("agents-down", SoakMesh.Agents) with { IsLong = true },
             Interrupt("redis-down", ["redis-web0"]),
-            Hold("redis-refuses", ["redis-web0"], () => RequireReplicasAsync(1), () => RequireReplicasAsync(0)),
+            Fault.Hold("redis-refuses", ["redis-web0"], () => RequireReplicasAsync(1), () => RequireReplicasAsync(0)),
             Isolate("cut-server", Any(Servers), Link.Around),
             Isolate("cut-instance", Any(SoakMesh.Apis), Link.Around),
             Isolate("cut-inbound", Any([.. Servers, .. SoakMesh.Apis]), Link.Into),
@@ -59,13 +59,6 @@ internal sealed class FaultCatalog(SoakMesh mesh, Func<string> lockHolder, Rando
 
     private static string[] ClaimsOf(string[] units) => units.Intersect(SoakMesh.Apis).Any() ? [.. units, Fault.Instance] : units;
 
-    private static Fault Hold(string name, string[] claims, Func<Task> inject, Func<Task> undo) => new(name, claims, async duration =>
-    {
-        await inject();
-        await Task.Delay(duration);
-        await undo();
-    });
-
     private T Any<T>(params T[] choices) => choices[random.Next(choices.Length)];
 
     private int SiteOf(string host) => mesh.Hosts.Names.ToList().IndexOf(host);
@@ -95,25 +88,25 @@ internal sealed class FaultCatalog(SoakMesh mesh, Func<string> lockHolder, Rando
         await mesh.StartAgainAsync(unit);
     }
 
-    private Fault Isolate(string kind, string host, Func<int, int, Link[]> links) => Hold(
+    private Fault Isolate(string kind, string host, Func<int, int, Link[]> links) => Fault.Hold(
         $"{kind} {host}",
         [Fault.Network, .. ClaimsOf([host])],
         () => mesh.Hosts.Network.CutAsync(links(SiteOf(host), mesh.Hosts.Names.Count)),
         mesh.Hosts.Network.HealAsync);
 
-    private Fault CutFromServers(string kind, Func<string[]> hosts) => Hold(
+    private Fault CutFromServers(string kind, Func<string[]> hosts) => Fault.Hold(
         kind,
         [Fault.Network],
         () => mesh.Hosts.Network.CutAsync(hosts().SelectMany(host => Servers.SelectMany(s => Link.Between(SiteOf(host), SiteOf(s))))),
         mesh.Hosts.Network.HealAsync);
 
-    private Fault Throttle(string kind, string[] hosts, int kilobits) => Hold(
+    private Fault Throttle(string kind, string[] hosts, int kilobits) => Fault.Hold(
         $"{kind} {string.Join(' ', hosts)} {kilobits}kbit",
         ClaimsOf(hosts),
         () => Task.WhenAll(hosts.Select(host => mesh.Hosts.Network.ThrottleAsync(SiteOf(host), kilobits))),
         () => Task.WhenAll(hosts.Select(host => mesh.Hosts.Network.UnthrottleAsync(SiteOf(host)))));
 
-    private Fault FillDisks(string kind, string[] units) => Hold(
+    private Fault FillDisks(string kind, string[] units) => Fault.Hold(
         $"{kind} {string.Join(' ', units)}",
         units,
         () => Task.WhenAll(units.Select(unit => Task.Run(mesh.Disks[unit].Fill))),
@@ -147,7 +140,7 @@ internal sealed class FaultCatalog(SoakMesh mesh, Func<string> lockHolder, Rando
     private Fault StepClocks(string kind, string[] units, bool restarts = false)
     {
         var hours = Any(2, NineYears, -2);
-        return Hold($"{kind} {string.Join(' ', units)} {hours:+0;-0}h", ClaimsOf(units), InjectAsync, () => SetAsync(0));
+        return Fault.Hold($"{kind} {string.Join(' ', units)} {hours:+0;-0}h", ClaimsOf(units), InjectAsync, () => SetAsync(0));
 
         async Task InjectAsync()
         {
