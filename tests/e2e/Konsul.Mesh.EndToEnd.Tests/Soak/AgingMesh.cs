@@ -67,6 +67,9 @@ internal sealed class AgingMesh(Deployment deployment) : IAsyncDisposable
     {
         var sockets = await OutputAsync(workload, "ss --no-header --tcp --numeric --info --oneline state established dport = :8503");
         var busiest = sockets.Split('\n').MinBy(MillisecondsSinceSent)!;
+
+        // A dual-stack socket's address is shown as [::ffff:10.0.0.1]:8503.
+        busiest = busiest.Replace("]:", ":", StringComparison.Ordinal);
         return Deployment.Servers.Single(server => busiest.Contains(Hosts[server].At(8503), StringComparison.Ordinal));
 
         static long MillisecondsSinceSent(string socket) =>

@@ -47,7 +47,10 @@ internal sealed class DiagnosisOracle(AgingMesh mesh, ShippedAlerts alerts, Soak
     {
         using var client = mesh.ClientOf(server);
         var checks = JsonNode.Parse(await client.GetStringAsync("/v1/mesh/check"))!["Checks"]!.AsArray();
-        var findings = checks.SelectMany(check => check!["Findings"]!.AsArray());
+        var findings = checks.SelectMany(check => check!["Findings"]!.AsArray()).Where(finding => !IsAboutAMarker(finding!));
         return string.Join(" | ", findings.Select(finding => $"{finding!["Subject"]}: {finding["Message"]}"));
     }
+
+    /// <summary>The intentions that <see cref="Deployment.UntilServingAsync"/> writes name no service, which is a warning.</summary>
+    private static bool IsAboutAMarker(JsonNode finding) => ((string)finding["Subject"]!).StartsWith("marker-", StringComparison.Ordinal);
 }
