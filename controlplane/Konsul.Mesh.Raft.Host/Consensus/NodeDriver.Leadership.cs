@@ -78,7 +78,7 @@ internal sealed partial class NodeDriver
     public void Campaign() => _node.Campaign();
 
     /// <summary>
-    /// A leader that cannot store or apply offers leadership to each reachable voter in turn, until one takes it. Without its disk it
+    /// A leader that cannot store or apply offers leadership to each working voter in turn, until one takes it. Without its disk it
     /// cannot vote, so it stays if the others are no quorum by themselves: as the leader it can at least serve reads.
     /// </summary>
     private void HandOverIfFaulty()
@@ -89,12 +89,25 @@ internal sealed partial class NodeDriver
         }
 
         _nextHandoverAt = _ticks + _timing.TransferTicks;
-        var reachable = Successors().Where(IsInContact).ToList();
-        var votes = reachable.Count + (_storage.HasDiskFault ? 0 : 1);
-        if (reachable.Count > 0 && votes > _members.Voters.Length / 2)
+        var working = Successors().Where(IsInContact).Except(UnableToStore()).ToList();
+        var votes = working.Count + (_storage.HasDiskFault ? 0 : 1);
+        if (working.Count > 0 && votes > _members.Voters.Length / 2)
         {
-            _node.TransferLeader(reachable[_handovers++ % reachable.Count]);
+            _node.TransferLeader(working[_handovers++ % working.Count]);
         }
+    }
+
+    /// <summary>
+    /// A faulty leader takes no more writes, so a follower with a working disk soon has its whole log. One that needs a snapshot gets the
+    /// benefit of the doubt, because this leader may be unable to send it.
+    /// </summary>
+    private IEnumerable<ulong> UnableToStore()
+    {
+        var status = _node.Status();
+        return from follower in status.Progress
+               let needsSnapshot = follower.Match + 1 < status.FirstIndex
+               where follower.Match < status.LastIndex && !needsSnapshot
+               select follower.Id;
     }
 
     /// <summary>Fails the requests that would otherwise wait for as long as the fault lasts, so that clients try another server.</summary>

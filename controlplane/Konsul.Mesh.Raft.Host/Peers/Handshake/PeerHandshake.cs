@@ -56,7 +56,7 @@ internal sealed class PeerHandshake(
     public Task<PeerSession> AcceptAsync(IPeerConnection connection, CancellationToken cancellationToken) =>
         RunAsync(connection, PeerRole.Listener, e => e.AcceptAsync(cancellationToken), cancellationToken);
 
-    /// <summary>Revalidates all open connections and closes those that would not be let in now.</summary>
+    /// <summary>Closes the open connections that would not be let in now, or whose certificate will soon expire.</summary>
     public void Recheck()
     {
         foreach (var session in _open.Keys)
@@ -69,6 +69,10 @@ internal sealed class PeerHandshake(
                     logger.LogWarning(
                         "Closing the {Stream} connection with server {Node:x16}: {Reason}",
                         session.Peer.Class, session.Peer.NodeId, reason);
+                    session.Retire();
+                }
+                else if (session.RenewAt <= time.GetUtcNow())
+                {
                     session.Retire();
                 }
             }
@@ -110,7 +114,10 @@ internal sealed class PeerHandshake(
             using var state = new HelloExchange(this, connection, role, certificate, theirs, tls, reader);
             var peer = await state.RunAsync(exchange);
             limited.Remaining = long.MaxValue;
-            var session = new PeerSession(peer, role, connection, tls, reader, theirs, s => _open.TryRemove(s, out _));
+            var session = new PeerSession(peer, role, connection, tls, reader, theirs, s => _open.TryRemove(s, out _))
+            {
+                RenewAt = peer.Proof == PeerProof.Certificate ? SessionRenewal.DrawTime(theirs.Leaf, time.GetUtcNow()) : null,
+            };
             _open[session] = true;
 
             // This server may have got its cluster's id during the exchange; from here on a recheck finds the session.

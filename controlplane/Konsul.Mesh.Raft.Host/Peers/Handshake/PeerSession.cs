@@ -24,6 +24,9 @@ internal sealed class PeerSession(
     /// <summary>The remote end's role.</summary>
     public PeerRole PeerRole { get; } = role == PeerRole.Dialer ? PeerRole.Listener : PeerRole.Dialer;
 
+    /// <summary>When to replace this connection; see <see cref="SessionRenewal"/>.</summary>
+    public DateTimeOffset? RenewAt { get; init; }
+
     public Stream Stream => stream;
 
     public FrameReader Reader => reader;

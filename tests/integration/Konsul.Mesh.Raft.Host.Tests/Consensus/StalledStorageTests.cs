@@ -93,6 +93,20 @@ public sealed class StalledStorageTests
     }
 
     [Fact]
+    public void DisksOfTheLeaderAndAFollowerFail_ItKeepsLeading_UntilThatFollowerRecovers()
+    {
+        _trio[1].SyncTicks = _trio[3].SyncTicks = Frozen;
+        _trio[3].Propose();
+
+        Pass(3 * StallTicks);
+        Assert.True(Old.IsLeader);
+
+        _trio[1].SyncTicks = 0;
+        Pass(2 * Second);
+        Assert.InRange(Old.Leader, 1UL, 2UL);
+    }
+
+    [Fact]
     public void LeaderDiskSlow_IsNoStall()
     {
         _trio[3].SyncTicks = StallTicks / 2;
