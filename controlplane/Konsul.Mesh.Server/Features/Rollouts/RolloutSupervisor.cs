@@ -1,6 +1,5 @@
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Server.Composition;
-using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Commands;
@@ -11,7 +10,7 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>Advances the running rollouts on the leader. It holds no state that another leader would need.</summary>
 internal sealed class RolloutSupervisor(
-    ServerContext server, TrafficStore traffic, SampleCollector samples, ForecastCollector forecasts, EmptySubsets emptySubsets,
+    ServerContext server, TrafficStore traffic, SampleCollector samples, ForecastCollector forecasts, HiddenEffects hiddenEffects,
     ApiSettings api)
 {
     /// <summary>After an outage of this length, or the restore of an old snapshot, the baseline no longer describes the traffic.</summary>
@@ -33,12 +32,7 @@ internal sealed class RolloutSupervisor(
         // Two intervals have no counts in the sample: the one in which the step began, and the current one.
         var sampled = StepAge(rollout) - (2 * traffic.Settings.ReportInterval);
         var assessment = Assessment.Of(rollout, await samples.CurrentStepAsync(rollout, cancellation), sampled.TotalSeconds);
-
-        // With a failover to the stable subset, no call shows that the canary is gone.
-        if (rollout.Canary is { } plan && emptySubsets.Of(plan.Service, server.State.View).Contains(plan.Canary))
-            return assessment with { Doubt = $"The subset {plan.Canary} has no healthy instance in {server.Datacenter}." };
-
-        return assessment;
+        return hiddenEffects.DoubtAbout(rollout) is { } doubt ? assessment with { Doubt = doubt } : assessment;
     }
 
     /// <summary>The time since the step began. It starts again if all servers have restarted and so lost its traffic.</summary>

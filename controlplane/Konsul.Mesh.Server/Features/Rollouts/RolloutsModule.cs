@@ -22,7 +22,8 @@ internal sealed class RolloutsModule
         var forecasts = new ForecastCollector(server, traffic, dialed, discovery.Options, links);
         var emptySubsets = new EmptySubsets(discovery.Options);
         var planner = new RolloutPlanner(server, samples, forecasts, emptySubsets);
-        (_server, Supervisor) = (server, new RolloutSupervisor(server, traffic, samples, forecasts, emptySubsets, api));
+        var hiddenEffects = new HiddenEffects(server, traffic, emptySubsets);
+        (_server, Supervisor) = (server, new RolloutSupervisor(server, traffic, samples, forecasts, hiddenEffects, api));
         server.Map(samples, forecasts, new RolloutEndpoints(server, planner, emptySubsets, new(Supervisor, server.Time)));
         server.PeerCalls.Add(PeerCallKind.ListDialed, _ => dialed.OnCall());
         server.PeerCalls.Add(PeerCallKind.ListNacks, _ => samples.OwnNacks().ToByteArray());

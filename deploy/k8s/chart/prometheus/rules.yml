@@ -31,6 +31,17 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.destination_service }} fail.'
           fix: Find the caller with `konsulctl edges`, then run `konsulctl explain SOURCE DESTINATION` on that call.
+      # A caller that sends plain TCP reports no requests, so both ends are looked at.
+      - alert: KonsulProtocolMismatch
+        expr: |-
+          sum by (datacenter, reporter, destination_namespace, destination_service) (
+            rate(konsul_mesh_requests_total{response_flags="DPE", http_response_status_code="400"}[5m]))
+          / (sum by (datacenter, reporter, destination_namespace, destination_service) (rate(konsul_mesh_requests_total[5m])) > 0.1) > 0.5
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Most calls to {{ $labels.destination_service }} are not HTTP, which the proxies expect.
+          fix: If the service speaks another protocol, set Protocol to tcp in its service-defaults entry.
       - alert: KonsulRequestsDenied
         expr: sum by (datacenter, source, destination) (rate(konsul_proxy_authz_denied_total[5m])) > 0
         for: 10m

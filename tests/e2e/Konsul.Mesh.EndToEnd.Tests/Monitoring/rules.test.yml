@@ -13,6 +13,9 @@ tests:
         values: 0x30 60+60x29
       - series: konsul_mesh_requests_total{reporter="source", destination_service="feed", http_response_status_code="200", response_flags="UC"}
         values: 0x30 60+60x29
+      # The calls to cache cannot be parsed.
+      - series: konsul_mesh_requests_total{reporter="destination", destination_service="cache", http_response_status_code="400", response_flags="DPE"}
+        values: 0x30 60+60x29
       # Never an alert: the destination's copy, denials, clients that leave, and a service that is hardly called.
       - series: konsul_mesh_requests_total{reporter="destination", destination_service="api", http_response_status_code="503"}
         values: 0+25x30 850+100x29
@@ -102,6 +105,7 @@ tests:
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples:
           - {labels: '{alertname="KonsulHighErrorRatio"}', value: 3}
+          - {labels: '{alertname="KonsulProtocolMismatch"}', value: 1}
           - {labels: '{alertname="KonsulRequestsDenied"}', value: 1}
           - {labels: '{alertname="KonsulNoHealthyUpstream"}', value: 1}
           - {labels: '{alertname="KonsulEndpointsEjected"}', value: 1}

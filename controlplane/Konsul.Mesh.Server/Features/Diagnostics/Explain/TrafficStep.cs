@@ -23,8 +23,9 @@ internal sealed class TrafficStep(ResolvedCall call, RoutedCall routed)
         if (total == 0)
             return Finding.Skipped("No call ended in the last minute.");
 
+        // The cause may have been repaired during that minute.
         if (ProtocolFindings.Mismatch(call.Source, call.Destination, calls) is { } mismatch)
-            return mismatch;
+            return mismatch with { Status = Outcome.Warning };
 
         var summary = $"In the last minute {calls.Errors} of {total} calls failed and {calls.Denied} were denied.";
         var noneConnected = calls.Flags.GetValueOrDefault(ConnectFailedFlag) >= total;

@@ -42,6 +42,22 @@ public sealed class ProtocolGuardTests : GuardedServer
         Assert.StartsWith("The steady calls to a service", Current.Reason);
     }
 
+    [Theory]
+    [InlineData(0, RolloutStatus.Inconclusive)]
+    [InlineData(50, RolloutStatus.Passed)]
+    public async Task Connections_ThatStayOpenFromBefore_KeepItFromPassing_UnlessOthersSpeakHttp(ulong requests, RolloutStatus expected)
+    {
+        var pooled = new EdgeReport(Connections) { Connections = 0, Open = 1 };
+        await WriteAsync("{'Kind':'service-defaults','Name':'api','Protocol':'http'}");
+        await WriteAsync("{'Kind':'proxy-defaults','Name':'global','Config':{'protocol':'tcp'}}");
+        await PassAsync(60, Calls(), pooled);
+        await GuardAsync(Change);
+
+        await PassAsync(200, Calls(), pooled, Calls(from: "job", to: "db", count: requests));
+
+        Assert.Equal(expected, Current.Status);
+    }
+
     private async Task StartGuardAsync()
     {
         await WriteAsync("{'Kind':'service-intentions','Name':'db','Sources':[{'Name':'web','Action':'allow'}]}");
