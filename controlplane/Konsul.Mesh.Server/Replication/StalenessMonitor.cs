@@ -19,6 +19,9 @@ internal sealed class StalenessMonitor
     /// <summary>Rounds are counted instead of seconds, so that a pause of the whole process does not count.</summary>
     private const int MaxUnconfirmedRounds = 5;
 
+    /// <summary>With a long election timeout, the log still names a leader that has been silent for longer than this.</summary>
+    private static readonly TimeSpan MaxLeaderSilence = TimeSpan.FromSeconds(3);
+
     private readonly ReplicatedState _state;
     private readonly ReadinessCondition _ready;
     private readonly ILogger _log;
@@ -34,14 +37,15 @@ internal sealed class StalenessMonitor
 
     public bool IsStale => _unconfirmedRounds >= MaxUnconfirmedRounds || _state.Log.Status.IsBehind;
 
-    /// <summary>Whether this server knows a leader and follows it.</summary>
-    public bool IsCurrent => _state.Log.Status.Leader.Length > 0 && !IsStale;
+    /// <summary>Whether this server hears a leader and follows it.</summary>
+    public bool IsCurrent => HearsLeader && !IsStale;
+
+    private bool HearsLeader => _state.Log.Status is { Leader.Length: > 0 } status && !(status.SinceLeaderContact > MaxLeaderSilence);
 
     /// <summary>Never waits for the barrier, which may hang.</summary>
     public Task CheckAsync(CancellationToken cancellation)
     {
-        var hasLeader = _state.Log.Status.Leader.Length > 0;
-        _unconfirmedRounds = hasLeader && !_barrier.IsCompletedSuccessfully ? _unconfirmedRounds + 1 : 0;
+        _unconfirmedRounds = HearsLeader && !_barrier.IsCompletedSuccessfully ? _unconfirmedRounds + 1 : 0;
         if (_barrier.IsCompleted)
         {
             _ = _barrier.Exception;

@@ -87,7 +87,7 @@ internal sealed class ServerModules
         var api = new ApiSettings(server.Datacenter) { Tokens = tokens, Remote = _links };
 
         // A proxy leaves a server that reports no leader, for one that has.
-        bool HasLeader() => !server.Staleness.IsStale && StatusEndpoints.LeaderAddress(state, server.Identity).Length > 0;
+        bool HasLeader() => server.Staleness.IsCurrent && StatusEndpoints.LeaderAddress(state, server.Identity).Length > 0;
         var fleet = new FleetModule(server, HasLeader);
         _liveness = new LivenessModule(server, fleet);
         _discovery = ProxiesModule.Map(server, _links.Services, HasLeader, _liveness.Presence);

@@ -7,12 +7,15 @@ internal sealed class ManualRoleLog : IReplicatedLog
 {
     public event Action<LogStatus>? LeadershipChanged;
 
-    public LogStatus Status { get; private set; } = new() { NodeId = "1", Role = LogRole.Follower };
+    public LogStatus Status { get; set; } = new() { NodeId = "1", Role = LogRole.Follower };
 
     public Task Completion { get; } = new TaskCompletionSource().Task;
 
     /// <summary>Makes the exception with which a proposal fails.</summary>
     public Func<ReadOnlyMemory<byte>, Exception> Refuse { get; init; } = _ => new NotSupportedException();
+
+    /// <summary>Every read barrier waits for this.</summary>
+    public Task<ulong> Barrier { get; init; } = Task.FromResult(0UL);
 
     public void SetRole(LogRole role)
     {
@@ -23,7 +26,7 @@ internal sealed class ManualRoleLog : IReplicatedLog
     public ValueTask<Committed> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
         throw Refuse(command);
 
-    public ValueTask<ulong> ReadBarrierAsync(CancellationToken cancellationToken = default) => ValueTask.FromResult(0UL);
+    public ValueTask<ulong> ReadBarrierAsync(CancellationToken cancellationToken = default) => new(Barrier);
 
     public Task SnapshotAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
 

@@ -18,6 +18,7 @@ internal sealed class AuditWriter : IAsyncDisposable
     private const int MaxBacklogBytes = 16 * 1024 * 1024;
 
     private const int BatchDelayMilliseconds = 50;
+    private const int RetryDelayMilliseconds = 2000;
     private const long NotWriting = long.MinValue;
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(5);
@@ -115,9 +116,11 @@ internal sealed class AuditWriter : IAsyncDisposable
         {
             lock (_lock)
             {
-                while (_next.Count == 0 && !_stopping)
-                    Monitor.Wait(_lock);
-                if (_next.Count == 0)
+                // After a failure an empty batch is tried, so that a server without requests also notices its recovery.
+                var isRetryDue = false;
+                while (_next.Count == 0 && !_stopping && !isRetryDue)
+                    isRetryDue = !Monitor.Wait(_lock, RetryDelayMilliseconds) && IsFailing;
+                if (_next.Count == 0 && _stopping)
                     break;
                 if (!_next.IsDue && !_stopping)
                     Monitor.Wait(_lock, BatchDelayMilliseconds);

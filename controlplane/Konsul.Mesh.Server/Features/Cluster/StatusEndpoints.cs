@@ -22,7 +22,7 @@ internal sealed class StatusEndpoints(
 
     /// <summary>Proxies and load balancers take a leader as proof that this server is usable, so a stale server names none.</summary>
     private Task LeaderAsync(ApiContext context) =>
-        context.JsonAsync(w => w.WriteStringValue(staleness.IsStale ? "" : LeaderAddress(state, identity)));
+        context.JsonAsync(w => w.WriteStringValue(staleness.IsCurrent ? LeaderAddress(state, identity) : ""));
 
     /// <summary>
     /// Empty without a leader. Just after the first start the leader may not have registered its address, and only it knows it.

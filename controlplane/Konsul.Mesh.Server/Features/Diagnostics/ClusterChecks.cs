@@ -24,12 +24,15 @@ internal sealed class ClusterChecks(MeshFacts facts)
         var silent = facts.Servers.Where(s => s.Status is null).Select(s => s.Name).ToList();
         if (health is null)
         {
+            var hasMajority = 2 * silent.Count < facts.Servers.Count;
+            var fix = hasMajority
+                ? "A majority is running, so look at their disks and at the network between them (and at etcd, with `--log etcd`)."
+                : "Start a majority of the servers (and etcd, with `--log etcd`). "
+                    + "If they are lost, run `konsul-server recover --data-dir DIR`.";
             yield return Finding.Error(
                 "There is no leader, so nothing can be changed; proxies keep their last configuration."
                 + (silent.Count > 0 ? $" Not responding: {Finding.List(silent)}." : ""),
-                "Start a majority of the servers (and etcd, with `--log etcd`). "
-                + "If they are lost, run `konsul-server recover --data-dir DIR`.")
-                .About(facts.Datacenter);
+                fix).About(facts.Datacenter);
             yield break;
         }
 

@@ -158,6 +158,9 @@ public sealed class HttpAuditTests(AuditServer audit) : IClassFixture<AuditServe
             Assert.Matches("konsul_audit_records_total{result=\"dropped\"} [1-9]", (await audit.MustAsync("GET", "/metrics")).Text);
         });
 
+        await Eventually.HoldsAsync(
+            "it notices without a request to record",
+            async () => (await audit.MustAsync("GET", "/metrics")).Text.Contains("konsul_server_audit_failing 0"));
         await Eventually.HoldsAsync("the log recovers", async () => (await audit.SendAsync("GET", "/v1/acl/roles")).Text == "[]");
         Assert.Matches("\"dropped\":[1-9]", await File.ReadAllTextAsync(audit.LogPath));
     }
