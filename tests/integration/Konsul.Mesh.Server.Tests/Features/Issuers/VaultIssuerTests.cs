@@ -121,8 +121,13 @@ public sealed class VaultIssuerTests : IAsyncLifetime
         var token = await Vault.NewTokenAsync(ttl: "20s");
         await using var server = await StartAsync(Options() with { Token = token });
 
-        await Eventually.HoldsAsync("the token is renewed", async () =>
-            (await Vault.WriteAsync("auth/token/lookup", new { token }))!["data"]!["last_renewal"] is not null);
+        // The first renewal is part of the first check.
+        HashSet<string> renewals = [];
+        await Eventually.HoldsAsync("the token is renewed again and again", async () =>
+        {
+            var renewal = (await Vault.WriteAsync("auth/token/lookup", new { token }))!["data"]!["last_renewal"];
+            return renewal is not null && renewals.Add(renewal.ToString()) && renewals.Count == 3;
+        });
 
         Assert.Equal("", await server.ProblemAsync());
     }
