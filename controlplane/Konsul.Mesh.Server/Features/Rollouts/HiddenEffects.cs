@@ -9,7 +9,7 @@ using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
-/// <summary>Finds harm that no call shows yet. <see cref="BlindSpots"/> needs only a sample of calls; this needs the mesh's state.</summary>
+/// <summary>Finds harm that no call shows yet. Unlike <see cref="BlindSpots"/>, it looks at the state of the mesh.</summary>
 internal sealed class HiddenEffects(ServerContext server, TrafficStore traffic, EmptySubsets emptySubsets)
 {
     private static readonly TimeSpan RecentWindow = TimeSpan.FromMinutes(1);
