@@ -50,10 +50,12 @@ public sealed class XdsRestartTests(ProxylessMesh mesh) : ProxylessTestBase(mesh
             await agent.Process.WaitForLineAsync("Registered flapping");
 
             // The app subscribes again after a backoff of its own, and a probe may be open at that moment.
-            await Mesh.ConfigureAsync("service-intentions", "flapping", """ "Sources": [{"Name": "*", "Action": "deny"}] """);
-            await Mesh.Clients[Go].UntilAsync("xds:///flapping", Denied);
+            await Mesh.ConfigureAsync("service-intentions", "flapping", """
+                "Sources": [{"Name": "web", "Permissions": [{"Action": "allow", "HTTP": {"PathExact": "/test.Echo/Get"} }]}]
+                """);
+            await Mesh.Clients[Go].UntilAsync("xds:///flapping", Denied, "Put");
             await Mesh.AllowAsync("flapping");
-            await Mesh.Clients[Go].UntilAsync("xds:///flapping", "flapping");
+            await Mesh.Clients[Go].UntilAsync("xds:///flapping", "flapping", "Put");
 
             Assert.DoesNotContain("critical", agent.Process.Output);
         }

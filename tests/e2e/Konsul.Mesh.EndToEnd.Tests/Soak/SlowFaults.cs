@@ -30,7 +30,7 @@ internal sealed class SlowFaults(AgingMesh mesh, Random random)
             FillDataDisk(Any(Servers)),
             Fault.Hold("full-audit", [AgingMesh.AuditDisk], audit.FillAsync, audit.FreeAsync) with { Component = () => "audit" },
             Fault.Hold("full-cache", [AgingMesh.CacheDisk], cache.FillAsync, cache.FreeAsync),
-            new("slow-disks", [Quorum, Fault.Timing], ElectOnSlowDisksAsync) { Component = () => "for each write", MinSeconds = 45 },
+            new("slow-disks", [Quorum, Fault.Timing], ElectOnSlowDisksAsync) { Component = () => "for each write", MinSeconds = 60 },
             new("starved-leader", [Quorum, Fault.Network, Fault.Timing], _ => StarveAndFloodAsync()),
             new("reset-connections", [Fault.Network], _ => mesh.ResetPeerConnectionsAsync()),
             new("restore", [Quorum, AgingMesh.AuditDisk, Fault.Timing], RestoreAsync),
@@ -107,11 +107,24 @@ internal sealed class SlowFaults(AgingMesh mesh, Random random)
             mesh.Deployment["s0"].Send(Signal.Stop);
             await Task.Delay(TimeSpan.FromSeconds(2));
             mesh.Deployment["s0"].Send(Signal.Continue);
-            await Task.Delay(duration);
+            await KeepWritingAsync(duration);
         }
         finally
         {
             await Task.WhenAll(tracers.Select(tracer => tracer.DisposeAsync().AsTask()));
+        }
+    }
+
+    /// <summary>An idle disk is not slow, so nothing would report it. A write may fail during the election.</summary>
+    private async Task KeepWritingAsync(TimeSpan duration)
+    {
+        using var client = mesh.ClientOf("s1");
+        using var end = new CancellationTokenSource(duration);
+        while (!end.IsCancellationRequested)
+        {
+            var write = client.PutAsync("/v1/kv/slow", new StringContent(Guid.NewGuid().ToString()), end.Token);
+            await Task.WhenAny(write);
+            await Task.Delay(TimeSpan.FromSeconds(1));
         }
     }
 
