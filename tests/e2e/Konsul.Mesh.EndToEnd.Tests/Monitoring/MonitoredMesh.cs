@@ -136,6 +136,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         await server.SetIntentionAsync("batch", "web", _round++ % 2 == 0 ? "allow" : "deny");
         await StatusAsync(_ports.Api, "/");
         await StatusAsync(_ports.Agent, "/v1/health/service/web");
+        await SendUnparsableAsync(_ports.Api);
         int[] statuses =
         [
             await StatusAsync(server.HttpPort, "/v1/kv/key?dc=nowhere"), await StatusAsync(_ports.Ingress, "/"),
@@ -157,6 +158,14 @@ public sealed class MonitoredMesh : IAsyncLifetime
         request.Content = posted is null ? null : new ByteArrayContent([0, 0, 0, 0, 0]) { Headers = { ContentType = new(posted) } };
         using var response = await _client.SendAsync(request);
         return (int)response.StatusCode;
+    }
+
+    private static async Task SendUnparsableAsync(int port)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, port);
+        await client.GetStream().WriteAsync("PING\r\n"u8.ToArray());
+        await client.GetStream().CopyToAsync(Stream.Null).WaitAsync(Eventually.DefaultTimeout);
     }
 
     private static async Task PeerAsync(MeshHarness dialer, MeshHarness acceptor)
