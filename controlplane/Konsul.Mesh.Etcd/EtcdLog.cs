@@ -242,6 +242,7 @@ public sealed class EtcdLog : IReplicatedLog, IAuditedLog
             await Task.Delay(_options.CheckEvery, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             try
             {
+                await ProbeQuotaAsync(stop);
                 await _reader.PassBarrierAsync(_time.GetTimestamp(), stop);
                 await _cleaner.RefreshAsync(_store, stop);
                 if (_session.View.Mine)
@@ -257,6 +258,19 @@ public sealed class EtcdLog : IReplicatedLog, IAuditedLog
             {
                 return;
             }
+        }
+    }
+
+    /// <summary>
+    /// Only a leader's writes reveal the quota. A server that has stopped writing would never see the alarm end, and servers without a
+    /// leader would never learn that the alarm prevents the election.
+    /// </summary>
+    private async Task ProbeQuotaAsync(CancellationToken stop)
+    {
+        var isSuspect = Status.DiskFull || _session.View.Leader.Length == 0;
+        if (isSuspect && await _store.IsQuotaExceededAsync(stop) is { } isExceeded)
+        {
+            _loop.Post(() => _appender.DiskFull = isExceeded);
         }
     }
 
@@ -328,5 +342,6 @@ public sealed class EtcdLog : IReplicatedLog, IAuditedLog
         LogBytes = _snapshots.BytesSinceSnapshot,
         Syncs = _appender.Appends,
         DiskFull = _appender.DiskFull,
+        Fault = _appender.DiskFull ? LogFault.QuotaExceeded : LogFault.None,
     });
 }

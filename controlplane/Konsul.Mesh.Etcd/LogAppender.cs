@@ -35,7 +35,8 @@ internal sealed class LogAppender(
 
     public long Appends { get; private set; }
 
-    public bool DiskFull { get; private set; }
+    /// <summary>Whether etcd's space quota is exceeded, as the last write or probe found.</summary>
+    public bool DiskFull { get; set; }
 
     /// <summary>The first index of the newest batch seen.</summary>
     public ulong Highest { get; private set; }

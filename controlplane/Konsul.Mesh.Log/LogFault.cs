@@ -12,4 +12,7 @@ public enum LogFault
 
     /// <summary>The disk works, but the state machine has applied nothing for several seconds.</summary>
     ApplyStalled,
+
+    /// <summary>etcd, which holds the log, has raised its NOSPACE alarm.</summary>
+    QuotaExceeded,
 }

@@ -83,6 +83,26 @@ internal sealed class BatchStore(EtcdClient client, LogKeys keys, TimeProvider t
         return await ReadAsync(first, stop) is { Kvs: [var found] } ? keys.IndexOf(found) : null;
     }
 
+    /// <summary>
+    /// Whether etcd's NOSPACE alarm is raised; null if etcd did not say. Listing alarms can need the root role, so this sends a transaction
+    /// whose condition never holds. It writes nothing, but the alarm makes etcd reject every transaction that contains a put.
+    /// </summary>
+    public async Task<bool?> IsQuotaExceededAsync(CancellationToken stop)
+    {
+        var probe = new TxnRequest();
+        probe.Compare.Add(Created(keys.QuotaProbe, Compare.Types.CompareResult.Less));
+        probe.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = keys.QuotaProbe } });
+        try
+        {
+            await client.TxnAsync(probe, stop);
+            return false;
+        }
+        catch (RpcException e) when (!stop.IsCancellationRequested)
+        {
+            return CallFaults.Of(e) == CallFault.NoSpace ? true : null;
+        }
+    }
+
     public Batch Decode(KeyValue found)
     {
         var index = keys.IndexOf(found);

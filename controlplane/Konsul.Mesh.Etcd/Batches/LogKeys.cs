@@ -23,6 +23,9 @@ internal sealed class LogKeys(string prefix)
 
     public ByteString Snapshot { get; } = Key(prefix + "snapshot");
 
+    /// <summary>Never stored; see <see cref="BatchStore.IsQuotaExceededAsync"/>.</summary>
+    public ByteString QuotaProbe { get; } = Key(prefix + "quota-probe");
+
     public ByteString All { get; } = Key(prefix);
 
     public ByteString Log { get; } = Key(prefix + "log/");

@@ -65,7 +65,42 @@ public sealed class OperationsTests
         Assert.DoesNotContain("another", a.Machine.Commands);
     }
 
+    [Fact]
+    public async Task Etcd_FullThenFreedWithoutAnotherWrite_TheFaultIsNamedAndEnds()
+    {
+        await using var etcd = await LocalEtcd.StartAsync("--quota-backend-bytes", "2000000");
+        await using var a = await Node.OpenAsync("a", etcd, FrequentChecks);
+        await a.BecomesLeaderAsync();
+        await FillAsync(etcd);
+        await Eventually.HoldsAsync("a write is refused", async () =>
+            await Record.ExceptionAsync(() => a.ProposeAsync("one")) is ProposalRefusedException { Refusal: ProposalRefusal.DiskFull });
+        await Eventually.HoldsAsync("the quota is named", () => Task.FromResult(a.Log.Status.Fault == LogFault.QuotaExceeded));
+
+        await MakeRoomAsync(etcd);
+
+        await Eventually.HoldsAsync("the fault ends", () => Task.FromResult(a.Log.Status is { Fault: LogFault.None, DiskFull: false }));
+    }
+
+    [Fact]
+    public async Task Etcd_FullWhenTheLeaderLeaves_TheFollowerNamesTheQuotaAndLeadsAfterTheAlarm()
+    {
+        await using var etcd = await LocalEtcd.StartAsync("--quota-backend-bytes", "2000000");
+        var a = await Node.OpenAsync("a", etcd);
+        await a.BecomesLeaderAsync();
+        await using var b = await Node.OpenAsync("b", etcd, options => FrequentChecks(Node.ShortLease(options)));
+        await FillAsync(etcd);
+
+        await a.DisposeAsync();
+
+        await Eventually.HoldsAsync("the quota is named", () => Task.FromResult(b.Log.Status.Fault == LogFault.QuotaExceeded));
+        await MakeRoomAsync(etcd);
+        await b.BecomesLeaderAsync();
+        await Eventually.HoldsAsync("the fault ends", () => Task.FromResult(b.Log.Status.Fault == LogFault.None));
+    }
+
     private static readonly string Filler = new('x', 100_000);
+
+    private static EtcdLogOptions FrequentChecks(EtcdLogOptions options) => options with { CheckEvery = TimeSpan.FromMilliseconds(200) };
 
     /// <summary>Until etcd refuses: how many bytes that takes depends on how its writes fall together.</summary>
     private static async Task FillAsync(EtcdMember etcd)

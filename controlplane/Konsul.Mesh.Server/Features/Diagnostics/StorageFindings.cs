@@ -59,6 +59,9 @@ internal sealed class StorageFindings(StorageStatus storage)
             StorageFault.ApplyStalled => Finding.Error(
                 $"The server has applied no log entry for several seconds, although some are waiting.{consequence}",
                 "A large restore ends by itself. Otherwise look for a lack of CPU or memory."),
+            StorageFault.QuotaExceeded => Finding.Error(
+                $"etcd has exceeded its space quota, so the cluster takes no writes.{consequence}",
+                "Compact and defragment etcd, or raise its quota. Then run `etcdctl alarm disarm`; no restart is needed."),
             _ when storage.Stale => Finding.Error(
                 $"The server knows a leader, but cannot follow it.{consequence}",
                 "Check its CPU, and its network path to the other servers (or to etcd, with `--log etcd`)."),

@@ -38,6 +38,7 @@ internal sealed class StorageModule
             LogFault.DiskFull => StorageFault.DiskFull,
             LogFault.DiskStalled => StorageFault.DiskStalled,
             LogFault.ApplyStalled => StorageFault.ApplyStalled,
+            LogFault.QuotaExceeded => StorageFault.QuotaExceeded,
             _ => StorageFault.Unspecified,
         },
         Stale = _server.Staleness.IsStale,

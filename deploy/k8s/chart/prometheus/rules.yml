@@ -159,7 +159,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The disk of server {{ $labels.instance }} is full.
-          fix: Free space on the volume of its data directory or enlarge it. Do not delete files inside the directory.
+          fix: >-
+            Free space on the volume of its data directory or enlarge it. Do not delete files inside the directory.
+            If etcd holds the log, free space there and disarm its NOSPACE alarm.
       - alert: KonsulDiskFilling
         expr: konsul_server_disk_low == 1
         for: 5m

@@ -31,4 +31,14 @@ public sealed class StorageFindingsTests
 
         Assert.StartsWith(expected, $"{finding.Status} {finding.Message}");
     }
+
+    [Fact]
+    public void Etcd_WithoutSpace_IsNamedInsteadOfTheDataDisk()
+    {
+        var disk = new DiskStatus { Purpose = "data", Path = "/var/x", AvailableBytes = 200 * MiB, TotalBytes = 256 * MiB };
+
+        var finding = Assert.Single(new StorageFindings(new() { Fault = StorageFault.QuotaExceeded, Disks = { disk } }).All());
+
+        Assert.Equal("Error etcd has exceeded its space quota, so the cluster takes no writes.", $"{finding.Status} {finding.Message}");
+    }
 }
