@@ -98,11 +98,12 @@ run_suite() {
 
 # RUNS NEEDS-PATTERN: runs the pending suites of these kinds, and waits for them.
 run_pending() {
-  local name slots=1 running=0
+  local name slots=1
   [ "$1" = alone ] || slots=$(nproc)
   for name in "${pending[@]}"; do
     [[ $name != gate && ${runs[$name]} = "$1" && ${needs[$name]} =~ ^($2)$ ]] || continue
-    if [ $running -lt "$slots" ]; then running=$((running + 1)); else wait -n; fi
+    # "wait -n" may return for a job of an earlier call, so the running ones are counted.
+    while [ "$(jobs -rp | wc -l)" -ge "$slots" ]; do wait -n; done
     run_suite "$name" &
   done
   wait

@@ -123,6 +123,28 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Verify_AfterSharedSuitesThatEndOutOfOrder_RunsTheOthersAlone()
+    {
+        _repository.Write("eng/programs-under-test.sh", "");
+        _repository.Write("eng/install-test-tools.sh", "");
+        _repository.Write("Makefile", "build:\n");
+        _repository.Write("blue/run", "mkdir artifacts/lock && sleep 0.3 && rmdir artifacts/lock");
+        _repository.Write("eng/suites.sh", """
+            native_inputs=(core/native.csproj)
+            suite gate nothing alone true eng .gitignore core Makefile
+            suite slow programs shared 'sleep 0.5' red
+            suite quick programs shared true red
+            suite first nothing alone 'sh blue/run' blue
+            suite second nothing alone 'sh blue/run' blue
+            """);
+        await _repository.RunAsync("chmod +x eng/*.sh");
+
+        var run = await VerifyAsync(option: "--all");
+
+        Assert.Matches("\nfirst +passed\nsecond +passed$", run.Output);
+    }
+
+    [Fact]
     public async Task Verify_OfANamedSuiteThatIsNotAffected_RunsIt()
     {
         Assert.Equal("blue", (await VerifyAsync("SUITES=blue")).Ran);
