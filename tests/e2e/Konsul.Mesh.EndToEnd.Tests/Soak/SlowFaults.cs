@@ -128,9 +128,21 @@ internal sealed class SlowFaults(AgingMesh mesh, Random random)
         }
     }
 
-    private string DiskThreadOf(string server) => Path.GetFileName(
-        Directory.GetDirectories($"/proc/{mesh.Deployment[server].Id}/task")
-            .Single(thread => File.ReadAllText($"{thread}/comm").StartsWith("konsul-raft-dis", StringComparison.Ordinal)));
+    private string DiskThreadOf(string server) =>
+        Path.GetFileName(Directory.GetDirectories($"/proc/{mesh.Deployment[server].Id}/task").Single(IsDiskThread));
+
+    private static bool IsDiskThread(string folder)
+    {
+        try
+        {
+            return File.ReadAllText($"{folder}/comm").StartsWith("konsul-raft-dis", StringComparison.Ordinal);
+        }
+        catch (IOException)
+        {
+            // The thread has ended since it was listed, which the disk's thread never does.
+            return false;
+        }
+    }
 
     /// <summary>2,000 clients read from a leader that has a quarter of a core. That may delay them, but must cause no election.</summary>
     private async Task StarveAndFloodAsync()
