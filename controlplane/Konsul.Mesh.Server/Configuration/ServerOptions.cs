@@ -91,7 +91,7 @@ internal static class ServerOptions
             OptionSpec.Flag("raft-bootstrap",
                 "Bootstrap a new cluster unless a --retry-join peer already has one; set it on one server only. If false, only join"),
             OptionSpec.Duration("raft-election-timeout",
-                "How long a server waits for a silent leader before an election, randomized up to twice this; 100ms to 1m", "400ms"),
+                "How long a server waits for a silent leader before an election, randomized up to twice this; 100ms to 1m", "1s"),
             OptionSpec.Choice("log", "Backend of the replicated log: built-in Raft, or an external etcd cluster", "raft", "raft", "etcd"),
             OptionSpec.List("etcd-endpoints",
                 "etcd endpoints for --log etcd, tried in order: HOST:PORT, http://HOST:PORT or https://HOST:PORT"),

@@ -82,7 +82,7 @@ internal sealed record ServerSettings
     /// <summary>The Raft port was not set explicitly, so another one may be used if it is taken.</summary>
     public bool AllowRaftPortFallback { get; init; }
 
-    public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(400);
+    public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Where others reach this server; null: derived from what it listens on.</summary>
     public string? Advertise { get; init; }

@@ -56,7 +56,10 @@ internal sealed class PeerHandshake(
     public Task<PeerSession> AcceptAsync(IPeerConnection connection, CancellationToken cancellationToken) =>
         RunAsync(connection, PeerRole.Listener, e => e.AcceptAsync(cancellationToken), cancellationToken);
 
-    /// <summary>Closes the open connections that would not be let in now, or whose certificate will soon expire.</summary>
+    /// <summary>
+    /// Closes the open connections that would not be let in now, and those of calls and snapshots whose certificate will soon expire.
+    /// A stream of messages is replaced by its sender.
+    /// </summary>
     public void Recheck()
     {
         foreach (var session in _open.Keys)
@@ -71,7 +74,7 @@ internal sealed class PeerHandshake(
                         session.Peer.Class, session.Peer.NodeId, reason);
                     session.Retire();
                 }
-                else if (session.RenewAt <= time.GetUtcNow())
+                else if (!session.CarriesMessages && session.RenewAt <= time.GetUtcNow())
                 {
                     session.Retire();
                 }
@@ -116,7 +119,9 @@ internal sealed class PeerHandshake(
             limited.Remaining = long.MaxValue;
             var session = new PeerSession(peer, role, connection, tls, reader, theirs, s => _open.TryRemove(s, out _))
             {
-                RenewAt = peer.Proof == PeerProof.Certificate ? SessionRenewal.DrawTime(theirs.Leaf, time.GetUtcNow()) : null,
+                RenewAt = peer.Proof == PeerProof.Certificate
+                    ? new[] { certificate!.TargetCertificate, theirs.Leaf }.Min(leaf => SessionRenewal.DrawTime(leaf, time.GetUtcNow()))
+                    : null,
             };
             _open[session] = true;
 

@@ -27,6 +27,8 @@ internal sealed class PeerSession(
     /// <summary>When to replace this connection; see <see cref="SessionRenewal"/>.</summary>
     public DateTimeOffset? RenewAt { get; init; }
 
+    public bool CarriesMessages => peer.Class is StreamClass.Control or StreamClass.Bulk;
+
     public Stream Stream => stream;
 
     public FrameReader Reader => reader;
@@ -50,7 +52,7 @@ internal sealed class PeerSession(
     public void Retire()
     {
         NoteGoodbye();
-        if (peer.Class is StreamClass.Control or StreamClass.Bulk)
+        if (CarriesMessages)
         {
             _retired.Cancel();
         }

@@ -4,12 +4,12 @@ using System.Security.Cryptography.X509Certificates;
 namespace Konsul.Mesh.Raft.Host.Peers.Handshake;
 
 /// <summary>
-/// Chooses when to replace a connection, before the certificate that the peer showed on it expires. All connections to a peer have the same
-/// one. If they closed together, a leader that is short of CPU would lose its quorum during the handshakes.
+/// Chooses when to replace a connection, before a certificate that was shown on it expires. All connections to a peer have the same
+/// ones, so their handshakes are spread over time.
 /// </summary>
 internal static class SessionRenewal
 {
-    /// <summary>In thousandths of the lifetime. The peer has renewed its certificate by 70%.</summary>
+    /// <summary>In thousandths of the lifetime. A server has renewed its certificate by 70%.</summary>
     private const int Earliest = 800, Latest = 950;
 
     /// <returns>Null if the certificate is that old already. A new connection would only get the same one.</returns>

@@ -1,8 +1,9 @@
 namespace Konsul.Mesh.Raft.Host.Peers.Network;
 
 /// <summary>
-/// Runs a stream of Raft messages outside the thread pool. In the pool a heartbeat would queue behind every client's request, and a busy
-/// leader would be deposed. A socket that such a thread reads blocks it, so the asynchronous layers above complete without the pool.
+/// Runs a stream of Raft messages outside the thread pool, from its handshake on. In the pool a heartbeat would queue behind every
+/// client's request, and a busy leader would be deposed. A socket that such a thread reads blocks it, so the asynchronous layers above
+/// complete without the pool.
 /// </summary>
 internal static class DedicatedThread
 {
@@ -12,15 +13,44 @@ internal static class DedicatedThread
     /// <summary>Whether the caller runs on such a thread, and so may block.</summary>
     public static bool IsCurrent => _isCurrent;
 
-    public static Task<T> RunAsync<T>(string name, Func<T> work)
+    /// <param name="work">Must not throw.</param>
+    public static void Start(string name, Action work)
     {
-        var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         new Thread(Run) { IsBackground = true, Name = name }.Start();
-        return done.Task;
 
         void Run()
         {
             _isCurrent = true;
+            work();
+        }
+    }
+
+    /// <summary>Whoever awaits the result continues in the pool.</summary>
+    public static Task<T> RunAsync<T>(string name, Func<T> work) =>
+        RunAsync(name, work, TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <inheritdoc cref="RunAsync{T}(string, Func{T})"/>
+    public static Task RunAsync(string name, Action work) =>
+        RunAsync(name, () =>
+        {
+            work();
+            return true;
+        });
+
+    /// <summary>Whoever awaits the result continues on the new thread.</summary>
+    public static Task<T> RunAndContinueAsync<T>(string name, Func<T> work) => RunAsync(name, work, TaskCreationOptions.None);
+
+    public static T Wait<T>(ValueTask<T> operation) => Wait(operation.AsTask());
+
+    public static T Wait<T>(Task<T> operation) => operation.GetAwaiter().GetResult();
+
+    public static void Wait(Task operation) => operation.GetAwaiter().GetResult();
+
+    private static Task<T> RunAsync<T>(string name, Func<T> work, TaskCreationOptions options)
+    {
+        var done = new TaskCompletionSource<T>(options);
+        Start(name, () =>
+        {
             try
             {
                 done.SetResult(work());
@@ -29,10 +59,7 @@ internal static class DedicatedThread
             {
                 done.SetException(e);
             }
-        }
+        });
+        return done.Task;
     }
-
-    public static T Wait<T>(ValueTask<T> operation) => operation.AsTask().GetAwaiter().GetResult();
-
-    public static void Wait(Task operation) => operation.GetAwaiter().GetResult();
 }

@@ -17,6 +17,11 @@ internal sealed class SocketPeerListener(Socket socket) : IPeerListener
             Socket accepted;
             try
             {
+                if (DedicatedThread.IsCurrent)
+                {
+                    BlockingSockets.WaitUntilReadable(socket, cancellationToken);
+                }
+
                 accepted = await socket.AcceptAsync(cancellationToken);
             }
             catch (SocketException e)

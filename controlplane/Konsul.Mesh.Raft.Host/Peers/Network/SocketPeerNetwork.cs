@@ -21,8 +21,10 @@ public sealed class SocketPeerNetwork : IPeerNetwork
     {
         try
         {
-            return new SocketPeerConnection(
-                await HappyEyeballs.ConnectAsync(address.Host, address.Port, Configure, cancellationToken));
+            var socket = DedicatedThread.IsCurrent
+                ? BlockingSockets.Connect(address, Configure, cancellationToken)
+                : await HappyEyeballs.ConnectAsync(address.Host, address.Port, Configure, cancellationToken);
+            return new SocketPeerConnection(socket);
         }
         catch (SocketException e)
         {

@@ -10,22 +10,8 @@ internal static class MessageReceiver
 {
     /// <summary>Returns when the peer closes the stream, or it is retired here.</summary>
     /// <exception cref="PeerProtocolException">The peer broke the protocol.</exception>
-    public static async Task RunAsync(PeerContext context, PeerSession session, CancellationToken stopping)
-    {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.Retired);
-        try
-        {
-            var saidGoodbye = await DedicatedThread.RunAsync("konsul-raft-in", () => Receive(context, session, either.Token));
-            if (saidGoodbye)
-            {
-                session.NoteGoodbye();
-            }
-        }
-        catch (OperationCanceledException) when (session.Retired.IsCancellationRequested && !stopping.IsCancellationRequested)
-        {
-            await SayGoodbyeAsync(context, session);
-        }
-    }
+    public static Task RunAsync(PeerContext context, PeerSession session, CancellationToken stopping) =>
+        DedicatedThread.RunAsync("konsul-raft-in", () => Run(context, session, stopping));
 
     /// <summary>No other write may be in progress. Best effort: a peer that misses it treats the close as a lost connection.</summary>
     public static async Task SayGoodbyeAsync(PeerContext context, PeerSession session)
@@ -38,6 +24,23 @@ internal static class MessageReceiver
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
         {
             context.Logger.LogDebug("Failed to notify server {Node:x16} of shutdown: {Reason}", session.Peer.NodeId, e.Message);
+        }
+    }
+
+    private static void Run(PeerContext context, PeerSession session, CancellationToken stopping)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.Retired);
+        try
+        {
+            var saidGoodbye = Receive(context, session, either.Token);
+            if (saidGoodbye)
+            {
+                session.NoteGoodbye();
+            }
+        }
+        catch (OperationCanceledException) when (session.Retired.IsCancellationRequested && !stopping.IsCancellationRequested)
+        {
+            DedicatedThread.Wait(SayGoodbyeAsync(context, session));
         }
     }
 

@@ -20,6 +20,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
     private int _reported;
     private int _skipBackoff;
     private string _lastFailure = "";
+    private PeerSession? _successor;
 
     /// <summary>Never blocks.</summary>
     public void Send(Message message)
@@ -50,15 +51,16 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         }
     }
 
-    public async Task RunAsync(CancellationToken stopping)
+    public Task RunAsync(CancellationToken stopping) => DedicatedThread.RunAsync("konsul-raft-out", () => Run(stopping));
+
+    private void Run(CancellationToken stopping)
     {
         while (!stopping.IsCancellationRequested)
         {
-            var started = context.Time.GetTimestamp();
             try
             {
-                using var session = await context.Dialer.DialAsync(address, node, stream, stopping);
-                await UseAsync(session, stopping);
+                using var session = Interlocked.Exchange(ref _successor, null) ?? Dial(stopping);
+                Use(session, stopping);
             }
             catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
             {
@@ -73,59 +75,100 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
                 context.Logger.LogError(e, "The {Stream} stream to server {Node:x16} failed unexpectedly", stream, node);
             }
 
-            if (stopping.IsCancellationRequested)
+            if (_successor is null && !stopping.IsCancellationRequested)
             {
-                return;
+                BackOff(stopping);
             }
-
-            if (context.Time.GetElapsedTime(started) > context.Options.MaxReconnectDelay + context.Options.HandshakeTimeout)
-            {
-                _backoff.Reset();
-            }
-
-            await WaitAsync(stopping);
         }
+
+        _successor?.Dispose();
     }
 
+    private PeerSession Dial(CancellationToken stopping) => DedicatedThread.Wait(context.Dialer.DialAsync(address, node, stream, stopping));
+
     /// <summary>Until the connection ends. A peer that resets it may be gone, and its heartbeats with it.</summary>
-    private async Task UseAsync(PeerSession session, CancellationToken stopping)
+    private void Use(PeerSession session, CancellationToken stopping)
     {
         _lastFailure = "";
         Interlocked.Exchange(ref _skipBackoff, 0);
+        var opened = context.Time.GetTimestamp();
+        var successor = new SessionSuccessor(context, session, () => Dial(stopping));
+        string reason;
         context.Metrics.Opened(stream);
-        using var stop = stopping.Register(session.Close);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.Retired);
-        var writing = DedicatedThread.RunAsync("konsul-raft-out", () => Write(session, ended.Token));
-        var watching = WatchAsync(session);
-        var reason = await Task.WhenAny(writing, watching).Unwrap();
-        var lost = !session.EndedOnPurpose;
-        session.Abort();
-        await ended.CancelAsync();
-        await Task.WhenAll(writing, watching);
-        context.Metrics.Closed(stream);
+        try
+        {
+            reason = WriteAndWatch(session, successor, stopping);
+        }
+        finally
+        {
+            context.Metrics.Closed(stream);
+            _successor = successor.Take();
+        }
+
         if (stopping.IsCancellationRequested)
         {
             return;
         }
 
-        LogFailure(reason);
+        // The last messages may have been lost, even if the connection was replaced.
         ReportUnreachable();
-        if (lost && stream == StreamClass.Control)
+        if (_successor is not null)
+        {
+            return;
+        }
+
+        LogFailure(reason);
+        if (!session.EndedOnPurpose && stream == StreamClass.Control)
         {
             context.Handler.OnConnectionLost(node);
+        }
+
+        // A connection that has lasted is replaced at once. The timer of a backoff fires late in a busy thread pool.
+        if (context.Time.GetElapsedTime(opened) > context.Options.MaxReconnectDelay)
+        {
+            _backoff.Reset();
+            Interlocked.Exchange(ref _skipBackoff, 1);
+        }
+    }
+
+    /// <returns>Why the connection ended, according to the side that noticed first.</returns>
+    private string WriteAndWatch(PeerSession session, SessionSuccessor successor, CancellationToken stopping)
+    {
+        using var stop = stopping.Register(session.Close);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, session.Retired);
+        string? reason = null;
+        var watching = DedicatedThread.RunAsync("konsul-raft-eof", () => End(DedicatedThread.Wait(WatchAsync(session))));
+        try
+        {
+            End(Write(session, successor, ended.Token));
+        }
+        finally
+        {
+            session.Abort();
+            DedicatedThread.Wait(watching);
+        }
+
+        return reason!;
+
+        void End(string cause)
+        {
+            Interlocked.CompareExchange(ref reason, cause, null);
+            session.Abort();
+            ended.Cancel();
         }
     }
 
     /// <returns>Why it ended.</returns>
-    private string Write(PeerSession session, CancellationToken ended)
+    private string Write(PeerSession session, SessionSuccessor successor, CancellationToken ended)
     {
         using var writer = new FrameWriter(session.Stream, context.Time, context.Options.SendTimeout);
         try
         {
             while (true)
             {
+                successor.DialIfDue();
                 var messages = 0;
-                foreach (var message in _queue.Take(ended))
+                foreach (var message in _queue.Take(SessionSuccessor.CheckEvery, ended))
                 {
                     if (TryEncode(message, writer))
                     {
@@ -207,7 +250,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         }
     }
 
-    private async Task WaitAsync(CancellationToken stopping)
+    private void BackOff(CancellationToken stopping)
     {
         _down = true;
         var forgotten = _queue.Clear();
@@ -222,10 +265,9 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         _waiting = wait;
         try
         {
-            var delay = _backoff.Next();
             if (Interlocked.Exchange(ref _skipBackoff, 0) == 0)
             {
-                await Task.Delay(delay, context.Time, wait.Token);
+                DedicatedThread.Wait(Task.Delay(_backoff.Next(), context.Time, wait.Token));
             }
         }
         catch (OperationCanceledException)

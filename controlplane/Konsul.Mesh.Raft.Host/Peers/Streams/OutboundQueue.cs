@@ -50,18 +50,18 @@ internal sealed class OutboundQueue(int maxMessages, long maxBytes)
         return (dropped, true);
     }
 
-    /// <summary>Blocks until there are messages, and takes them all. The list is valid until the next call.</summary>
-    public List<Message> Take(CancellationToken cancellationToken)
+    /// <summary>Takes all messages, after waiting up to the timeout for the first. The list is valid until the next call.</summary>
+    public List<Message> Take(TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var waking = cancellationToken.UnsafeRegister(static queue => ((OutboundQueue)queue!).WakeReader(), this);
         lock (_lock)
         {
-            while (_waiting.Count == 0)
+            if (_waiting.Count == 0 && !cancellationToken.IsCancellationRequested)
             {
-                cancellationToken.ThrowIfCancellationRequested();
-                Monitor.Wait(_lock);
+                Monitor.Wait(_lock, timeout);
             }
 
+            cancellationToken.ThrowIfCancellationRequested();
             _spare.Clear();
             (_waiting, _spare) = (_spare, _waiting);
             _bytes = 0;

@@ -25,9 +25,7 @@ internal sealed class PeerLink : IAsyncDisposable
         _control = new MessageSender(context, node, address, StreamClass.Control);
         _bulk = new MessageSender(context, node, address, StreamClass.Bulk);
         Calls = new CallClient(context, node, address, _stopping.Token);
-        var stopping = _stopping.Token;
-        _running = Task.WhenAll(
-            Task.Run(() => _control.RunAsync(stopping), CancellationToken.None), Task.Run(() => _bulk.RunAsync(stopping), CancellationToken.None));
+        _running = Task.WhenAll(_control.RunAsync(_stopping.Token), _bulk.RunAsync(_stopping.Token));
     }
 
     public PeerAddress Address { get; }

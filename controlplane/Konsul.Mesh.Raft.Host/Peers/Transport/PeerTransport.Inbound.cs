@@ -18,22 +18,20 @@ public sealed partial class PeerTransport
     /// <summary>Connections not yet authenticated.</summary>
     internal int Handshakes => _gate.Count;
 
-    private async Task AcceptAsync()
+    private void Accept()
     {
         var stopping = _stopping.Token;
         while (!stopping.IsCancellationRequested)
         {
             try
             {
-                var connection = await _listener.AcceptAsync(stopping);
-                Interlocked.Increment(ref _serving);
-                _ = ServeAsync(connection, stopping);
+                StartServing(DedicatedThread.Wait(_listener.AcceptAsync(stopping)), stopping);
             }
             catch (IOException e) when (!stopping.IsCancellationRequested)
             {
-                // Out of file descriptors, most likely: the next try would fail as fast.
+                // Out of file descriptors or threads, most likely: the next try would fail as fast.
                 _parts.Logger.LogError("Failed to accept a Raft connection: {Reason}", e.Message);
-                await Task.Delay(AcceptPause, _parts.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                stopping.WaitHandle.WaitOne(AcceptPause);
             }
             catch (Exception e) when (PeerErrors.IsConnectionEnd(e))
             {
@@ -44,9 +42,24 @@ public sealed partial class PeerTransport
         Leave();
     }
 
+    /// <summary>Each handshake has a thread, so <see cref="HandshakeLimiter"/> limits those too.</summary>
+    private void StartServing(IPeerConnection connection, CancellationToken stopping)
+    {
+        Interlocked.Increment(ref _serving);
+        try
+        {
+            DedicatedThread.Start("konsul-raft-tls", () => _ = ServeAsync(connection, stopping));
+        }
+        catch (OutOfMemoryException e)
+        {
+            connection.Dispose();
+            Leave();
+            throw new IOException("Cannot start a thread for the handshake.", e);
+        }
+    }
+
     private async Task ServeAsync(IPeerConnection connection, CancellationToken stopping)
     {
-        await Task.Yield();
         try
         {
             using var session = await AuthenticateAsync(connection, stopping);
@@ -135,12 +148,18 @@ public sealed partial class PeerTransport
         }
     }
 
-    private Task RunAsync(PeerSession session, CancellationToken stopping) => session.Peer.Class switch
+    private async Task RunAsync(PeerSession session, CancellationToken stopping)
     {
-        StreamClass.Control or StreamClass.Bulk => MessageReceiver.RunAsync(_context, session, stopping),
-        StreamClass.Call => ServeCallsAsync(session, stopping),
-        _ => _transfers.RunAsync(session, stopping),
-    };
+        if (session.CarriesMessages)
+        {
+            await MessageReceiver.RunAsync(_context, session, stopping);
+            return;
+        }
+
+        // Calls and snapshots leave the handshake's thread for the pool.
+        await Task.Yield();
+        await (session.Peer.Class == StreamClass.Call ? ServeCallsAsync(session, stopping) : _transfers.RunAsync(session, stopping));
+    }
 
     private async Task ServeCallsAsync(PeerSession session, CancellationToken stopping)
     {

@@ -48,7 +48,7 @@ public sealed partial class PeerTransport : IAsyncDisposable
         _transfers = new TransferReceiver(_context);
         _listener = parts.Network.Listen(options.Listen);
         _recheck = parts.Time.CreateTimer(static t => ((PeerTransport)t!).Recheck(), this, options.RecheckEvery, options.RecheckEvery);
-        _accepting = Task.Run(AcceptAsync);
+        _accepting = DedicatedThread.RunAsync("konsul-raft-acc", Accept);
     }
 
     /// <summary>The bound address and port.</summary>

@@ -1,3 +1,6 @@
+using Konsul.Mesh.Raft.Host.Peers;
+using Konsul.Mesh.TestKit;
+
 namespace Konsul.Mesh.Raft.Host.Tests.Peers;
 
 /// <summary>Raft's messages do not wait for the thread pool. The test blocks the pool of the whole process, so it runs alone.</summary>
@@ -6,6 +9,7 @@ namespace Konsul.Mesh.Raft.Host.Tests.Peers;
 public sealed class BusyThreadPoolTests
 {
     private const int Rounds = 20;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task EveryPoolThreadIsBlocked_HeartbeatsAndEntriesStillArrive()
@@ -23,7 +27,7 @@ public sealed class BusyThreadPoolTests
             {
                 var expected = two.Handler.Messages.Count + 2;
                 SendRound(one, two, (ulong)delivered + 1);
-                if (!SpinWait.SpinUntil(() => two.Handler.Messages.Count == expected, TimeSpan.FromSeconds(30)))
+                if (!SpinWait.SpinUntil(() => two.Handler.Messages.Count == expected, Patience))
                 {
                     return;
                 }
@@ -32,6 +36,81 @@ public sealed class BusyThreadPoolTests
 
         Assert.Equal(Rounds, delivered);
     }
+
+    [Theory]
+    [InlineData("127.0.0.1")]
+    [InlineData("localhost")]
+    public async Task EveryPoolThreadIsBlocked_ServersStillConnect(string host)
+    {
+        await using var one = PeerNode.Start(1);
+        await using var two = PeerNode.Start(2);
+
+        WhileThePoolIsBlocked(() =>
+        {
+            one.Transport.SetPeers(new Dictionary<ulong, PeerAddress> { [two.Id] = new(host, two.Address.Port) });
+            Assert.True(Delivers(one, two, 1));
+        });
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task EveryPoolThreadIsBlocked_ClosedConnectionsAreReplaced(bool closedByDialer)
+    {
+        using var certs = new CertFactory();
+        var (dialer, listener) = (TestIdentity.Of(certs, 1), TestIdentity.Of(certs, 2));
+        await using var one = PeerNode.Start(1, identity: dialer, options: o => o with { MaxReconnectDelay = o.MinReconnectDelay });
+        await using var two = PeerNode.Start(2, identity: listener);
+        one.SetPeers(two);
+        SendRound(one, two, 0);
+        await two.HoldsAsync("both streams are open", node => node.Handler.Messages.Count == 2);
+        var (closing, judge) = closedByDialer ? (one, dialer) : (two, listener);
+
+        WhileThePoolIsBlocked(() =>
+        {
+            // Connections younger than the longest backoff would wait for one.
+            Thread.Sleep(100);
+            judge.RejectOnThisThread();
+            closing.Transport.Recheck();
+
+            Assert.True(SpinWait.SpinUntil(() => judge.Accepted == 4, Patience));
+            Assert.True(Delivers(one, two, 1));
+        });
+
+        Assert.Empty(two.Handler.Lost);
+    }
+
+    [Fact]
+    public async Task EveryPoolThreadIsBlocked_ConnectionsAreStillRenewed()
+    {
+        using var certs = new CertFactory();
+        var time = new SteppedTimeProvider(TimeProvider.System);
+        var listener = TestIdentity.Of(certs, 2);
+        await using var one = PeerNode.Start(1, identity: TestIdentity.Of(certs, 1), time: time);
+        await using var two = PeerNode.Start(2, identity: listener);
+        one.SetPeers(two);
+        SendRound(one, two, 0);
+        await two.HoldsAsync("both streams are open", node => node.Handler.Messages.Count == 2);
+
+        WhileThePoolIsBlocked(() =>
+        {
+            time.Offset = TimeSpan.FromMinutes(58);
+
+            Assert.True(SpinWait.SpinUntil(() => listener.Accepted == 4, Patience));
+            Assert.True(Delivers(one, two, 1));
+        });
+
+        Assert.Empty(one.Handler.Lost);
+        Assert.Empty(two.Handler.Lost);
+    }
+
+    /// <summary>Sends on both streams until the messages arrive, as Raft would.</summary>
+    private static bool Delivers(PeerNode from, PeerNode to, ulong number) =>
+        SpinWait.SpinUntil(() =>
+        {
+            SendRound(from, to, number);
+            return to.Handler.Messages.Any(m => m.Context == number) && to.Handler.Messages.Any(m => m.Index == number + 1);
+        }, Patience);
 
     private static void SendRound(PeerNode from, PeerNode to, ulong number)
     {

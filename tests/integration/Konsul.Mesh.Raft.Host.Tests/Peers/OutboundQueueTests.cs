@@ -13,7 +13,7 @@ public sealed class OutboundQueueTests
             queue.Add(PeerNode.Heartbeat(i));
         }
 
-        var sent = queue.Take(TestContext.Current.CancellationToken);
+        var sent = queue.Take(Timeout.InfiniteTimeSpan, TestContext.Current.CancellationToken);
 
         Assert.InRange(sent.Count, 1, 10);
         Assert.Equal(1000UL, sent[^1].Context);
@@ -29,7 +29,7 @@ public sealed class OutboundQueueTests
             queue.Add(new Message { Type = MessageType.ReadIndex, Term = 1, Index = i });
         }
 
-        var sent = queue.Take(TestContext.Current.CancellationToken);
+        var sent = queue.Take(Timeout.InfiniteTimeSpan, TestContext.Current.CancellationToken);
 
         Assert.Equal(Enumerable.Range(1, 100).Select(i => (ulong)i), sent.Where(m => m.Type == MessageType.ReadIndex).Select(m => m.Index));
     }

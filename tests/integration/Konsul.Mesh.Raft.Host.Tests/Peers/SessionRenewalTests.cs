@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
 using Konsul.Mesh.TestKit;
 
@@ -5,27 +6,46 @@ namespace Konsul.Mesh.Raft.Host.Tests.Peers;
 
 public sealed class SessionRenewalTests
 {
-    [Fact]
-    public async Task Recheck_BeforeThePeersCertificateExpires_ReplacesTheConnection()
+    [Theory]
+    [InlineData(1, 10)]
+    [InlineData(10, 1)]
+    public async Task EitherCertificateWillExpire_TheConnectionsAreReplaced_WithoutAWarning(int dialerHours, int listenerHours)
     {
         using var certs = new CertFactory();
+        var network = new MemoryNetwork();
         var time = new SteppedTimeProvider(TimeProvider.System);
-        await using var one = PeerNode.Start(1, identity: TestIdentity.Of(certs, 1), time: time);
-        await using var two = PeerNode.Start(2, identity: TestIdentity.Of(certs, 2));
-        one.SetPeers(two);
-        one.Send(two, PeerNode.Heartbeat());
-        await two.HoldsAsync("the stream is open", n => n.Handler.Messages.Count == 1);
+        await using var one = PeerNode.Start(1, network.At(IPAddress.Loopback), Identity(certs, 1, dialerHours), time);
+        await using var two = PeerNode.Start(2, network.At(IPAddress.Loopback), Identity(certs, 2, listenerHours));
+        await ConnectAsync(one, two);
+
+        time.Offset = TimeSpan.FromMinutes(58);
+
+        await one.HoldsAsync("both streams are replaced", n => network.Links.Count == 4 && n.Handler.Unreachable == 2);
+        await ConnectAsync(one, two);
+        Assert.Empty(one.Handler.Lost);
+        Assert.Empty(two.Handler.Lost);
+        Assert.DoesNotContain("is down", one.Log.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task TheNewConnectionCannotBeMade_TheOldOneStays()
+    {
+        using var certs = new CertFactory();
+        var network = new MemoryNetwork();
+        var time = new SteppedTimeProvider(TimeProvider.System);
+        await using var one = PeerNode.Start(1, network.At(IPAddress.Loopback), TestIdentity.Of(certs, 1), time);
+        await using var two = PeerNode.Start(2, network.At(IPAddress.Loopback), TestIdentity.Of(certs, 2), time);
+        await ConnectAsync(one, two);
+        network.Blocked[two.Transport.LocalEndPoint] = true;
 
         time.Offset = TimeSpan.FromMinutes(58);
         one.Transport.Recheck();
+        two.Transport.Recheck();
 
-        await one.HoldsAsync("it is closed", n => n.Handler.Unreachable > 0);
-        await Eventually.HoldsAsync("a new one is opened", () =>
-        {
-            one.Send(two, PeerNode.Heartbeat(7));
-            return Task.FromResult(two.Handler.Messages.Any(m => m.Context == 7));
-        });
-        Assert.Empty(two.Handler.Lost);
+        await one.HoldsAsync("both streams have tried", _ => network.Refusals >= 2);
+        Assert.Equal(0, one.Handler.Unreachable);
+        await ConnectAsync(one, two);
+        Assert.Equal(2, network.Refusals);
     }
 
     [Fact]
@@ -40,5 +60,18 @@ public sealed class SessionRenewalTests
         Assert.All(minutes, minute => Assert.InRange(minute, 80, 95));
         Assert.True(minutes.Distinct().Count() > 10);
         Assert.Null(SessionRenewal.DrawTime(leaf, issued.AddMinutes(81)));
+    }
+
+    private static TestIdentity Identity(CertFactory certs, ulong node, int hours) =>
+        new(certs, certs.Leaf(TestIdentity.Shape(certs, node) with { NotAfter = DateTimeOffset.UtcNow.AddHours(hours) }));
+
+    /// <summary>Gets one message through on each stream.</summary>
+    private static Task ConnectAsync(PeerNode from, PeerNode to)
+    {
+        var expected = to.Handler.Messages.Count + 2;
+        from.SetPeers(to);
+        from.Send(to, PeerNode.Heartbeat());
+        from.Send(to, PeerNode.Append(1, bytes: 100));
+        return to.HoldsAsync("both streams deliver", n => n.Handler.Messages.Count == expected);
     }
 }

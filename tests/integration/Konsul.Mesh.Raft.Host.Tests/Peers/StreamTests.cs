@@ -379,7 +379,7 @@ public sealed class StreamTests
         PeerNode.Start(id, network.At(address), time: time, options: o => o with { Listen = new IPEndPoint(address, 7000) });
 
     private static async Task<List<Message>> TakeAsync(OutboundQueue queue) =>
-        await Task.Run(() => queue.Take(CancellationToken.None)).WaitAsync(TimeSpan.FromSeconds(30));
+        await Task.Run(() => queue.Take(Timeout.InfiniteTimeSpan, CancellationToken.None)).WaitAsync(TimeSpan.FromSeconds(30));
 
     private static MeterListener Listen(PeerMetrics metrics, Action<string, long> note)
     {
