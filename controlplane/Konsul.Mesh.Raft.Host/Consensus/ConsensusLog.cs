@@ -54,7 +54,8 @@ public sealed class ConsensusLog : IReplicatedLog
             Trace = new LoggedTrace(logger),
         }));
         var effects = new NodeEffects(this, peers, new LeadershipRecorder(options.Metrics, time));
-        _driver = new NodeDriver(node, effects, _proposals, _waiters, options.Timing, random.Jitter, options.Rules);
+        var timing = options.Timing with { FailoverLimitTicks = Math.Max(options.Timing.FailoverLimitTicks, 2 * options.ElectionTicks) };
+        _driver = new NodeDriver(node, effects, _proposals, _waiters, timing, random.Jitter, options.Rules);
         _tracker = new StatusTracker(_driver, storage, options.Tick * options.Timing.StallTicks, time);
         _snapshots = new SnapshotTaker(this, options, storage, machine, time, logger);
         Installer = new SnapshotInstaller(this, options, storage, machine, time);

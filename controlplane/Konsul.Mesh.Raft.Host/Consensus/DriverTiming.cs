@@ -18,7 +18,7 @@ internal sealed record DriverTiming
     /// <summary>Staggers the servers' campaigns after the connection to the leader is lost. Default 3 (30 ms).</summary>
     public int FailoverTicks { get; init; } = 3;
 
-    /// <summary>How long fast failover stays active; after that, the election timeout applies. Default 80 (800 ms).</summary>
+    /// <summary>How long fast failover stays active; exceeds the longest election timeout. Default 80 (800 ms).</summary>
     public int FailoverLimitTicks { get; init; } = 80;
 
     /// <summary>Leader messages that arrive this soon after a disconnect may predate it. Default 5 (50 ms).</summary>

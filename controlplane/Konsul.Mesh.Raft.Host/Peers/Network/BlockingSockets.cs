@@ -9,7 +9,7 @@ internal static class BlockingSockets
 {
     private const string ThreadName = "konsul-raft-tcp";
 
-    /// <summary>How late a wait notices its cancellation on a platform where a shutdown does not wake it.</summary>
+    /// <summary>How late a wait notices its cancellation on Windows, where a shutdown would reset the connection.</summary>
     private static readonly TimeSpan CancellationDelay = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Races the addresses of the host, each on a thread of its own.</summary>
@@ -26,7 +26,9 @@ internal static class BlockingSockets
     /// <summary>Waits for data, a connection or the end. After a cancellation the socket can still send, but no longer receive.</summary>
     public static void WaitUntilReadable(Socket socket, CancellationToken cancellationToken)
     {
-        using var waking = cancellationToken.UnsafeRegister(static socket => StopReceiving((Socket)socket!), socket);
+        using var waking = OperatingSystem.IsWindows()
+            ? default
+            : cancellationToken.UnsafeRegister(static socket => StopReceiving((Socket)socket!), socket);
         var isReadable = false;
         while (!isReadable)
         {
@@ -39,13 +41,15 @@ internal static class BlockingSockets
     {
         if (IPAddress.TryParse(host, out var literal))
         {
-            return [literal];
+            return [literal.IsIPv4MappedToIPv6 ? literal.MapToIPv4() : literal];
         }
 
         // getaddrinfo cannot be canceled, so another thread is left waiting for it.
         var lookup = DedicatedThread.RunAndContinueAsync(ThreadName, () => Dns.GetHostAddresses(host));
         var addresses = DedicatedThread.Wait(lookup.WaitAsync(cancellationToken));
-        return addresses.Length > 0 ? [.. addresses.Distinct()] : throw new SocketException((int)SocketError.NoData);
+        var families = addresses.Distinct().GroupBy(address => address.AddressFamily);
+        var alternating = families.SelectMany(family => family.Index()).OrderBy(address => address.Index).Select(address => address.Item);
+        return addresses.Length > 0 ? [.. alternating] : throw new SocketException((int)SocketError.NoData);
     }
 
     private static Socket Open(IPEndPoint endpoint, Action<Socket> configure, CancellationToken cancellationToken)

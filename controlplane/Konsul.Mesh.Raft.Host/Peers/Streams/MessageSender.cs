@@ -102,7 +102,7 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         finally
         {
             context.Metrics.Closed(stream);
-            _successor = successor.Take();
+            _successor = successor.Wait();
         }
 
         if (stopping.IsCancellationRequested)

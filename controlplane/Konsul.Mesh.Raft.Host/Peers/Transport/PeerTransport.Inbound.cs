@@ -10,10 +10,12 @@ namespace Konsul.Mesh.Raft.Host.Peers.Transport;
 public sealed partial class PeerTransport
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan EvictionPause = TimeSpan.FromMilliseconds(1);
     private readonly TaskCompletionSource _served = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Active connections, plus one for the accept loop.</summary>
     private int _serving = 1;
+    private int _handshakeThreads;
 
     /// <summary>Connections not yet authenticated.</summary>
     internal int Handshakes => _gate.Count;
@@ -42,17 +44,28 @@ public sealed partial class PeerTransport
         Leave();
     }
 
-    /// <summary>Each handshake has a thread, so <see cref="HandshakeLimiter"/> limits those too.</summary>
+    /// <summary>Each handshake has a thread. One that was evicted ends a moment later, and new connections wait for that.</summary>
     private void StartServing(IPeerConnection connection, CancellationToken stopping)
     {
+        while (Volatile.Read(ref _handshakeThreads) >= 2 * _options.MaxHandshakes && !stopping.IsCancellationRequested)
+        {
+            stopping.WaitHandle.WaitOne(EvictionPause);
+        }
+
         Interlocked.Increment(ref _serving);
+        Interlocked.Increment(ref _handshakeThreads);
         try
         {
-            DedicatedThread.Start("konsul-raft-tls", () => _ = ServeAsync(connection, stopping));
+            DedicatedThread.Start("konsul-raft-tls", () =>
+            {
+                _ = ServeAsync(connection, stopping);
+                Interlocked.Decrement(ref _handshakeThreads);
+            });
         }
         catch (OutOfMemoryException e)
         {
             connection.Dispose();
+            Interlocked.Decrement(ref _handshakeThreads);
             Leave();
             throw new IOException("Cannot start a thread for the handshake.", e);
         }

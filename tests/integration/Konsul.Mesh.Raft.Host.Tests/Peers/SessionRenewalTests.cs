@@ -28,7 +28,7 @@ public sealed class SessionRenewalTests
     }
 
     [Fact]
-    public async Task TheNewConnectionCannotBeMade_TheOldOneStays()
+    public async Task TheNewConnectionCannotBeMade_TheOldOneStaysUntilItCan()
     {
         using var certs = new CertFactory();
         var network = new MemoryNetwork();
@@ -45,7 +45,10 @@ public sealed class SessionRenewalTests
         await one.HoldsAsync("both streams have tried", _ => network.Refusals >= 2);
         Assert.Equal(0, one.Handler.Unreachable);
         await ConnectAsync(one, two);
-        Assert.Equal(2, network.Refusals);
+
+        network.Blocked.Clear();
+        time.Offset += TimeSpan.FromSeconds(5);
+        await one.HoldsAsync("both streams are replaced", n => network.Links.Count == 4 && n.Handler.Unreachable == 2);
     }
 
     [Fact]
