@@ -42,7 +42,7 @@ internal sealed record TlsSettings(
 
         // The certificates after the first are intermediates, which the server needs to build the chain.
         var client = certificate is null ? null : Read(certificate, () => TlsCertificate.CreateContext(
-            X509Certificate2.CreateFromPemFile(certificate, key), [.. Certificates(certificate).Skip(1)]));
+            PemText.ReadCertificateFile(certificate, key), [.. Certificates(certificate).Skip(1)]));
         return new TlsSettings(roots.Count > 0 ? roots : null, client, serverName, skipVerify);
     }
 
@@ -73,7 +73,7 @@ internal sealed record TlsSettings(
         var all = new X509Certificate2Collection();
         foreach (var file in files)
         {
-            all.ImportFromPemFile(file);
+            all.ImportPemFile(file);
         }
 
         return all.Count > 0 ? all : throw new CryptographicException("no certificate found");

@@ -98,6 +98,7 @@ public sealed class JwtKeySet
 
     private static SecurityKey FromPem(string pem)
     {
+        pem = pem.TrimStart('\uFEFF');
         try
         {
             if (!pem.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal))

@@ -11,8 +11,9 @@ public static class TlsCertificate
     /// <summary>Builds the chain once, without downloads.</summary>
     /// <param name="leaf">Has its private key. It must stay undisposed while the context is in use.</param>
     [SuppressMessage("ApiDesign", "RS0030", Justification = "The one place that creates a context.")]
-    public static SslStreamCertificateContext CreateContext(X509Certificate2 leaf, X509Certificate2Collection? intermediates = null) =>
-        SslStreamCertificateContext.Create(Platform.IsUnix ? leaf : CopyWithStoredKey(leaf), intermediates, offline: true);
+    public static SslStreamCertificateContext CreateContext(
+        X509Certificate2 leaf, X509Certificate2Collection? intermediates = null, SslCertificateTrust? trust = null) =>
+        SslStreamCertificateContext.Create(Platform.IsUnix ? leaf : CopyWithStoredKey(leaf), intermediates, offline: true, trust);
 
     /// <summary>
     /// Windows runs handshakes in another process, which cannot use a key that exists only in our memory (dotnet/runtime#23749). Loading

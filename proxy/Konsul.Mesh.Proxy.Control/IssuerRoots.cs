@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Control;
 
@@ -61,7 +62,7 @@ internal sealed class IssuerRoots
         try
         {
             var certificates = new X509Certificate2Collection();
-            certificates.ImportFromPem(File.ReadAllText(_path));
+            certificates.ImportPem(File.ReadAllText(_path));
             roots = [.. certificates.Select(certificate => (ReadOnlyMemory<byte>)certificate.RawData)];
             return roots.IsEmpty ? $"--issuer-root {_path}: the file contains no certificate" : null;
         }

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Control;
 
@@ -13,7 +14,7 @@ internal static class RootsFile
     public static TrustBundle Parse(string pem)
     {
         var roots = new X509Certificate2Collection();
-        roots.ImportFromPem(pem);
+        roots.ImportPem(pem);
         try
         {
             if (roots.Count == 0)

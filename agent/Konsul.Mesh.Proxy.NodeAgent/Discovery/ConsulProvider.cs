@@ -91,7 +91,7 @@ internal sealed partial class ConsulProvider(DiscoverOption option, TimeProvider
         if (option.Parameters.TryGetValue("ca-file", out var path))
         {
             policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            policy.CustomTrustStore.ImportFromPemFile(path);
+            policy.CustomTrustStore.ImportPemFile(path);
             if (policy.CustomTrustStore.Count == 0)
                 throw new IOException($"ca-file {path} contains no PEM certificate");
         }

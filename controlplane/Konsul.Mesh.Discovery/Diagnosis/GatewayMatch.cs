@@ -1,8 +1,9 @@
+using System.Collections.Immutable;
 using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Discovery.Diagnosis;
 
 /// <summary>Where a gateway's attached routes take a request.</summary>
 /// <param name="Path">It has the matching rule alone.</param>
-/// <param name="EvadesRestriction">The gateway refuses the path, because an app could read it as that of another, restricted rule.</param>
-public sealed record GatewayMatch(UpstreamPath Path, IngressPort Port, string Authority, bool EvadesRestriction);
+/// <param name="RulesOfHost">In the order in which they are tried. The path has only the one that takes the request.</param>
+public sealed record GatewayMatch(UpstreamPath Path, IngressPort Port, string Authority, ImmutableArray<RouteRule> RulesOfHost);

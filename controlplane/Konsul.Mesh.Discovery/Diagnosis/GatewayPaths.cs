@@ -1,7 +1,7 @@
+using System.Collections.Immutable;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Discovery.Diagnosis;
 
@@ -44,20 +44,10 @@ public sealed class GatewayPaths
         var path = new UpstreamPath(
             $"listener {best.host.Listener.Name}", backend.Protocol, [.. used.Prepend(backend).SelectMany(b => b.Clusters)],
             new RouteTable(backend.Clusters[0].Name, [best.Rule]));
-        var evadesRestriction = best.request is not null && EvadesRestriction(best.host, best.request, best.Rule);
-        return new(path with { IngressPort = best.port.Port, AttachedRoute = best.Entry }, best.port, best.name, evadesRestriction);
+        ImmutableArray<RouteRule> rules = [.. RulesOf(best.host).Select(r => r.Rule), AttachedRouteTranslator.NoMatch];
+        return new(path with { IngressPort = best.port.Port, AttachedRoute = best.Entry }, best.port, best.name, rules);
 
         bool Leads(RouteRule rule) => rule.Shares.Any(share => wanted.Contains(share.Cluster));
-    }
-
-    private static bool EvadesRestriction(VirtualHost host, IRoutedRequest request, RouteRule matched)
-    {
-        var decoded = RequestPath.MostPermissive(request.Path);
-        if (decoded == request.Path)
-            return false;
-
-        var other = RulesOf(host).Select(r => r.Rule).FirstOrDefault(rule => new RouteMatcher(rule.Match).MatchesDecoded(request, decoded));
-        return other?.Edge?.RestrictsAccess() == true && !ReferenceEquals(other, matched);
     }
 
     private static IEnumerable<(string Entry, RouteRule Rule)> RulesOf(VirtualHost? host) => host is null

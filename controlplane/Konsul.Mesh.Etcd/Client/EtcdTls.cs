@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Etcd.Client;
 
@@ -17,10 +18,10 @@ public sealed record EtcdTls(X509Certificate2Collection? TrustedRoots, X509Certi
         var trusted = roots is null ? null : Read(roots, () =>
         {
             var found = new X509Certificate2Collection();
-            found.ImportFromPemFile(roots);
+            found.ImportPemFile(roots);
             return found.Count > 0 ? found : throw new CryptographicException("the file contains no certificate");
         });
-        return new EtcdTls(trusted, certificate is null ? null : Read(certificate, () => X509Certificate2.CreateFromPemFile(certificate, key)));
+        return new EtcdTls(trusted, certificate is null ? null : Read(certificate, () => PemText.ReadCertificateFile(certificate, key)));
     }
 
     private static T Read<T>(string file, Func<T> read)

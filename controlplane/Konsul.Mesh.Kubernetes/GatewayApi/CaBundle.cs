@@ -6,6 +6,7 @@ using k8s;
 using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Kubernetes.GatewayApi;
 
@@ -65,7 +66,7 @@ internal sealed record CaBundle(string Pem, Problem? Unresolved, bool IsPending)
         X509Certificate2Collection certificates = [];
         try
         {
-            certificates.ImportFromPem(text.TrimStart('\uFEFF'));
+            certificates.ImportPem(text);
             return certificates.Count == 0 ? "" : certificates.ExportCertificatePems() + "\n";
         }
         catch (CryptographicException)

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using k8s.Models;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Kubernetes.Gateways;
 
@@ -26,7 +26,7 @@ internal sealed record CertificateBundle(byte[]? Pem, string Error = "")
         try
         {
             var pem = $"{Text(chain)}\n{Text(key)}\n";
-            using var certificate = X509Certificate2.CreateFromPem(pem, pem);
+            using var certificate = PemText.ReadCertificate(pem, pem);
             return new(Encoding.UTF8.GetBytes(pem));
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)

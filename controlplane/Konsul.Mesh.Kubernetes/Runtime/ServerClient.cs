@@ -41,7 +41,7 @@ internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func
                 TrustMode = X509ChainTrustMode.CustomRootTrust,
                 RevocationMode = X509RevocationMode.NoCheck,
             };
-            policy.CustomTrustStore.ImportFromPemFile(file);
+            policy.CustomTrustStore.ImportPemFile(file);
             handler.SslOptions.Trusting(policy);
         }
 

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using k8s;
@@ -109,7 +108,7 @@ internal sealed class CertificateManager(IKubernetes client, string ns, Readines
         if (set.Current != _known?.Current)
         {
             _serving = TlsCertificate.CreateContext(
-                X509Certificate2.CreateFromPem(set.Current.Pem, set.Current.KeyPem));
+                PemText.ReadCertificate(set.Current.Pem, set.Current.KeyPem));
             log.LogInformation("Serving webhooks with a certificate that expires at {Expires:u}.", set.Current.Expires);
         }
 

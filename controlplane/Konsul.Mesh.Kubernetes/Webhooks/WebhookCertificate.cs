@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Kubernetes.Webhooks;
 
@@ -36,7 +37,7 @@ internal sealed record WebhookCertificate(string Pem, string KeyPem, DateTimeOff
     {
         try
         {
-            using var certificate = X509Certificate2.CreateFromPem(pem, keyPem);
+            using var certificate = PemText.ReadCertificate(pem, keyPem);
             return certificate.MatchesHostname(host) ? Of(certificate, keyPem) : null;
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)

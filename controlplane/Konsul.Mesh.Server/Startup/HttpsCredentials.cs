@@ -49,6 +49,7 @@ internal sealed class HttpsCredentials : IDisposable
             return options;
 
         options.ClientCertificateRequired = true;
+        options.ServerCertificateContext = ClientCaNames.Add(options.ServerCertificateContext, trusted);
         options.CertificateChainPolicy = new X509ChainPolicy
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
@@ -162,7 +163,7 @@ internal sealed class HttpsCredentials : IDisposable
             throw new CryptographicException("the private key is encrypted; decrypt it with \"openssl pkey\"");
         try
         {
-            return X509Certificate2.CreateFromPem(chainPem, keyPem);
+            return PemText.ReadCertificate(chainPem, keyPem);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
@@ -170,11 +171,11 @@ internal sealed class HttpsCredentials : IDisposable
         }
     }
 
-    /// <summary>ImportFromPem skips damaged blocks, which would turn a half-written file into a shorter chain.</summary>
+    /// <summary>The import skips damaged blocks, which would turn a half-written file into a shorter chain.</summary>
     private static X509Certificate2Collection Certificates(string pem)
     {
         var certificates = new X509Certificate2Collection();
-        certificates.ImportFromPem(pem);
+        certificates.ImportPem(pem);
         if (certificates.Count < pem.AsSpan().Count("-----BEGIN CERTIFICATE-----"))
             throw new CryptographicException("a PEM certificate is truncated or malformed");
         return certificates.Count > 0 ? certificates : throw new CryptographicException("no PEM certificate found");
@@ -191,8 +192,7 @@ internal sealed class HttpsCredentials : IDisposable
                 throw new IOException($"{path} is larger than 1 MiB");
         }
 
-        // Concatenated files can have a byte order mark in the middle.
-        return text.Replace('\uFEFF', '\n').ToString();
+        return text.ToString();
     }
 
     private sealed record Identity(string ChainPem, string KeyPem, SslStreamCertificateContext Context);

@@ -61,7 +61,7 @@ internal sealed class PermissionMatcher
     {
         var path = _path is null ? true
             : request.IsPrefix ? _path.MatchesAll(request.Path)
-            : MatchesPath(_path, [request.Path, RequestPath.MostPermissive(request.Path)]);
+            : MatchesPath(_path, PathReadings.Decoded(request.Path));
         if (path == false)
         {
             return null;
@@ -79,8 +79,16 @@ internal sealed class PermissionMatcher
             JsonSerializer.Serialize(new IntentionJwt { Providers = tokens }, ConfigEntryJson.Default.IntentionJwt);
     }
 
-    private bool MatchesPath(PathMatcher rule, IReadOnlyList<string> paths) =>
-        Allows ? rule.Matches(paths[0]) && paths.Skip(1).All(rule.MatchesDecoded) : paths.Any(rule.MatchesDecoded);
+    private bool MatchesPath(PathMatcher rule, IReadOnlyList<string> paths)
+    {
+        var couldBeAnyPath = paths.Count > PathReadings.Limit;
+        if (couldBeAnyPath)
+        {
+            return !Allows || rule.MatchesAll("/") == true;
+        }
+
+        return Allows ? rule.Matches(paths[0]) && paths.Skip(1).All(rule.MatchesDecoded) : paths.Any(rule.MatchesDecoded);
+    }
 
     private bool HasAny(ImmutableArray<IntentionJwtProvider> tokens, PermissionRequest request) => tokens.IsEmpty || tokens.Any(t => Has(t, request.Tokens(t.Name)));
 

@@ -54,13 +54,14 @@ public sealed class RouteMatcher
         }
     }
 
-    /// <summary>Like <see cref="Matches"/>, with another path in place of the request's.</summary>
-    /// <param name="decodedPath">From <see cref="RequestPath.MostPermissive"/>.</param>
-    public bool MatchesDecoded(IRoutedRequest request, string decodedPath)
+    /// <summary>Like <see cref="Matches"/>, with another path in place of the request's, as written or decoded.</summary>
+    /// <param name="reading">From <see cref="PathReadings.Escaped"/>.</param>
+    /// <param name="decoded">The same without escapes.</param>
+    public bool MatchesReading(IRoutedRequest request, string reading, string decoded)
     {
         try
         {
-            return _path.MatchesDecoded(decodedPath) && HoldsApartFromPath(request);
+            return (_path.Matches(reading) || _path.MatchesDecoded(decoded)) && HoldsApartFromPath(request);
         }
         catch (RegexMatchTimeoutException)
         {

@@ -66,7 +66,7 @@ internal static class AttachedRules
     {
         Rule.Require(Names.IsHostName(tls.Hostname), $"{at}.Hostname", $"{at}.Hostname must be a host name");
         Rule.Require(
-            tls.CaCertificates.Length == 0 || PemEncoding.TryFind(tls.CaCertificates, out _),
+            tls.CaCertificates.Length == 0 || PemEncoding.TryFind(tls.CaCertificates.TrimStart('\uFEFF'), out _),
             $"{at}.CACertificates", $"{at}.CACertificates must be in PEM");
         var areNames = tls.SubjectAltNames.All(name => name.Length > 0 && name.All(c => c is > ' ' and <= '~'));
         Rule.Require(areNames, $"{at}.SubjectAltNames", $"{at}.SubjectAltNames must be host names or URIs");

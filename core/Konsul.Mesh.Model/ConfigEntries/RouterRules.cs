@@ -213,7 +213,7 @@ internal static class RouterRules
         {
             Rule.Require(
                 WebOrigin.Parse(origin) is not null, $"{at}.AllowOrigins",
-                $"{at}.AllowOrigins contains \"{DisplayText.Of(origin)}\", which is not http[s]://HOST[:PORT] or a lone \"*\"");
+                $"{at}.AllowOrigins contains \"{DisplayText.Of(origin)}\", which is not SCHEME://HOST[:PORT] or a lone \"*\"");
         }
 
         Rule.MethodList($"{at}.AllowMethods", cors.AllowMethods is ["*"] ? [] : cors.AllowMethods);

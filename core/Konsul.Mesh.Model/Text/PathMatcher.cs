@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Model.Text;
 public sealed class PathMatcher
 {
     private readonly TextMatcher[] _spellings;
-    private readonly TextMatcher? _decoded;
+    private readonly TextMatcher[] _decoded = [];
     private readonly bool _hasEscapes;
     private readonly (string Exact, string Prefix, string Pattern, bool IgnoreCase) _rule;
 
@@ -29,7 +29,7 @@ public sealed class PathMatcher
         _hasEscapes = spellings.Any(s => s.Contains('%'));
         _spellings = [.. spellings.Select(Compile)];
         Literal = spellings is [var only] && !_hasEscapes && !ignoreCase ? only : null;
-        _decoded = Compile(RequestPath.Decoded(rule, isPrefix));
+        _decoded = [.. new[] { RequestPath.Decoded(rule, isPrefix), Uri.UnescapeDataString(rule) }.Distinct().Select(Compile)];
 
         TextMatcher Compile(string path) =>
             isPrefix ? TextMatcher.Of(prefix: path, ignoreCase: ignoreCase) : TextMatcher.Of(exact: path, ignoreCase: ignoreCase);
@@ -40,31 +40,19 @@ public sealed class PathMatcher
 
     /// <param name="path">A request's path as it is routed and forwarded.</param>
     /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
-    public bool Matches(string path)
-    {
-        path = _hasEscapes ? RequestPath.UpperCaseEscapes(path) : path;
-        foreach (var spelling in _spellings)
-        {
-            if (spelling.Matches(path))
-            {
-                return true;
-            }
-        }
+    public bool Matches(string path) => IsMatchedByAny(_spellings, _hasEscapes ? RequestPath.UpperCaseEscapes(path) : path);
 
-        return false;
-    }
-
-    /// <summary>Like <see cref="Matches"/>, but also against the rule with every escape decoded and its slashes merged.</summary>
+    /// <summary>Like <see cref="Matches"/>, but also against the rule with its escapes decoded, and then its slashes merged.</summary>
     /// <param name="path">A request's path as an application might interpret it.</param>
     /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
-    public bool MatchesDecoded(string path) => Matches(path) || _decoded?.Matches(path) == true;
+    public bool MatchesDecoded(string path) => Matches(path) || IsMatchedByAny(_decoded, path);
 
     /// <summary>Whether the paths that start with <paramref name="start"/> all match (true) or none does (false); null otherwise.</summary>
     internal bool? MatchesAll(string start)
     {
         var (exact, prefix, pattern, ignoreCase) = _rule;
         var comparison = ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
-        if (_decoded is null)
+        if (_decoded.Length == 0)
         {
             var literal = LiteralStart(pattern);
             var isBelow = start.StartsWith(literal, comparison);
@@ -83,6 +71,19 @@ public sealed class PathMatcher
         var mayMatch = RequestPath.Spellings(rule, isPrefix).Append(RequestPath.Decoded(rule, isPrefix))
             .Any(s => s.StartsWith(start, comparison) || s.StartsWith(upper, comparison) || (isPrefix && start.StartsWith(s, comparison)));
         return mayMatch ? null : false;
+    }
+
+    private static bool IsMatchedByAny(TextMatcher[] spellings, string path)
+    {
+        foreach (var spelling in spellings)
+        {
+            if (spelling.Matches(path))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Text with which every match of a pattern starts; possibly empty.</summary>

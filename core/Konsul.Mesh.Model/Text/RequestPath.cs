@@ -31,18 +31,6 @@ public static class RequestPath
 
     public static string WithoutQuery(string target) => target.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? target[..end] : target;
 
-    /// <summary>The loosest interpretation of a normalized path by an app: everything unescaped, no parameters, slashes merged.</summary>
-    public static string MostPermissive(string path)
-    {
-        if (!path.AsSpan().ContainsAny('%', ';') && !path.Contains("//", StringComparison.Ordinal))
-        {
-            return path;
-        }
-
-        var plain = Uri.UnescapeDataString(path).Replace('\\', '/').Split('/').Select(s => s.Split(';')[0]);
-        return RemoveDots(string.Join('/', plain), mergeSlashes: true) ?? path;
-    }
-
     /// <summary>RFC 3986 section 5.2.4, for a path that begins with '/'.</summary>
     /// <returns>Null for a dot segment that hides behind parameters.</returns>
     public static string? RemoveDots(string path, bool mergeSlashes)
@@ -168,7 +156,7 @@ public static class RequestPath
     }
 
     /// <summary>RFC 3986 section 5.2.4.</summary>
-    private static string WithoutDots(string path)
+    internal static string WithoutDots(string path)
     {
         var kept = new List<string>();
         var segments = path.Split('/');

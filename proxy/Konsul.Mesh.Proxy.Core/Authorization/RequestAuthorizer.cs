@@ -13,8 +13,7 @@ internal static class RequestAuthorizer
     /// <param name="tokens">Null treats the request as having no JWT.</param>
     public static bool Allows(RequestPermissions permissions, IRequestView request, RequestTokens? tokens)
     {
-        var (method, path) = (MethodOf(request), request.Path);
-        return permissions.Allow(new PermissionRequest(method, path, RequestPath.MostPermissive(path))
+        return permissions.Allow(new PermissionRequest(MethodOf(request), PathReadings.Decoded(request.Path))
         {
             Scheme = request.Scheme,
             Query = request.Target.Query.ToString(),

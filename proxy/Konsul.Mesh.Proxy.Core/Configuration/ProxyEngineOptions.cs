@@ -181,6 +181,11 @@ public sealed record ProxyEngineOptions
     /// </summary>
     public int TrustedHops { get; init; }
 
+    /// <summary>
+    /// The addresses of those proxies. If set, nobody else counts as a hop, and a <see cref="TrustedHops"/> of 0 means any number.
+    /// </summary>
+    public ImmutableArray<IPNetwork> TrustedProxies { get; init; } = [];
+
     /// <summary>The number of proxies in front whose X-Forwarded-Client-Cert elements are kept. Default 0.</summary>
     public int CertificateHops { get; init; }
 

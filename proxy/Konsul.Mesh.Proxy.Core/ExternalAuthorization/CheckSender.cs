@@ -46,9 +46,10 @@ internal sealed class CheckSender(
             await call.DelayAsync(RoutePoll);
         }
 
-        var plan = cluster.Routes?.Match(call).Next() ?? new(cluster, RoutePolicy.Default);
+        var rule = cluster.Routes?.Match(call);
+        var plan = rule?.Next() ?? new(cluster, RoutePolicy.Default);
         call.Cluster = plan.Cluster;
-        call.RewriteTarget(plan.Steps?.Rewrite?.Apply(call.Target.Text) ?? call.Target.Text);
+        call.RewriteTarget(string.Concat(rule?.Paths.Rewrite(call.Target.Path) ?? call.Target.Path, call.Target.Query));
         plan.Steps?.RequestHeaders?.Apply(call.EditHeaders(), call);
         return (await sender.SendAsync(call, plan.Policy with { RequestTimeout = left }))?.Reason;
     }

@@ -50,7 +50,7 @@ internal sealed class ExternalAuthorizer(
             return LocalReply.Unavailable(ResponseFlag.UO, "the authorization settings have changed");
 
         var loop = EventLoop.Current;
-        var (body, reply) = request is RequestContext context ? await ReadBodyAsync(context, checks) : default;
+        var (body, reply) = GeneralPath.ContextOf(request) is { } context ? await ReadBodyAsync(context, checks) : default;
         reply ??= await RunAsync(request, checks, body);
         await new LoopSwitch(loop);
         return reply;
@@ -157,7 +157,7 @@ internal sealed class ExternalAuthorizer(
     /// <summary>A gateway routes by the edited headers. A peer's request keeps its own, by which a changed intention judges it.</summary>
     private static void Forward(ProxyRequest request, CheckedHeaders headers, List<(string Name, string? Value)> query)
     {
-        if (request is RequestContext { RequestHeaders.Trailer.Count: > 0 } context)
+        if (GeneralPath.ContextOf(request) is { RequestHeaders.Trailer.Count: > 0 } context)
             context.RequestHeaders.Trailer = headers.Fields.ValueOf("Trailer");
         if (request.Connection.Peer is null)
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
@@ -22,7 +23,32 @@ internal static class ForwardedHeaders
 
     public const string ClientCertChain = "Client-Cert-Chain";
 
-    private static readonly string[] Others = ["Forwarded", "X-Real-IP", Host, Port, ClientCert, ClientCertChain];
+    /// <summary>With those that ingress-nginx sets, which an app that used to be behind it may still believe.</summary>
+    private static readonly string[] OfCertificate =
+        [ClientCert, ClientCertChain, "ssl-client-verify", "ssl-client-subject-dn", "ssl-client-issuer-dn", "ssl-client-cert"];
+
+    private static readonly string[] Others = ["Forwarded", "X-Real-IP", Host, Port, .. OfCertificate];
+
+    /// <summary>Counts the trusted proxies that a request has passed, from its connection back through X-Forwarded-For.</summary>
+    /// <param name="limit">The most that may count; 0 for any number.</param>
+    public static int CountHops(ReadOnlySpan<IPNetwork> trusted, int limit, IPAddress? remote, StringValues forwardedFor)
+    {
+        if (!AddressRanges.Contain(trusted, remote))
+        {
+            return 0;
+        }
+
+        // The first entry is the client, even if it has the address of a proxy.
+        var entries = Entries(forwardedFor);
+        var most = limit > 0 ? Math.Min(limit, entries.Length) : entries.Length;
+        var hops = 1;
+        while (hops < most && IPEndPoint.TryParse(entries[^hops], out var hop) && AddressRanges.Contain(trusted, hop.Address))
+        {
+            hops++;
+        }
+
+        return hops;
+    }
 
     /// <summary>Takes the remote address from X-Forwarded-For, if the request passed through all trusted proxies.</summary>
     public static void UseTrustedAddress(HttpContext http, int trustedHops) =>
@@ -75,6 +101,16 @@ internal static class ForwardedHeaders
         else
         {
             headers.RemoveLookalikes(Proto);
+        }
+    }
+
+    /// <summary>Replaces every claim about the client's certificate.</summary>
+    /// <param name="certificate">Null if none was verified.</param>
+    public static void SetCertificate(IHeaderEditor headers, string? certificate)
+    {
+        foreach (var name in OfCertificate)
+        {
+            HeaderRules.Set(headers, name, name == ClientCert ? certificate : null);
         }
     }
 

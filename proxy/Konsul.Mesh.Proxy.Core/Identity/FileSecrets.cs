@@ -21,8 +21,8 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
         Get<SslStreamCertificateContext>((certificate, key), () => new([certificate, key], texts =>
         {
             X509Certificate2Collection all = [];
-            all.ImportFromPem(texts[0]);
-            return TlsCertificate.CreateContext(X509Certificate2.CreateFromPem(texts[0], texts[1]), [.. all.Skip(1)]);
+            all.ImportPem(texts[0]);
+            return TlsCertificate.CreateContext(PemText.ReadCertificate(texts[0], texts[1]), [.. all.Skip(1)]);
         }, CheckValidity), mayWait);
 
     /// <summary>Trusted CA certificates.</summary>
@@ -32,7 +32,7 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
         Get<X509Certificate2Collection>((path, ""), () => new([path], texts =>
         {
             X509Certificate2Collection all = [];
-            all.ImportFromPem(texts[0]);
+            all.ImportPem(texts[0]);
             return all.Count > 0 ? all : throw new CryptographicException($"{path} contains no certificate.");
         }), mayWait);
 

@@ -146,7 +146,7 @@ internal sealed class JwksSource : IDisposable
             return null;
 
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        policy.CustomTrustStore.ImportFromPem(configured.TrustedCa switch
+        policy.CustomTrustStore.ImportPem(configured.TrustedCa switch
         {
             { InlineString.Length: > 0 } ca => ca.InlineString,
             { InlineBytes.Length: > 0 } ca => Encoding.UTF8.GetString(Convert.FromBase64String(ca.InlineBytes)),

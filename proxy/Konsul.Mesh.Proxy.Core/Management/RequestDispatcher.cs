@@ -70,9 +70,9 @@ internal sealed class RequestDispatcher(
             return new(RequestPipeline.Reject(context, redirect));
         }
 
-        if (services.Options.TrustedHops > 0 && !isPeer)
+        if (context.TrustedHops > 0)
         {
-            ForwardedHeaders.UseTrustedAddress(context.Http, services.Options.TrustedHops);
+            ForwardedHeaders.UseTrustedAddress(context.Http, context.TrustedHops);
         }
 
         // Probes never wait for buffers, or memory pressure would get the app restarted.

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Routing;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Routing;
 
@@ -61,7 +61,7 @@ internal static class RouteTableCompiler
     /// <param name="own">Direct responses are reported under this cluster.</param>
     public static RuleModel[] Compile(RouteTable table, RoutedCluster own, ImmutableDictionary<string, RoutedCluster> clusters) =>
     [
-        .. table.Rules.Select(rule => new RuleModel(new RouteMatcher(rule.Match), Shares(own, rule, clusters), EdgeModel.Of(rule.Edge))
+        .. table.Rules.Select(rule => new RuleModel(new PathRule(rule), Shares(own, rule, clusters), EdgeModel.Of(rule.Edge))
         {
             Cors = rule.Cors is { } cors ? new CorsStep(cors) : null,
         }),

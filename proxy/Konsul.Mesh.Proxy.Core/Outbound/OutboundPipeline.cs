@@ -10,13 +10,17 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
-/// <summary>Requests to a service: route, apply CORS and faults, edit, then send with retries. Gateways end with these stages.</summary>
+/// <summary>Requests to a service: route, apply CORS, check the path, inject faults, edit, then send with retries.</summary>
+/// <remarks>Gateways end with these stages.</remarks>
 /// <param name="byHost">The cluster of a normalized host.</param>
 internal sealed class OutboundPipeline(
     ForwardingServices services, Func<string, RoutedCluster?> byHost, RetryingSender sender, RequestMirror mirrors,
     DestinationHosts hosts, PlaintextClusters plaintext)
     : RequestPipeline(services)
 {
+    public static readonly LocalReply AmbiguousPath =
+        new(StatusCodes.Status400BadRequest, ResponseFlag.DPE, "the app could read the path as one that the routes exclude");
+
     /// <summary>Its headers come from the CORS step's edit of the response.</summary>
     private static readonly LocalReply PreflightReply = LocalReply.FromRoute(StatusCodes.Status204NoContent, headers: [], body: null);
 
@@ -54,8 +58,8 @@ internal sealed class OutboundPipeline(
     public override PooledTask<LocalReply?> RunAsync(ProxyRequest request) => RunAsync(request, filter: null);
 
     /// <param name="filter">Null sends the request as it is.</param>
-    /// <param name="matched">The rule whose policy has admitted the request; null to match one now.</param>
-    public PooledTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter, RuleModel? matched = null)
+    /// <param name="matched">The rule whose policy has admitted the request; none to match one now.</param>
+    public PooledTask<LocalReply?> RunAsync(ProxyRequest request, SendFilter? filter, MatchedRoute matched = default)
     {
         if (request.Connection.InProcess is not null && request.Header(InProcessDialer.RepeatHeader).Count > 0)
         {
@@ -75,7 +79,12 @@ internal sealed class OutboundPipeline(
             return request.Cluster is null ? new(EgressRequests.Misdirected) : sender.SendAsync(request, _defaultPolicy);
         }
 
-        var rule = matched ?? request.Destination.Routes?.Match(request);
+        if (matched.Rule is null && request.Destination.Routes is { } routes)
+        {
+            matched = routes.Admit(request, isFromOutside: request.Destination.Ingress is not null);
+        }
+
+        var rule = matched.Rule;
         if (ApplyCors(request, rule) is { } preflight)
         {
             return new(preflight);
@@ -88,7 +97,14 @@ internal sealed class OutboundPipeline(
         }
 
         request.Cluster = plan.Cluster;
-        return plan.Steps is null && filter is null ? sender.SendAsync(request, plan.Policy) : RunStepsAsync(request, plan, filter);
+        if (matched.IsRefused)
+        {
+            return new(AmbiguousPath);
+        }
+
+        return plan.Steps is null && filter is null
+            ? sender.SendAsync(request, plan.Policy)
+            : RunStepsAsync(request, plan, filter, matched.Path);
     }
 
     /// <summary>Adds the rule's CORS headers to the response, whether the upstream or this proxy sends it.</summary>
@@ -110,7 +126,8 @@ internal sealed class OutboundPipeline(
         return PreflightReply;
     }
 
-    private async PooledTask<LocalReply?> RunStepsAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter)
+    /// <param name="path">For a plan that rewrites the path, the new one.</param>
+    private async PooledTask<LocalReply?> RunStepsAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter, string? path)
     {
         var steps = plan.Steps ?? RouteSteps.None;
         if (steps.ResponseHeaders is { } edits)
@@ -139,14 +156,9 @@ internal sealed class OutboundPipeline(
             return LocalReply.FromRoute(response.Status, response.HeadersFor(request, gatewayPort), response.Body);
         }
 
-        if (steps.Rewrite is { } rewrite)
+        if (steps.Rewrite is not null)
         {
-            if (rewrite.Apply(request.Target.Text) is not { } target)
-            {
-                return new LocalReply(StatusCodes.Status400BadRequest, ResponseFlag.DPE, "the path cannot be rewritten safely");
-            }
-
-            request.RewriteTarget(target);
+            request.RewriteTarget(string.Concat(path, request.Target.Query));
         }
 
         steps.RequestHeaders?.Apply(request.EditHeaders(), request);

@@ -20,7 +20,7 @@ internal sealed class RedisConfiguration
         _options = options;
         if (options.CaFile.Length > 0)
         {
-            _trusted.ImportFromPemFile(options.CaFile);
+            _trusted.ImportPemFile(options.CaFile);
             if (_trusted.Count == 0)
             {
                 throw new CryptographicException($"{options.CaFile} contains no PEM certificate.");

@@ -18,8 +18,6 @@ internal sealed class EdgeModel(EdgePolicy policy)
     /// <summary>Null for none.</summary>
     public IReadOnlyList<ExternalCheck>? Checks { get; } = policy.Authorizer is { } authorizer ? [ExternalCheck.Of(authorizer)] : null;
 
-    public bool RestrictsAccess => policy.RestrictsAccess();
-
     /// <summary>Whether none of its requests needs the general path.</summary>
     public bool IsAlwaysFast => policy is { Authorizer: null, Compress: not true, MaxRequestBytes: null or 0 };
 

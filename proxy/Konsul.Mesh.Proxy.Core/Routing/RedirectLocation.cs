@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <param name="match">What the rule matched, which a <c>PathPrefix</c> replaces.</param>
 internal sealed class RedirectLocation(ServiceRouteRedirect redirect, ServiceRouteHttpMatch? match)
 {
-    private readonly RewriteStep? _prefixRewrite = redirect.PathPrefix.Length > 0 ? new RewriteStep(match, redirect.PathPrefix) : null;
+    private readonly string _matched = match?.PathExact is { Length: > 0 } exact ? exact : match?.PathPrefix ?? "";
 
     /// <summary>Whether the rule's parts of the location are visible ASCII. Those of a request on the fast path always are.</summary>
     public bool IsVerbatim =>
@@ -37,13 +37,14 @@ internal sealed class RedirectLocation(ServiceRouteRedirect redirect, ServiceRou
     /// <summary>The query is preserved.</summary>
     private string TargetFor(string requested)
     {
+        var path = RequestPath.WithoutQuery(requested);
+        var query = requested[path.Length..];
         if (redirect.Path.Length > 0)
         {
-            var query = new QueryString(requested[RequestPath.WithoutQuery(requested).Length..]);
-            return redirect.Path + query.ToUriComponent();
+            return redirect.Path + new QueryString(query).ToUriComponent();
         }
 
-        return _prefixRewrite?.Apply(requested) ?? requested;
+        return redirect.PathPrefix.Length > 0 ? RequestPath.Rewrite(path, _matched, redirect.PathPrefix) + query : requested;
     }
 
     /// <summary>On a Gateway, a redirect that keeps the scheme keeps the client's port, and the scheme's own port is left out.</summary>

@@ -1,5 +1,5 @@
 using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Model.Routing;
 using Konsul.Mesh.Proxy.Core.Clusters;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
@@ -11,12 +11,14 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
     private readonly RuleIndex _index = new(fallback is null ? rules[..^1] : rules);
     private readonly bool _isAlwaysFast = fallback is not { _isAlwaysFast: false } && Array.TrueForAll(rules, static r => r.IsFast);
 
+    /// <summary>One rule forwards every path unchanged, as for a splitter.</summary>
+    private readonly bool _ignoresPaths = fallback is null && rules is [{ Paths.Rewrites: false }];
+
+    private PathGuard? _guard;
+
     public bool HasCors { get; } = fallback is { HasCors: true } || Array.Exists(rules, static r => r.Cors is not null);
 
     public bool HasEdge { get; } = fallback is { HasEdge: true } || Array.Exists(rules, static r => r.Edge is not null);
-
-    public bool RestrictsAccess { get; } =
-        fallback is { RestrictsAccess: true } || Array.Exists(rules, static r => r.Edge is { RestrictsAccess: true });
 
     /// <summary>The rule for the connections of a Gateway's TLS or TCP listener. They have nothing to match, so the first wins.</summary>
     public RuleModel First => rules.Length > 0 ? rules[0] : fallback!.First;
@@ -24,27 +26,19 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
     /// <summary>The clusters that requests are forwarded to.</summary>
     public IEnumerable<ClusterState> Targets => rules.SelectMany(rule => rule.Targets);
 
+    private IEnumerable<PathRule> PathRules => rules.Select(rule => rule.Paths).Concat(fallback?.PathRules ?? []);
+
     /// <summary>Whether the fast path supports every rule that may take the request.</summary>
     /// <param name="areHeadersFinal">False when the request's headers may be edited before it is routed.</param>
     public bool IsFast(IRoutedRequest request, bool areHeadersFinal) => _isAlwaysFast || Find(request, areHeadersFinal).IsFast;
 
     public RuleModel Match(IRoutedRequest request) => Find(request, areHeadersFinal: true);
 
-    /// <summary>
-    /// Whether an app that merges slashes, decodes %2F or drops path parameters would read the path as that of another rule, which has an
-    /// allowlist or an authorizer. For example, //admin matches the rule for / and would avoid the checks of the rule for /admin.
-    /// </summary>
-    /// <param name="matched">The rule that takes the request as it is.</param>
-    public bool EvadesRestriction(IRoutedRequest request, RuleModel matched)
+    /// <summary>Matches the request, and has <see cref="PathGuard"/> check and rewrite its path.</summary>
+    public MatchedRoute Admit(IRoutedRequest request, bool isFromOutside)
     {
-        if (!RestrictsAccess)
-        {
-            return false;
-        }
-
-        var path = request.Path;
-        var decoded = RequestPath.MostPermissive(path);
-        return decoded != path && FindDecoded(request, decoded) is { Edge.RestrictsAccess: true } other && other != matched;
+        var rule = Match(request);
+        return new(rule, _ignoresPaths ? "" : (_guard ??= new(PathRules)).Admit(request, rule.Paths, isFromOutside));
     }
 
     /// <summary>Routes a TCP connection by the last rule's split.</summary>
@@ -53,7 +47,4 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
     /// <inheritdoc cref="RuleIndex.Find"/>
     public RuleModel Find(IRoutedRequest request, bool areHeadersFinal) =>
         _index.Find(request, areHeadersFinal) ?? fallback?.Find(request, areHeadersFinal) ?? rules[^1];
-
-    private RuleModel? FindDecoded(IRoutedRequest request, string path) =>
-        Array.Find(rules, rule => rule.Matcher.MatchesDecoded(request, path)) ?? fallback?.FindDecoded(request, path);
 }

@@ -1,15 +1,18 @@
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Routing;
 using Konsul.Mesh.Proxy.Core.Clusters;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
 /// <summary>One rule, compiled.</summary>
 /// <param name="shares">The destinations with cumulative weights. The last one covers the remainder.</param>
-internal sealed class RuleModel(RouteMatcher matcher, (int UpTo, RequestPlan Plan)[] shares, EdgeModel? edge = null)
+internal sealed class RuleModel(PathRule paths, (int UpTo, RequestPlan Plan)[] shares, EdgeModel? edge = null)
 {
     private readonly WeylSequence _split = new(WeylSequence.Split);
 
-    public RouteMatcher Matcher => matcher;
+    public PathRule Paths => paths;
+
+    public RouteMatcher Matcher { get; } = paths.Matcher;
 
     public CorsStep? Cors { get; init; }
 

@@ -67,8 +67,8 @@ internal sealed class CallTable(CallBudget budget, bool includesPaths)
     private static int PathStart(ReadOnlySpan<char> key) => key.IndexOf(' ') + 1;
 
     /// <summary>
-    /// The longest prefix of a key or path that ends with a slash and may stand for it. Permissions also judge a path's decoded form
-    /// (<see cref="RequestPath.MostPermissive"/>), so that must start with the prefix too.
+    /// The longest prefix of a key or path that ends with a slash and may stand for it. Permissions also judge a path's other readings
+    /// (<see cref="PathReadings"/>), so those must start with the prefix too.
     /// </summary>
     private static ReadOnlySpan<char> Parent(ReadOnlySpan<char> text, int maxLength = int.MaxValue)
     {

@@ -4,8 +4,10 @@ using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -22,6 +24,7 @@ internal sealed class HealthEndpoint(AdminOptions host, SidecarOptions options, 
 
     /// <summary>How long <c>/ready?wait</c> holds a request while the proxy starts.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ReadinessHandler _readiness = new(host.Readiness, () => host.Drain.IsDraining);
     private readonly MetricsHandler _metrics = new(host.Metrics);
@@ -46,8 +49,13 @@ internal sealed class HealthEndpoint(AdminOptions host, SidecarOptions options, 
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxRequestBodySize = 0;
-            kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(5);
-            kestrel.Listen(endPoint, connections.Configure);
+            kestrel.Limits.RequestHeadersTimeout = HeadersTimeout;
+            kestrel.Listen(endPoint, listen =>
+            {
+                connections.Configure(listen);
+                if (options.Service?.Gateway is { ProxyProtocolFrom.IsEmpty: false })
+                    listen.Use(next => connection => SkipProxyHeaderAsync(connection, next));
+            });
         });
         _app = builder.Build();
         _app.Run(connections.Track(HandleAsync));
@@ -64,6 +72,22 @@ internal sealed class HealthEndpoint(AdminOptions host, SidecarOptions options, 
     }
 
     public ValueTask DisposeAsync() => _app?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private async Task SkipProxyHeaderAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        using var limit = new CancellationTokenSource(HeadersTimeout, time);
+        try
+        {
+            await OptionalProxyHeader.SkipAsync(connection.Transport.Input, limit.Token);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            // The client is silent or gone.
+            return;
+        }
+
+        await next(connection);
+    }
 
     private Task HandleAsync(HttpContext http)
     {

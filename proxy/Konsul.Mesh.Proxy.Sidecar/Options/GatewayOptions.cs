@@ -21,7 +21,7 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
     private static readonly string[] OfIngress =
     [
         "cert-file", "key-file", "trusted-hops", "forward-client-cert", "session-ttl", "response-cache-mib", "proxy-protocol-from",
-        "forwarded-host", "max-request-bytes", "compress",
+        "trusted-proxies", "forwarded-host", "max-request-bytes", "compress",
     ];
 
     /// <summary>Empty: none.</summary>
@@ -36,6 +36,8 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
     public long ResponseCacheBytes { get; private init; }
 
     public ImmutableArray<IPNetwork> ProxyProtocolFrom { get; private init; } = [];
+
+    public ImmutableArray<IPNetwork> TrustedProxies { get; private init; } = [];
 
     public bool ForwardsHost { get; private init; }
 
@@ -101,6 +103,7 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
             SessionLifetime = values.Duration("session-ttl"),
             ResponseCacheBytes = (long)values.Integer("response-cache-mib") << 20,
             ProxyProtocolFrom = [.. values.List("proxy-protocol-from").Select(AddressRanges.Parse)],
+            TrustedProxies = [.. values.List("trusted-proxies").Select(AddressRanges.Parse)],
             ForwardsHost = values.Flag("forwarded-host"),
             MaxRequestBytes = values.Integer("max-request-bytes"),
             CompressesResponses = values.Flag("compress"),

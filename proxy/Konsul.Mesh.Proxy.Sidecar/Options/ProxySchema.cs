@@ -166,6 +166,11 @@ internal static class ProxySchema
             OptionSpec.Integer("max-request-bytes", "Ingress: size limit of request bodies, unless a route sets its own; 0 for none", 0),
             OptionSpec.Flag("compress", "Ingress: compress text responses with gzip, unless a route says otherwise"),
             HealthAddress,
+            OptionSpec.List("trusted-proxies", "Ingress: addresses of the proxies in front whose X-Forwarded headers are believed") with
+            {
+                Placeholder = "CIDR,…",
+                Check = AddressRanges.Check,
+            },
             TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),
             ForwardClientCertificate)
         .Verb(ProxyExecutable.AgentVerb, "Run a node agent, which has options of its own")

@@ -44,6 +44,7 @@ internal sealed record SidecarOptions
         SessionLifetime = Service?.Gateway?.SessionLifetime ?? TimeSpan.Zero,
         ResponseCacheBytes = Service?.Gateway?.ResponseCacheBytes ?? 0,
         ProxyProtocolFrom = Service?.Gateway?.ProxyProtocolFrom ?? [],
+        TrustedProxies = Service?.Gateway?.TrustedProxies ?? [],
         ForwardsHost = Service?.Gateway?.ForwardsHost ?? false,
         MaxRequestBytes = Service?.Gateway?.MaxRequestBytes ?? 0,
         CompressesResponses = Service?.Gateway?.CompressesResponses ?? false,

@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Http.Messages;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Options;
@@ -191,7 +192,7 @@ internal static class TracingOptionsReader
         try
         {
             X509Certificate2Collection roots = [];
-            roots.ImportFromPemFile(path);
+            roots.ImportPemFile(path);
             return roots.Count > 0 ? roots : throw new CryptographicException("no PEM certificate found");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)

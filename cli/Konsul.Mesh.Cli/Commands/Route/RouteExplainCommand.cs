@@ -9,6 +9,8 @@ using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Headers;
+using Konsul.Mesh.Model.Routing;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Route;
@@ -63,15 +65,18 @@ internal static class RouteExplainCommand
 
         var node = chain.Nodes[chain.StartNode];
         var (label, route) = ("default", (ChainRoute?)null);
+        string? path = request.Path;
         if (node is RouterNode router)
         {
             var at = RouteMatcher.Find(router, request);
             route = router.Routes[at];
             label = at == router.Routes.Length - 1 ? "default" : string.Create(CultureInfo.InvariantCulture, $"Routes[{at}]");
-            node = route.NextNode.Length > 0 ? chain.Nodes[route.NextNode] : null;
+            path = ForwardedPath(router, at, request);
+            node = route.NextNode.Length > 0 && path is not null ? chain.Nodes[route.NextNode] : null;
         }
 
         var targets = Targets(chain, node);
+        var does = path is null ? "answers 400: the app could read the path as an excluded one" : Does(route?.Definition, request, path);
         return new CommandResult
         {
             Data = new JsonObject
@@ -79,7 +84,7 @@ internal static class RouteExplainCommand
                 ["Service"] = service,
                 ["Protocol"] = chain.Protocol,
                 ["Route"] = label,
-                ["Does"] = Does(route?.Definition, request),
+                ["Does"] = does,
                 ["Targets"] = new JsonArray([.. targets.Select(t => (JsonNode)new JsonObject
                 {
                     ["Weight"] = t.Weight,
@@ -92,15 +97,30 @@ internal static class RouteExplainCommand
             Table = TableView.Of(
                 ["ROUTE", "DOES", "WEIGHT", "TARGET", "FAILOVER", "BALANCER+", "CONNECT TIMEOUT+"],
                 targets.Count == 0
-                    ? [[label, Does(route?.Definition, request), "-", "-", "-", "-", "-"]]
+                    ? [[label, does, "-", "-", "-", "-", "-"]]
                     : targets.Select(t => new[]
                     {
-                        label, Does(route?.Definition, request), t.Weight.ToString("0.####", CultureInfo.InvariantCulture), t.Node.Target,
+                        label, does, t.Weight.ToString("0.####", CultureInfo.InvariantCulture), t.Node.Target,
                         t.Node.FailoverTargets.IsEmpty ? "-" : string.Join(',', t.Node.FailoverTargets),
                         t.Node.LoadBalancer?.Policy is { Length: > 0 } policy ? policy : "-", DurationText.Format(t.Node.ConnectTimeout),
                     })),
             Names = [.. targets.Select(t => t.Node.Target)],
         };
+    }
+
+    /// <returns>Null if the caller's proxy refuses the path.</returns>
+    private static string? ForwardedPath(RouterNode router, int matched, ChainHttpRequest request)
+    {
+        var rules = router.Routes.Select(route => new PathRule(new RouteRule
+        {
+            Match = route.Definition.Match?.Http,
+            Shares = route.NextNode.Length > 0 ? [new(route.NextNode, RouteShare.Whole)] : [],
+            Fault = route.Definition.Fault,
+            PrefixRewrite = route.Definition.Destination?.PrefixRewrite ?? "",
+            PathRewrite = route.Definition.Destination?.PathRewrite ?? "",
+            RegexRewrite = route.Definition.Destination?.RegexRewrite,
+        })).ToList();
+        return new PathGuard(rules).Admit(request, rules[matched], isFromOutside: false);
     }
 
     private static EntrySet FromFiles(Invocation run, string folder)
@@ -122,7 +142,7 @@ internal static class RouteExplainCommand
     };
 
     /// <summary>Summarizes a route's actions on the request.</summary>
-    private static string Does(ServiceRoute? route, ChainHttpRequest request)
+    private static string Does(ServiceRoute? route, ChainHttpRequest request, string forwardedPath)
     {
         if (route?.Response is { } response)
         {
@@ -137,20 +157,9 @@ internal static class RouteExplainCommand
         }
 
         var words = new List<string>();
-        if (route?.Destination is { PrefixRewrite.Length: > 0 } destination)
+        if (route?.Destination is { PrefixRewrite: not "" } or { PathRewrite: not "" } or { RegexRewrite: not null })
         {
-            words.Add($"path {Rewrite(route, destination.PrefixRewrite, request.Path)}");
-        }
-
-        if (route?.Destination is { PathRewrite: [_, ..] whole })
-        {
-            words.Add($"path {whole}");
-        }
-
-        if (route?.Destination?.RegexRewrite is { } regex)
-        {
-            var path = new RegexRewriter(regex.Pattern, regex.Substitution).Apply(request.Path);
-            words.Add(path is null ? "but refuses this path" : $"path {path}");
+            words.Add($"path {forwardedPath}");
         }
 
         if (route?.Cors is not null)

@@ -117,7 +117,7 @@ internal sealed class VaultClient(VaultSettings settings) : IDisposable
     private static X509ChainPolicy TrustOnly(string path)
     {
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        policy.CustomTrustStore.ImportFromPem(LocalFiles.ReadCertificates(path));
+        policy.CustomTrustStore.ImportPem(LocalFiles.ReadCertificates(path));
         return policy.CustomTrustStore.Count > 0 ? policy : throw new IssuerException($"{path} contains no certificate");
     }
 
@@ -125,7 +125,7 @@ internal sealed class VaultClient(VaultSettings settings) : IDisposable
     {
         var pem = LocalFiles.ReadText(settings.CertFile);
         var chain = new X509Certificate2Collection();
-        chain.ImportFromPem(pem);
-        return TlsCertificate.CreateContext(X509Certificate2.CreateFromPem(pem, LocalFiles.ReadText(settings.KeyFile)), chain);
+        chain.ImportPem(pem);
+        return TlsCertificate.CreateContext(PemText.ReadCertificate(pem, LocalFiles.ReadText(settings.KeyFile)), chain);
     }
 }

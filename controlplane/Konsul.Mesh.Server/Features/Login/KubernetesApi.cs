@@ -87,7 +87,7 @@ internal sealed class KubernetesApi(
                 TrustMode = X509ChainTrustMode.CustomRootTrust,
                 RevocationMode = X509RevocationMode.NoCheck,
             };
-            policy.CustomTrustStore.ImportFromPem(pem);
+            policy.CustomTrustStore.ImportPem(pem);
             var handler = new SocketsHttpHandler
             {
                 AllowAutoRedirect = false,

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
@@ -65,6 +66,6 @@ internal sealed class KubernetesConfig
             throw new FormatException("Host must be the https URL of the Kubernetes API server");
         if (ReviewerToken.Length == 0)
             throw new FormatException("ServiceAccountJWT is missing");
-        new X509Certificate2Collection().ImportFromPem(CaCertificate);
+        new X509Certificate2Collection().ImportPem(CaCertificate);
     }
 }

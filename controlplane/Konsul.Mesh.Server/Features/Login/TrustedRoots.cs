@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
@@ -15,7 +16,7 @@ internal static class TrustedRoots
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
         try
         {
-            policy.CustomTrustStore.ImportFromPem(pem);
+            policy.CustomTrustStore.ImportPem(pem);
         }
         catch (CryptographicException e)
         {

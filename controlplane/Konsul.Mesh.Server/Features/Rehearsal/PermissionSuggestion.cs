@@ -43,7 +43,7 @@ internal static class PermissionSuggestion
             // Parameters such as jsessionid differ between requests, and may be credentials.
             var pattern = string.Join('/', path.Split('/').Select(s => Escape(s.Split(';')[0]) + (s.Contains(';') ? AnyParameters : "")));
             yield return new() { PathRegex = pattern };
-            yield return new() { PathRegex = $"{pattern}|{Escape(RequestPath.MostPermissive(path))}" };
+            yield return new() { PathRegex = string.Join('|', PathReadings.Decoded(path).Skip(1).Select(Escape).Prepend(pattern)) };
         }
 
         for (path = path.Split(';')[0]; path.Length > 1; path = path[..(path.LastIndexOf('/', path.Length - 2) + 1)])

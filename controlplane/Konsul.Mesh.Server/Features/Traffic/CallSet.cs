@@ -24,9 +24,9 @@ internal sealed class CallSet(MemoryAccount account)
     /// <summary>A call in progress counts as one until a report has counted any.</summary>
     public static long AllowedOf(StoredCall call) => call.Allowed == OnlyOpen ? 1 : call.Allowed;
 
-    /// <summary>Whether a prefix may stand for a path. Intentions also judge its decoded form, which may lie elsewhere.</summary>
+    /// <summary>Whether a prefix may stand for a path. Intentions also judge its other readings, which may lie elsewhere.</summary>
     public static bool Covers(string prefix, string path) => path.StartsWith(prefix, StringComparison.Ordinal)
-        && (prefix.Length <= 1 || RequestPath.MostPermissive(path).StartsWith(prefix, StringComparison.Ordinal));
+        && (prefix.Length <= 1 || PathReadings.Decoded(path).All(reading => reading.StartsWith(prefix, StringComparison.Ordinal)));
 
     /// <param name="call">The set takes ownership of it.</param>
     /// <param name="open">Such a call is in progress. It was counted in another interval, or will be, but must show as allowed now.</param>

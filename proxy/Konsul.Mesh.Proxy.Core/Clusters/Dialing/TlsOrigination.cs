@@ -74,7 +74,7 @@ internal sealed class TlsOrigination(FileSecrets files)
     private static X509Certificate2Collection ReadInlineRoots(OutsideRules rules)
     {
         X509Certificate2Collection roots = [];
-        roots.ImportFromPem(rules.CaPem);
+        roots.ImportPem(rules.CaPem);
         return roots;
     }
 

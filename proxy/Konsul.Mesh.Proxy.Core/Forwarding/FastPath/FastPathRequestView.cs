@@ -77,10 +77,8 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
     protected FallbackReason? Load(in PlainRequest plain, ReadOnlyMemory<byte> head)
     {
         (_plain, _head, _target, _path, _isEdited, ResponseHead) = (plain, head, null, null, false, null);
-        var trustedHops = Services.Options.TrustedHops;
-        _trustedClient = trustedHops > 0 && Connection.Peer is null
-            ? ForwardedHeaders.CallerOf(Header(ForwardedHeaders.For), trustedHops)
-            : null;
+        CountTrustedHops();
+        _trustedClient = TrustedHops > 0 ? ForwardedHeaders.CallerOf(Header(ForwardedHeaders.For), TrustedHops) : null;
         var normalizer = Connection.Listener.Model.Normalizer;
         return plain.Head.HasUnderscores && !normalizer.AllowsUnderscores ? FallbackReason.RequestHeaders
             : PathNormalizer.IsAlwaysNormal(RawTarget) || TryNormalize(normalizer) ? null

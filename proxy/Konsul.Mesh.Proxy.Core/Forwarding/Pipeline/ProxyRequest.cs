@@ -98,6 +98,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>That of the listener, whatever an HTTP/2 client claims.</summary>
     public string Scheme => connection.Listener.Model.Ingress?.Tls is null ? "http" : "https";
 
+    /// <summary>How many proxies in front are believed about the client. Zero for a request from a peer.</summary>
+    public int TrustedHops { get; private set; }
+
     public string ClientScheme => IsBehindTrustedProxy ? ForwardedHeaders.SchemeOf(Header(ForwardedHeaders.Proto)) ?? Scheme : Scheme;
 
     public abstract IPAddress? Client { get; }
@@ -123,7 +126,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Canceled when the client has gone.</summary>
     public abstract CancellationToken Aborted { get; }
 
-    private bool IsBehindTrustedProxy => services.Options.TrustedHops > 0 && connection.Peer is null;
+    private bool IsBehindTrustedProxy => TrustedHops > 0;
 
     private EndpointState? LastEndpoint => Cluster is null || Lane == Lane.Reject ? null : Attempts.Endpoint;
 
@@ -265,6 +268,21 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         IsRepeat = false;
         connection.Requests.Enter(this);
         connection.Pending.Dispose();
+    }
+
+    /// <summary>Call it before the headers are edited.</summary>
+    protected void CountTrustedHops()
+    {
+        var options = services.Options;
+        if (connection.Peer is not null || options.TrustedProxies.IsEmpty)
+        {
+            TrustedHops = connection.Peer is null ? options.TrustedHops : 0;
+            return;
+        }
+
+        var remote = (connection.Remote as IPEndPoint)?.Address;
+        var forwardedFor = Header(ForwardedHeaders.For);
+        TrustedHops = ForwardedHeaders.CountHops(options.TrustedProxies.AsSpan(), options.TrustedHops, remote, forwardedFor);
     }
 
     /// <summary>Reports the request and unregisters it.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Net.Security;
 using System.Text;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -15,11 +16,19 @@ internal static class ClientHello
     private const int MessageHeader = 4;
     private const int VersionAndRandom = 34;
     private const int ServerName = 0;
+    private const int SignatureAlgorithms = 13;
 
     /// <param name="start">The bytes received so far.</param>
     /// <returns>The SNI; empty if absent, or null if more bytes are needed.</returns>
     /// <exception cref="InvalidDataException">The bytes are not a valid ClientHello.</exception>
-    public static string? NameOf(ReadOnlySpan<byte> start)
+    public static string? NameOf(ReadOnlySpan<byte> start) => Parse(start, ReadName);
+
+    /// <returns>Null if more bytes are needed.</returns>
+    /// <exception cref="InvalidDataException">The bytes are not a valid ClientHello.</exception>
+    public static CipherOffer? OfferOf(ReadOnlySpan<byte> start) => Parse(start, ReadOffer);
+
+    private static T? Parse<T>(ReadOnlySpan<byte> start, Func<ReadOnlySpan<byte>, T> read)
+        where T : class
     {
         var message = start.Length <= 4096 ? stackalloc byte[start.Length] : new byte[start.Length];
         var length = 0;
@@ -43,7 +52,7 @@ internal static class ClientHello
 
         try
         {
-            return Read(message.Slice(MessageHeader, LengthOf(message)));
+            return read(message.Slice(MessageHeader, LengthOf(message)));
         }
         catch (ArgumentOutOfRangeException)
         {
@@ -57,31 +66,61 @@ internal static class ClientHello
         ? throw new InvalidDataException("The first TLS message is not a ClientHello.")
         : message.Length >= MessageHeader && message.Length >= MessageHeader + LengthOf(message);
 
-    private static string Read(ReadOnlySpan<byte> hello)
+    private static string ReadName(ReadOnlySpan<byte> hello)
+    {
+        if (!TryFindExtension(hello, ServerName, out _, out var extension))
+        {
+            return "";
+        }
+
+        // RFC 6066 section 3: a list with one name of type 0.
+        var names = Take(ref extension, 2)[1..];
+        return Encoding.ASCII.GetString(Take(ref names, 2));
+    }
+
+    private static CipherOffer ReadOffer(ReadOnlySpan<byte> hello)
+    {
+        var hasSchemes = TryFindExtension(hello, SignatureAlgorithms, out var suites, out var extension);
+        var schemes = hasSchemes ? Numbers(Take(ref extension, 2)) : [];
+        return new CipherOffer([.. Numbers(suites).Select(suite => (TlsCipherSuite)suite)], schemes);
+    }
+
+    private static bool TryFindExtension(
+        ReadOnlySpan<byte> hello, int wanted, out ReadOnlySpan<byte> cipherSuites, out ReadOnlySpan<byte> extension)
     {
         hello = hello[VersionAndRandom..];
         Take(ref hello, 1);
-        Take(ref hello, 2);
+        cipherSuites = Take(ref hello, 2);
         Take(ref hello, 1);
         var extensions = hello.IsEmpty ? default : Take(ref hello, 2);
         while (!extensions.IsEmpty)
         {
             var type = BinaryPrimitives.ReadUInt16BigEndian(extensions);
             extensions = extensions[2..];
-            var extension = Take(ref extensions, 2);
-            if (type == ServerName)
+            extension = Take(ref extensions, 2);
+            if (type == wanted)
             {
-                // RFC 6066 section 3: a list with one name of type 0.
-                var names = Take(ref extension, 2)[1..];
-                return Encoding.ASCII.GetString(Take(ref names, 2));
+                return true;
             }
         }
 
-        return "";
+        extension = default;
+        return false;
+    }
+
+    private static ushort[] Numbers(ReadOnlySpan<byte> list)
+    {
+        var numbers = new ushort[list.Length / sizeof(ushort)];
+        for (var i = 0; i < numbers.Length; i++)
+        {
+            numbers[i] = BinaryPrimitives.ReadUInt16BigEndian(list[(i * sizeof(ushort))..]);
+        }
+
+        return numbers;
     }
 
     /// <summary>Consumes a length-prefixed field.</summary>
-    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> from, int lengthBytes)
+    private static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> from, int lengthBytes)
     {
         var length = lengthBytes == 1 ? from[..1][0] : BinaryPrimitives.ReadUInt16BigEndian(from[..2]);
         var taken = from.Slice(lengthBytes, length);

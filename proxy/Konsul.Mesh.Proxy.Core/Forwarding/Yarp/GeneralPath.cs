@@ -11,6 +11,10 @@ internal static class GeneralPath
     /// <summary>For a stage whose need can arise after the path was chosen, and which then decides what happens to the request.</summary>
     public static bool Serves(ProxyRequest request) => request is RequestContext;
 
+    /// <summary>For a stage that can do without the context, as its <c>NeedsGeneralPath</c> claims the requests that need it.</summary>
+    /// <returns>Null on the fast path.</returns>
+    public static RequestContext? ContextOf(ProxyRequest request) => request as RequestContext;
+
     /// <param name="stage">The name of the stage, for the error.</param>
     /// <exception cref="InvalidOperationException">The stage runs for a request that its <c>NeedsGeneralPath</c> did not claim.</exception>
     public static RequestContext Require(ProxyRequest request, string stage) =>

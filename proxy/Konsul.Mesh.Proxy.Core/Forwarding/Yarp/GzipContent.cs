@@ -41,6 +41,9 @@ internal sealed class GzipContent(HttpContent content, Action released) : Stream
             _gzip = new GZipStream(_compressed, new ZLibCompressionOptions { CompressionLevel = 2 }, leaveOpen: true);
         }
 
+        /// <summary>RFC 1952: the header, an empty final block, and a checksum and length of zero.</summary>
+        private static ReadOnlySpan<byte> EmptyMember => [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 0xFF, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
             while (_compressed.Position == _compressed.Length && !_hasEnded)
@@ -75,6 +78,11 @@ internal sealed class GzipContent(HttpContent content, Action released) : Stream
                 if (_hasEnded)
                 {
                     _gzip.Dispose();
+                    if (_compressed.Length == 0)
+                    {
+                        // GZipStream writes nothing at all for an empty body, which is not valid gzip.
+                        _compressed.Write(EmptyMember);
+                    }
                 }
                 else
                 {

@@ -99,6 +99,9 @@ internal sealed class RequestContext : ProxyRequest
         }
     }
 
+    /// <summary>Whether the response is uncompressed only because too many others are being compressed.</summary>
+    public bool IsCompressionShed { get; set; }
+
     /// <summary>Whether the upstream's response came to its end, body and trailers.</summary>
     public bool IsResponseComplete { get; private set; }
 
@@ -135,7 +138,10 @@ internal sealed class RequestContext : ProxyRequest
         var request = _request = features.GetRequiredFeature<IHttpRequestFeature>();
         var headers = RequestHeaders = request.Headers;
         OriginalTarget = OriginalTarget.Of(_requestLines?.BeginRequest(request) ?? request.RawTarget);
-        HeaderRules.Clean(headers, Services.Options.CertificateHops);
+        CountTrustedHops();
+        var options = Services.Options;
+        var certificateHops = options.TrustedProxies.IsEmpty ? options.CertificateHops : Math.Min(options.CertificateHops, TrustedHops);
+        HeaderRules.Clean(headers, certificateHops);
         Upgrade.RemoveHttpOffers(headers);
         Affinity = _affinity.Claims(request, isFromPeer: Connection.Peer is not null) ? _affinity : null;
         if (_affinity.Pin.IsExclusive)
@@ -159,7 +165,7 @@ internal sealed class RequestContext : ProxyRequest
         End(Http.Response.StatusCode, grpcStatus, Body.Count, BytesSent, Services.Time.GetTimestamp());
         Tunnel?.Dispose();
         Tunnel = null;
-        (Compressor, Compressed) = (null, null);
+        (Compressor, Compressed, IsCompressionShed) = (null, null, false);
         Connection.RequestEnded(isCanceled: !IsResponseComplete && Http.RequestAborted.IsCancellationRequested);
         if (Body.IsReceived)
         {

@@ -48,7 +48,13 @@ internal sealed class ResponseCompressor
 
         AddVary(headers);
         var isHead = HttpMethods.IsHead(context.Method);
-        if (!IsAcceptedBy(context) || !(isHead || TryEnter()))
+        if (!IsAcceptedBy(context))
+        {
+            return null;
+        }
+
+        context.IsCompressionShed = !isHead && !TryEnter();
+        if (context.IsCompressionShed)
         {
             return null;
         }

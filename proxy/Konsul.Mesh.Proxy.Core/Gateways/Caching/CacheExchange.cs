@@ -62,6 +62,13 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
             return new ReadOnlyMemoryContent(ServeConfirmed(Stale!));
         }
 
+        if (request.IsCompressionShed)
+        {
+            // A later request stores the compressed form.
+            Lease?.Dispose();
+            return content;
+        }
+
         var headers = StoredResponse.CopyForStorage(Response.Headers);
         if (!(Response.ContentLength > store.MaxBodyBytes) && FreshnessIfStorable(Response.StatusCode, headers) is { } freshness)
         {
@@ -80,11 +87,21 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
         return content;
     }
 
-    /// <summary>The 304 may bring headers, such as a cookie, that are for this client alone.</summary>
+    /// <summary>
+    /// The 304 may bring headers, such as a cookie, that are for this client alone. One with another ETag describes another version, so it
+    /// must not renew the stored one (RFC 9111 section 4.3.4). That is served a last time under its own ETag.
+    /// </summary>
     private ReadOnlyMemory<byte> ServeConfirmed(StoredResponse stale)
     {
+        var isSameVersion = Response.Headers.ETag.Count == 0 || OpaqueTag(Response.Headers) == OpaqueTag(stale.Headers);
+        if (!isSameVersion)
+        {
+            (Response.Headers.ETag, Response.Headers.LastModified) = (stale.Headers.ETag, stale.Headers.LastModified);
+            Response.Headers.CacheControl = "no-store";
+        }
+
         var (headers, now) = (stale.HeadersUpdatedBy(Response.Headers), time.GetUtcNow());
-        var freshness = FreshnessIfStorable(stale.Status, headers);
+        var freshness = isSameVersion ? FreshnessIfStorable(stale.Status, headers) : null;
         var confirmed = stale with { Headers = headers, Freshness = freshness ?? new Freshness(now, TimeSpan.Zero) };
         if (freshness is null)
         {
@@ -100,6 +117,10 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
         request.BytesRelayed = body.Length;
         return body;
     }
+
+    /// <summary>Without the mark of a weak tag, which compression adds.</summary>
+    private static string OpaqueTag(IHeaderDictionary headers) =>
+        headers.ETag.ToString() is ['W', '/', .. var tag] ? tag : headers.ETag.ToString();
 
     private Freshness? FreshnessIfStorable(int status, IHeaderDictionary headers) =>
         Scope.IsCurrent && CacheRules.IsStorable(status, headers) ? Freshness.Of(headers, _sent, time.GetUtcNow()) : null;

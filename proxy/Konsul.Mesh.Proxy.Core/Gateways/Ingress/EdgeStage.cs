@@ -38,7 +38,7 @@ internal sealed class EdgeStage(ProxyEngineOptions options)
             return LocalReply.BodyTooLarge;
         }
 
-        if (request is RequestContext context)
+        if (GeneralPath.ContextOf(request) is { } context)
         {
             context.Body.MaxBytes = limit > 0 ? limit : long.MaxValue;
             context.Compressor = Compresses(edge) ? _compressor : null;

@@ -104,6 +104,8 @@ internal sealed class IngressHandler(
             await _backpressure.BeginHandshakeAsync(pending.WhenDisposed());
         }
 
+        var choosesByKey = ingress.Listeners.Any(listener => listener.HasEcdsaAndRsa);
+        var offer = choosesByKey ? await CipherOffer.PeekAsync(client, options.HandshakeTimeout, time) : null;
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
         using var place = await _handshakes.AcquireAsync(client, limit.Token);
         var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
@@ -122,7 +124,8 @@ internal sealed class IngressHandler(
         SslServerAuthenticationOptions OptionsFor(SslClientHelloInfo hello)
         {
             var serverName = HostSpelling.ToAscii(hello.ServerName);
-            var server = ingress.Tls!.Options(own.Identity.Handshake, ingress.CertificateOf(serverName), isHttp);
+            var certificate = ingress.CertificateOf(serverName, offer is null ? null : leaf => offer.Accepts(leaf, ingress.Tls!.Versions));
+            var server = ingress.Tls!.Options(own.Identity.Handshake, certificate, isHttp);
             if (ingress.GatewayVerifiesClients)
             {
                 var validation = ingress.ClientsOf(ingress.Hosts.Find(HostName.Of(serverName)));

@@ -15,7 +15,21 @@ using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 
-/// <summary>Requests from outside the mesh: match the host, authorize, rate limit, load the session, edit, then send outbound.</summary>
+/// <summary>Requests from outside the mesh. They pass these stages in order:</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>The connection must be one for the host, with a client certificate if the host needs one. Later stages trust both.</item>
+/// <item>CORS comes before any rejection: a preflight has no credentials, and a script can read a rejection only with its headers.</item>
+/// <item>The host's JWT requirement is checked on the headers that the client sent.</item>
+/// <item>The forwarding headers are replaced, so that no rule or authorizer sees a forged one.</item>
+/// <item>The rule admits the path, the client's address and the size of the body. That is cheap, and uses up no budget.</item>
+/// <item>Rate limits protect Redis and the authorizers, which come next.</item>
+/// <item>The session is loaded, so that the authorizers see it.</item>
+/// <item>The gateway's own checks run. They and the session edit headers, which may lead to another rule, so stage 5 is repeated.</item>
+/// <item>The rule's authorizer runs. The request keeps its rule from here on, or the new headers could lead it past a policy.</item>
+/// <item>The headers are edited, and <see cref="OutboundPipeline"/> applies the rule and sends the request.</item>
+/// </list>
+/// </remarks>
 internal sealed class IngressPipeline(
     ForwardingServices services, RateLimiter rateLimiter, GatewaySessions? sessions, ResponseCache? cache, OutboundPipeline outbound,
     ExternalAuthorizer authorizer)
@@ -29,9 +43,6 @@ internal sealed class IngressPipeline(
         {
             ClosesConnection = true,
         };
-
-    private static readonly LocalReply AmbiguousPath =
-        new(StatusCodes.Status400BadRequest, ResponseFlag.DPE, "the path could be read as that of a restricted route");
 
     private readonly EdgeStage _edge = new(services.Options);
 
@@ -59,39 +70,105 @@ internal sealed class IngressPipeline(
 
     public override PooledTask<LocalReply?> RunAsync(ProxyRequest request)
     {
-        var connection = request.Connection;
-        if (request.Destination.Ingress is not { } service || connection.Listener.Model.Ingress is not { } port)
+        var port = request.Connection.Listener.Model.Ingress;
+        if (request.Destination.Ingress is not { } service || port is null)
         {
-            return new(LocalReply.NoRoute);
+            // After 421, a browser that has reused a connection with a wildcard certificate opens another.
+            return new(port?.Relays(request.Header("Host")) == true ? Misdirected : LocalReply.NoRoute);
         }
 
-        if (IsMisdirected(request, service, port))
+        if (CheckConnection(request, service, port, out var certificateHeader) is { } misdirected)
         {
-            return new(Reject(request, Misdirected));
+            return new(Reject(request, misdirected));
         }
 
+        if (ApplyCors(request) is { } preflight)
+        {
+            return new(Reject(request, preflight));
+        }
+
+        if (Authorize(request, service) is { } denied)
+        {
+            return new(Refuse(request, service, denied));
+        }
+
+        IdentifyClient(request, port, certificateHeader);
+        var policy = default(IngressPolicy);
+        if (AdmitByRule(request, service, ref policy) is { } refused)
+        {
+            return new(Refuse(request, service, refused));
+        }
+
+        var limit = rateLimiter.TakeAsync(request);
+        var isWithinLimits = limit is { IsCompletedSuccessfully: true, Result: null };
+        return isWithinLimits && !policy.MayWait
+            ? SendAsync(request, service, filter: null, policy.Route)
+            : WaitAsync(request, service, policy, limit);
+    }
+
+    /// <summary>Stages 6 to 10. Requests that cannot wait skip the method, which stays suspended until the response has ended.</summary>
+    private async PooledTask<LocalReply?> WaitAsync(
+        ProxyRequest request, IngressService service, IngressPolicy policy, ValueTask<RateLimitDenial?> limit)
+    {
+        if (await limit is { } limited)
+        {
+            return Refuse(request, service, LocalReply.RateLimited(limited));
+        }
+
+        var filter = ChooseCacheFilter(request, service, policy);
+        if (policy.Sessions is { } store)
+        {
+            await store.EnterAsync(request, isTls: request.ClientScheme == "https");
+        }
+
+        var gatewayChecks = policy.GatewayChecks;
+        if (gatewayChecks is not null && await authorizer.AuthorizeAsync(request, gatewayChecks) is { } refusedByGateway)
+        {
+            return Refuse(request, service, refusedByGateway);
+        }
+
+        var firstRule = policy.Route.Rule;
+        if (AdmitByRule(request, service, ref policy) is { } refusedByRule)
+        {
+            return Refuse(request, service, refusedByRule);
+        }
+
+        if (policy.OwnChecks is { } checks && await authorizer.AuthorizeAsync(request, checks) is { } refused)
+        {
+            return Refuse(request, service, refused);
+        }
+
+        // An authorizer has already applied the request's tokens.
+        return gatewayChecks is null && policy.OwnChecks is null
+            ? await SendAsync(request, service, policy.Route.Rule == firstRule ? filter : null, policy.Route)
+            : await ForwardAsync(request, service, filter: null, policy.Route);
+    }
+
+    /// <param name="certificateHeader">The client's certificate, if the host has verified it.</param>
+    private static LocalReply? CheckConnection(
+        ProxyRequest request, IngressService service, IngressModel port, out string? certificateHeader)
+    {
         var clients = port.GatewayVerifiesClients ? port.ClientsOf(service) : null;
         var verified = clients?.HasVerified(request.Connection.VerifiedClient) == true ? request.Connection.VerifiedClient : null;
-        if (clients is { AllowsUnverified: false } && verified is null)
+        certificateHeader = verified?.Header;
+        if (IsMisdirected(request, service, port))
         {
-            return new(Reject(request, Unverified));
+            return Misdirected;
         }
 
-        // A preflight request has no credentials, and a script can read a rejection only with the CORS headers.
-        if (request.Destination.Routes is { HasCors: true } routes
-            && OutboundPipeline.ApplyCors(request, routes.Match(request)) is { } preflight)
-        {
-            AddResponseHeaders(request);
-            return new(preflight);
-        }
+        return clients is { AllowsUnverified: false } && verified is null ? Unverified : null;
+    }
 
-        if (service.Permissions is { } permissions && !request.Authorize(permissions))
-        {
-            return new(Refuse(request, service, LocalReply.Denied(request, "access denied")));
-        }
+    private static LocalReply? ApplyCors(ProxyRequest request) =>
+        request.Destination.Routes is { HasCors: true } routes ? OutboundPipeline.ApplyCors(request, routes.Match(request)) : null;
 
-        var client = (connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
-        ForwardedHeaders.Apply(request.EditHeaders(), client, port.Tls is not null, Services.Options.TrustedHops);
+    private static LocalReply? Authorize(ProxyRequest request, IngressService service) =>
+        service.Permissions is { } permissions && !request.Authorize(permissions) ? LocalReply.Denied(request, "access denied") : null;
+
+    private void IdentifyClient(ProxyRequest request, IngressModel port, string? certificateHeader)
+    {
+        var client = (request.Connection.Remote as IPEndPoint)?.Address ?? IPAddress.None;
+        ForwardedHeaders.Apply(request.EditHeaders(), client, port.Tls is not null, request.TrustedHops);
         if (Services.Options.ForwardsHost)
         {
             ForwardedHeaders.AddHost(request.EditHeaders());
@@ -100,106 +177,52 @@ internal sealed class IngressPipeline(
         if (port.GatewayVerifiesClients)
         {
             // Here not even a trusted proxy may name a certificate.
-            HeaderRules.Set(request.EditHeaders(), ForwardedHeaders.ClientCert, verified?.Header);
-            HeaderRules.Set(request.EditHeaders(), ForwardedHeaders.ClientCertChain, null);
+            ForwardedHeaders.SetCertificate(request.EditHeaders(), certificateHeader);
         }
-
-        var rule = RuleWithEdge(request);
-        if (rule is not null && request.Destination.Routes!.EvadesRestriction(request, rule))
-        {
-            return new(Refuse(request, service, AmbiguousPath));
-        }
-
-        var edge = rule?.Edge ?? service.Edge;
-        if ((edge is not null || _edge.HasDefaults) && _edge.Apply(edge, request) is { } refused)
-        {
-            return new(Refuse(request, service, refused));
-        }
-
-        var limit = rateLimiter.TakeAsync(request);
-        var isPassed = limit is { IsCompletedSuccessfully: true, Result: null };
-        return isPassed && sessions is null && cache is null && authorizer.IngressChecks is null && edge?.Checks is null
-            ? SendAsync(request, service, filter: null, rule)
-            : WaitAsync(request, service, rule, limit);
     }
 
-    /// <summary>The stages that may wait. Other requests skip the method, which stays suspended until the response has ended.</summary>
-    private async PooledTask<LocalReply?> WaitAsync(
-        ProxyRequest request, IngressService service, RuleModel? rule, ValueTask<RateLimitDenial?> limit)
+    /// <summary>Matches the rule, resolves its policy and applies the part that cannot wait.</summary>
+    /// <param name="policy">The request's policy so far, which is replaced.</param>
+    private LocalReply? AdmitByRule(ProxyRequest request, IngressService service, ref IngressPolicy policy)
     {
-        if (await limit is { } limited)
+        var route = request.Destination.Routes is { HasEdge: true } routes ? routes.Admit(request, isFromOutside: true) : default;
+        if (route.IsRefused)
         {
-            return Refuse(request, service, LocalReply.RateLimited(limited));
+            return OutboundPipeline.AmbiguousPath;
         }
 
-        // A checked response may depend on who asked, so it is not cached.
-        var gatewayChecks = authorizer.IngressChecksFor(request);
-        var isChecked = gatewayChecks is not null || (rule?.Edge ?? service.Edge)?.Checks is not null;
-        var isPersonal = isChecked || request.Connection.VerifiedClient is not null;
-        var filter = isPersonal ? null : cache?.FilterFor(request, service);
-        cache?.InvalidateAfter(request);
-        if (sessions is not null)
-        {
-            await sessions.EnterAsync(request, isTls: request.ClientScheme == "https");
-        }
-
-        if (gatewayChecks is not null && await authorizer.AuthorizeAsync(request, gatewayChecks) is { } refusedByGateway)
-        {
-            return Refuse(request, service, refusedByGateway);
-        }
-
-        // The session and the gateway's checks have edited headers, which may lead to another rule and its policy.
-        var current = RuleWithEdge(request);
-        if (current is not null && request.Destination.Routes!.EvadesRestriction(request, current))
-        {
-            return Refuse(request, service, AmbiguousPath);
-        }
-
-        if (current is not null && current != rule)
-        {
-            rule = current;
-            filter = null;
-            if (_edge.Apply(rule.Edge, request) is { } refusedByRule)
-            {
-                return Refuse(request, service, refusedByRule);
-            }
-        }
-
-        var ownChecks = (rule?.Edge ?? service.Edge)?.Checks;
-        if (ownChecks is not null && await authorizer.AuthorizeAsync(request, ownChecks) is { } refused)
-        {
-            return Refuse(request, service, refused);
-        }
-
-        return gatewayChecks is null && ownChecks is null
-            ? await SendAsync(request, service, filter, rule)
-            : await ForwardAsync(request, service, filter: null, rule);
+        var previous = policy.Edge;
+        policy = new IngressPolicy(route, route.Rule?.Edge ?? service.Edge, authorizer.IngressChecksFor(request), sessions, cache);
+        var hasEffect = policy.Edge is not null || previous is not null || _edge.HasDefaults;
+        return hasEffect ? _edge.Apply(policy.Edge, request) : null;
     }
 
-    private PooledTask<LocalReply?> SendAsync(ProxyRequest request, IngressService service, SendFilter? filter, RuleModel? rule)
+    /// <summary>A response may depend on who asked if the request is checked or has a client certificate. It is then not cached.</summary>
+    private static SendFilter? ChooseCacheFilter(ProxyRequest request, IngressService service, in IngressPolicy policy)
+    {
+        var isPersonal = policy.GatewayChecks is not null || policy.OwnChecks is not null || request.Connection.VerifiedClient is not null;
+        var filter = isPersonal ? null : policy.Cache?.FilterFor(request, service);
+        policy.Cache?.InvalidateAfter(request);
+        return filter;
+    }
+
+    private PooledTask<LocalReply?> SendAsync(ProxyRequest request, IngressService service, SendFilter? filter, MatchedRoute route)
     {
         RequestTokens.Apply(Services.Tokens, request.Tokens, request.EditHeaders());
-        return ForwardAsync(request, service, filter, rule);
+        return ForwardAsync(request, service, filter, route);
     }
 
-    private PooledTask<LocalReply?> ForwardAsync(ProxyRequest request, IngressService service, SendFilter? filter, RuleModel? rule)
+    private PooledTask<LocalReply?> ForwardAsync(ProxyRequest request, IngressService service, SendFilter? filter, MatchedRoute route)
     {
         service.RequestHeaders?.Apply(request.EditHeaders(), request);
         AddResponseHeaders(request);
-        return outbound.RunAsync(request, filter, rule);
+        return outbound.RunAsync(request, filter, route);
     }
 
     /// <summary>A rule that needs the general path only for its edge policy may not need it for this request.</summary>
     private bool IsFast(RouteTableModel routes, ProxyRequest request) => routes.IsFast(request, areHeadersFinal: false)
         || (routes.HasEdge && routes.Find(request, areHeadersFinal: false) is { HasFastPlans: true, Matcher.UsesHeaders: false } rule
             && !_edge.NeedsGeneralPath(rule.Edge, request));
-
-    /// <summary>
-    /// Where rules have edge policies, the request is matched here and keeps that rule. Otherwise the headers that its authorizer sets
-    /// could lead it past another rule's policy.
-    /// </summary>
-    private static RuleModel? RuleWithEdge(ProxyRequest request) =>
-        request.Destination.Routes is { HasEdge: true } routes ? routes.Match(request) : null;
 
     /// <summary>A Gateway's rejection counts toward the backend that the request was for.</summary>
     private static LocalReply Refuse(ProxyRequest request, IngressService service, LocalReply reply)

@@ -27,6 +27,12 @@ internal static class ProxyProtocol
     private const byte TcpOverIpv4 = 0x11;
     private const byte TcpOverIpv6 = 0x21;
 
+    /// <summary>UNIX sockets.</summary>
+    private const int HighestAddressFamily = 3;
+
+    /// <summary>Datagrams.</summary>
+    private const int HighestTransport = 2;
+
     private static ReadOnlySpan<byte> BinarySignature => "\r\n\r\n\0\r\nQUIT\n"u8;
 
     /// <returns>Null if the header names no client, as in a load balancer's own health check.</returns>
@@ -56,6 +62,34 @@ internal static class ProxyProtocol
 
         return ParseBinary(command: buffer[12], family: buffer[13], addresses);
     }
+
+    /// <summary>Measures a header that may be absent.</summary>
+    /// <param name="start">The bytes that have arrived.</param>
+    /// <returns>0 if they do not start with a header, or null if more are needed.</returns>
+    public static int? LengthOf(ReadOnlySpan<byte> start)
+    {
+        if (MayStartWith(start, "PROXY "u8))
+        {
+            var lineEnd = start.IndexOf((byte)'\n');
+            return lineEnd >= 0 ? lineEnd + 1 : start.Length < MaxTextLength ? null : 0;
+        }
+
+        if (!MayStartWith(start, BinarySignature))
+        {
+            return 0;
+        }
+
+        if (start.Length < BinaryPrefixLength)
+        {
+            return null;
+        }
+
+        var size = BinaryPrimitives.ReadUInt16BigEndian(start[14..]);
+        return size > MaxBinaryLength ? 0 : start.Length >= BinaryPrefixLength + size ? BinaryPrefixLength + size : null;
+    }
+
+    private static bool MayStartWith(ReadOnlySpan<byte> start, ReadOnlySpan<byte> signature) =>
+        start.StartsWith(signature) || signature.StartsWith(start);
 
     /// <summary>Looks at what has arrived to find the line's end, and takes only that much.</summary>
     /// <returns>The length of the line in the buffer, whose first <see cref="MinLength"/> bytes are there already.</returns>
@@ -87,10 +121,22 @@ internal static class ProxyProtocol
             return null;
         }
 
-        if (words is not [_, "TCP4" or "TCP6", var source, _, var sourcePort, _]
-            || !IPAddress.TryParse(source, out var address)
-            || address.AddressFamily != (words[1] == "TCP4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6)
-            || !ushort.TryParse(sourcePort, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
+        if (words is not [_, "TCP4" or "TCP6", var source, var destination, var sourcePort, var destinationPort])
+        {
+            throw Invalid("is malformed");
+        }
+
+        var family = words[1] == "TCP4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;
+        ParseEndPoint(destination, destinationPort, family);
+        return ParseEndPoint(source, sourcePort, family);
+    }
+
+    /// <summary>The protocol forbids leading zeros, with which 012.0.0.1 would be read as 10.0.0.1, and other short or odd forms.</summary>
+    private static IPEndPoint ParseEndPoint(string addressText, string portText, AddressFamily family)
+    {
+        if (!IPAddress.TryParse(addressText, out var address) || address.AddressFamily != family
+            || (family == AddressFamily.InterNetwork ? address.ToString() != addressText : addressText.AsSpan().ContainsAny('%', '['))
+            || !ushort.TryParse(portText, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
         {
             throw Invalid("is malformed");
         }
@@ -104,6 +150,12 @@ internal static class ProxyProtocol
         if (command is not (LocalCommand or ProxyCommand))
         {
             throw Invalid("has an unknown version or command");
+        }
+
+        var (addressFamily, transport) = (family >> 4, family & 0xF);
+        if (command == ProxyCommand && (addressFamily > HighestAddressFamily || transport > HighestTransport))
+        {
+            throw Invalid("has an unknown address family or transport");
         }
 
         if (command == LocalCommand || family is not (TcpOverIpv4 or TcpOverIpv6))

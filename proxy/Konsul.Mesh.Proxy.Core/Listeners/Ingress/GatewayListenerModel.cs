@@ -1,4 +1,6 @@
 using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
@@ -18,9 +20,21 @@ internal sealed record GatewayListenerModel(string Name, int Port, string Hostna
 
     public IEnumerable<SslStreamCertificateContext> Loaded => Certificates.Where(c => c.IsLoaded).Select(c => c.Current);
 
-    /// <summary>The first certificate that is valid for the server name, or else the first.</summary>
-    public SslStreamCertificateContext? CertificateOf(string name) =>
-        (Certificates.Length > 1 && Uri.CheckHostName(name) == UriHostNameType.Dns
-            ? Loaded.FirstOrDefault(c => c.TargetCertificate.MatchesHostname(name))
-            : null) ?? Loaded.FirstOrDefault();
+    public bool HasEcdsaAndRsa => Certificates.Length > 1 && Loaded.DistinctBy(c => CipherOffer.IsEcdsa(c.TargetCertificate)).Count() > 1;
+
+    /// <summary>The first certificate that is valid for the server name and that the client can verify, or else the nearest.</summary>
+    /// <param name="isVerifiable">Null for any.</param>
+    public SslStreamCertificateContext? CertificateOf(string name, Predicate<X509Certificate2>? isVerifiable = null)
+    {
+        if (Certificates.Length == 1)
+        {
+            return Loaded.FirstOrDefault();
+        }
+
+        var isName = Uri.CheckHostName(name) == UriHostNameType.Dns;
+        return Loaded
+            .OrderByDescending(context => isName && context.TargetCertificate.MatchesHostname(name))
+            .ThenByDescending(context => isVerifiable?.Invoke(context.TargetCertificate) != false)
+            .FirstOrDefault();
+    }
 }

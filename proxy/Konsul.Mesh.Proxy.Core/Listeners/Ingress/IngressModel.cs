@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Proxy.Core.Identity;
 
@@ -37,12 +38,16 @@ internal sealed record IngressModel(HostTable<IngressService> Hosts, IngressTls?
         return HasRelays && service is { Listener.IsHttp: false } ? null : service;
     }
 
+    /// <summary>Whether the host belongs to a listener that relays connections, which only its own server name reaches.</summary>
+    public bool Relays(string? authority) => HasRelays && Hosts.Find(HostName.Of(authority)) is { Listener.IsHttp: false };
+
     /// <returns>Null if the service's clients need no certificate.</returns>
     public ClientValidation? ClientsOf(IngressService? service) => service?.Listener?.Clients ?? Tls?.Clients;
 
     /// <param name="name">The client's SNI, or empty.</param>
-    public SslStreamCertificateContext? CertificateOf(string name) => Listeners.Count > 0
-        ? Hosts.Find(HostName.Of(name))?.Listener!.CertificateOf(name)
+    /// <param name="isVerifiable">Whether the client can verify a certificate's key; null if that is unknown.</param>
+    public SslStreamCertificateContext? CertificateOf(string name, Predicate<X509Certificate2>? isVerifiable = null) => Listeners.Count > 0
+        ? Hosts.Find(HostName.Of(name))?.Listener!.CertificateOf(name, isVerifiable)
             ?? throw new AuthenticationException("No listener has a certificate for the server name.")
         : Certificates.Count == 0 || name.Length == 0 ? null : Hosts.Find(HostName.Of(name))?.Certificate?.Current;
 

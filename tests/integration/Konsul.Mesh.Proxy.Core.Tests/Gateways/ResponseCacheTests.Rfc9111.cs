@@ -41,6 +41,20 @@ public partial class ResponseCacheTests
     }
 
     [Fact]
+    public async Task StaleResponse_IsNotRenewedByA304ForAnotherVersion()
+    {
+        await GetAsync("/", "re-etag: \"current\"");
+        await StoredAsync(1);
+        _time.Advance(TimeSpan.FromSeconds(600));
+
+        using var last = await SendAsync("/", "re-etag: \"newer\"");
+
+        Assert.Equal("konsul; fwd=stale; fwd-status=304", Header(last, "cache-status"));
+        Assert.Equal(("\"current\"", "no-store"), (Header(last, "etag"), Header(last, "cache-control")));
+        Assert.Equal("api 3", await GetAsync("/"));
+    }
+
+    [Fact]
     public async Task StaleResponse_ThatTheAppConfirms_IsServedWithTheNewHeaders()
     {
         await GetAsync("/", "re-etag: \"current\"", "re-x-kept: 1", "re-x-new: 1");

@@ -126,13 +126,13 @@ public sealed class CallTableTests
         });
         var path = random.Next(200) switch { 0 => "*", 1 => "", _ => $"/{string.Join('/', segments)}" };
         var result = random.Next(10) switch { 0 => CallResult.Open, < 3 => CallResult.Denied, _ => CallResult.Success };
-        return new Request(methods[random.Next(methods.Length)], path, RequestPath.MostPermissive(path), result);
+        return new Request(methods[random.Next(methods.Length)], path, PathReadings.Decoded(path), result);
     }
 
-    private sealed record Request(string Method, string Path, string Decoded, CallResult Result)
+    private sealed record Request(string Method, string Path, IReadOnlyList<string> Readings, CallResult Result)
     {
         public bool IsCoveredBy(CallCount call) => (call.Method.Length == 0 || call.Method == Method) && (call.IsPrefix
-            ? Path.StartsWith(call.Path, StringComparison.Ordinal) && Decoded.StartsWith(call.Path, StringComparison.Ordinal)
+            ? Readings.All(reading => reading.StartsWith(call.Path, StringComparison.Ordinal))
             : Path == call.Path);
     }
 }

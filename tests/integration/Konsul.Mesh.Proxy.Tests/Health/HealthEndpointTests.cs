@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.TestKit;
 using Microsoft.AspNetCore.Builder;
@@ -68,6 +69,34 @@ public sealed class HealthEndpointTests
         var (exit, error) = await RunningProxy.RunAsync("wait", "--health-addr", client.BaseAddress.Authority, "--timeout", "50ms");
         Assert.Equal(69, exit);
         Assert.Contains("timed out waiting for the proxy", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task HealthAddress_OfAGatewayBehindTheProxyProtocol_TakesChecksWithAndWithoutAHeader()
+    {
+        await using var proxy = await RunningProxy.StartVerbAsync(
+            "gateway", "--server", $"127.0.0.1:{FreePorts.Next()}", "--kind", "ingress", "--service", "edge", "--listen", "127.0.0.1",
+            "--health-addr", "127.0.0.1:0", "--proxy-protocol-from", "127.0.0.0/8");
+        byte[][] headers =
+        [
+            [],
+            "PROXY TCP4 192.0.2.7 10.0.0.1 40000 443\r\n"u8.ToArray(),
+            Convert.FromHexString("0D0A0D0A000D0A515549540A" + "2000" + "0000"),
+            Convert.FromHexString("0D0A0D0A000D0A515549540A" + "2111" + "000C" + "C00002070A0000019C4001BB"),
+        ];
+
+        foreach (var (header, pieceLength) in headers.SelectMany(header => new[] { (header, 1), (header, 1000) }))
+        {
+            using var client = new TcpClient { NoDelay = true };
+            await client.ConnectAsync(IPAddress.Loopback, proxy.Port("health")!.Value);
+            foreach (var piece in header.Concat("GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray()).Chunk(pieceLength))
+            {
+                await client.GetStream().WriteAsync(piece);
+            }
+
+            using var response = new StreamReader(client.GetStream());
+            Assert.Equal("HTTP/1.1 200 OK", await response.ReadLineAsync().WaitAsync(Eventually.DefaultTimeout));
+        }
     }
 
     private static async Task RespondAsync(HttpContext http)

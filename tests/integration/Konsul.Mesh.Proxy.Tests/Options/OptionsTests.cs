@@ -9,6 +9,8 @@ public sealed class OptionsTests
         { "gateway --kind terminating --service gw --trusted-hops 1", "--trusted-hops requires --kind ingress" },
         { "gateway --kind mesh --service gw --response-cache-mib 1", "--response-cache-mib requires --kind ingress" },
         { "gateway --kind ingress --service gw --response-cache-mib -1", "--response-cache-mib must be" },
+        { "gateway --kind mesh --service gw --trusted-proxies 10.0.0.0/8", "--trusted-proxies requires --kind ingress" },
+        { "gateway --kind ingress --service gw --trusted-proxies 10/8", "must be an IP address or a CIDR range" },
         { "gateway --kind ingress", "--service is required" },
         { "gateway --kind ingress --service gw --listen here", "--listen must be an IP address" },
         { "gateway --kind ingress --service gw --cert-file a.pem", "--key-file must be set together" },

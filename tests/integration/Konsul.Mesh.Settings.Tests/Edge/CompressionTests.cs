@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Settings.Tests.Harness;
 using Konsul.Mesh.TestKit;
 using Microsoft.AspNetCore.Http;
@@ -9,6 +10,7 @@ namespace Konsul.Mesh.Settings.Tests.Edge;
 public sealed class CompressionTests(Apps apps) : EdgeMesh(apps)
 {
     private const string AcceptsGzip = "Accept-Encoding: br, gzip";
+    private const string Allowed = "service-intentions plain Sources: [{Name: web, Action: allow}];";
 
     private static readonly string Page = string.Join(' ', Enumerable.Range(0, 30_000));
 
@@ -122,7 +124,6 @@ public sealed class CompressionTests(Apps apps) : EdgeMesh(apps)
     [Fact]
     public async Task Cache_KeepsTheCompressedAndThePlainResponseApart()
     {
-        const string Allowed = "service-intentions plain Sources: [{Name: web, Action: allow}];";
         await ServeAsync("Cache-Control: max-age=600", options: new() { ResponseCacheBytes = 8 << 20 }, more: Allowed);
 
         for (var round = 0; round < 2; round++)
@@ -131,6 +132,47 @@ public sealed class CompressionTests(Apps apps) : EdgeMesh(apps)
             using var plain = await SendAsync();
 
             Assert.Equal((Page, Page), (await DecompressAsync(compressed), await plain.Content.ReadAsStringAsync()));
+        }
+    }
+
+    [Fact]
+    public async Task EmptyChunkedResponse_IsAValidGzipStream()
+    {
+        await ServeAsync("");
+        Respond = context =>
+        {
+            context.Response.ContentType = "text/html";
+            return context.Response.Body.FlushAsync();
+        };
+
+        using var response = await SendAsync(headers: AcceptsGzip);
+
+        Assert.Equal(20, (await response.Content.ReadAsByteArrayAsync()).Length);
+        Assert.Equal("", await DecompressAsync(response));
+    }
+
+    [Fact]
+    public async Task Cache_DoesNotKeepAResponseThatMissedCompression()
+    {
+        await ServeAsync("Cache-Control: max-age=600", options: new() { ResponseCacheBytes = 8 << 20 }, more: Allowed);
+        var (page, release) = (Respond, new TaskCompletionSource());
+        Respond = context => context.Request.Path == "/" ? page(context) : HoldAsync(context.Response);
+        using var client = Client();
+        client.DefaultRequestHeaders.AcceptEncoding.Add(new("gzip"));
+        var streams = await Task.WhenAll(Enumerable.Range(0, ResponseCompressor.MaxConcurrent).Select(n => client.GetStreamAsync($"/{n}")));
+
+        using var shed = await SendAsync(headers: AcceptsGzip);
+        release.SetResult();
+        await Task.WhenAll(streams.Select(stream => stream.CopyToAsync(Stream.Null)));
+        using var later = await SendAsync(headers: AcceptsGzip);
+
+        Assert.Equal((Page, Page), (await shed.Content.ReadAsStringAsync(), await DecompressAsync(later)));
+
+        async Task HoldAsync(HttpResponse response)
+        {
+            response.ContentType = "text/html";
+            await response.WriteAsync("first");
+            await release.Task;
         }
     }
 

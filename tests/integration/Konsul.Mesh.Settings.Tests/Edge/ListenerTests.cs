@@ -67,6 +67,9 @@ public sealed class ListenerTests(Apps apps) : EdgeMesh(apps)
     [InlineData(0, "Client-Cert", false)]
     [InlineData(0, "Client_Cert", false)]
     [InlineData(1, "Client-Cert", true)]
+    [InlineData(0, "ssl-client-verify", false)]
+    [InlineData(0, "SSL_Client_Subject_DN", false)]
+    [InlineData(1, "ssl-client-verify", true)]
     public async Task ClientCertHeader_WhileNoListenerVerifiesClients_PassesOnlyFromATrustedProxy(int trustedHops, string name, bool passes)
     {
         await StartAsync(Route($"Rules: [{{{ToPlain}}}], {Plain}"), new() { TrustedHops = trustedHops });
@@ -106,7 +109,8 @@ public sealed class ListenerTests(Apps apps) : EdgeMesh(apps)
         Assert.Equal(0, await StatusOverTlsAsync("unrouted.test"));
         Assert.Equal(0, await StatusOverTlsAsync("other.example"));
         Assert.Equal(0, await StatusOnAsync(ConnectAsync));
-        Assert.NotEqual(200, await StatusOverTlsAsync("shop.test", host: "ended.test"));
+        Assert.Equal(421, await StatusOverTlsAsync("shop.test", host: "ended.test"));
+        Assert.Equal(421, await StatusOverTlsAsync("shop.test", host: "through.test"));
     }
 
     [Fact]

@@ -36,6 +36,13 @@ public sealed class ProxyProtocolTests(Apps apps) : EdgeMesh(apps)
     [InlineData($"{Signature} 31 11 000C C0000207 0A000001 9C40 01BB")]
     [InlineData($"{Signature} 21 11 0004 C0000207")]
     [InlineData($"{Signature} 21 11 FFFF")]
+    [InlineData("PROXY TCP4 012.0.0.1 10.0.0.1 40000 443\r\n")]
+    [InlineData("PROXY TCP4 10.1 10.0.0.1 40000 443\r\n")]
+    [InlineData("PROXY TCP4 192.0.2.7 x 40000 443\r\n")]
+    [InlineData("PROXY TCP4 192.0.2.7 10.0.0.1 40000 x\r\n")]
+    [InlineData("PROXY TCP6 [2001:db8::7]:1 ::1 40000 443\r\n")]
+    [InlineData($"{Signature} 21 41 000C C0000207 0A000001 9C40 01BB")]
+    [InlineData($"{Signature} 21 13 000C C0000207 0A000001 9C40 01BB")]
     public async Task Header_MissingOrMalformed_ClosesOnlyItsConnection(string header)
     {
         await ServeAsync("127.0.0.1/32");

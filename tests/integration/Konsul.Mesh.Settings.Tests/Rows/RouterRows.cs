@@ -27,6 +27,11 @@ internal static class RouterRows
             [.. Responses(), .. Actions(), .. AsEitherMirror(MirrorsToSubset())]),
         Warns("service-defaults alt Destination: {Addresses: [*.a.test], Port: 80}; "
             + "service-splitter api !tested Splits: [{Weight: 100, Service: alt}]"),
+        GivenHttp("service-router api Routes: [{Match.HTTP.PathPrefix: /p/, Response: {!tested StatusCode: 403}}]")
+            .Then(Call("//p/q").Gets(Status(400)), Call("/p%2Fq").Gets(Status(400)), Call("/q%2Fp").Reaches(FirstApi)),
+        GivenHttp("service-router api Routes: [{Match.HTTP: {!tested PathRegex: '/p/[^/]+'}, Destination.Service: alt}]")
+            .WithInstances(FirstApi, LightAlt).NotIn(Ingress)
+            .Then(Call("/p/q%2Fr").Reaches(LightAlt), Call("/p/..%2Fq").Gets(Status(400))),
         Warns("service-router api Routes: [{}, {!tested Destination.Service: alt}]"),
         .. Within(AltSubset + "service-splitter api Splits: [{Weight: 100, ...}]", [ToSubset(), .. HeaderEdits()]),
         GivenHttp("service-splitter api Splits: [{!tested Weight: 75}, {Weight: 25, Service: alt}]").WithInstances(FirstApi, LightAlt)
@@ -129,6 +134,9 @@ internal static class RouterRows
                     .Reaches(FirstApi, ResponseHeader(AllowOrigin, "https://b.c.a.test"), ResponseHeader("vary", "Origin")),
                 .. otherOrigins.Select(origin => CallFrom(origin).Reaches(FirstApi, NoResponseHeader(AllowOrigin))),
             ]),
+            GivenHttp("!tested AllowOrigins: ['capacitor://localhost']").Then(
+                CallFrom("capacitor://localhost").Reaches(FirstApi, ResponseHeader(AllowOrigin, "capacitor://localhost")),
+                CallFrom("http://localhost").Reaches(FirstApi, NoResponseHeader(AllowOrigin))),
             GivenHttp("AllowOrigins: [*], !tested AllowMethods: [PUT, GET], !tested AllowHeaders: [q], !tested MaxAge: 9")
                 .Then(preflight.Gets(Allows(methods: "PUT, GET", headers: "q", maxAge: 9)), NoAppWasVisited),
             GivenHttp("AllowOrigins: [*], !tested AllowMethods: [*], !tested AllowHeaders: [*]")

@@ -100,5 +100,8 @@ public sealed class VaultProcess : IAsyncDisposable
             BaseAddress = new Uri(Address),
             DefaultRequestHeaders = { { "X-Vault-Token", "root" } },
         };
+
+        // A POST is not repeated if Vault closes its pooled connection at the same moment.
+        _http.DefaultRequestHeaders.ConnectionClose = true;
     }
 }

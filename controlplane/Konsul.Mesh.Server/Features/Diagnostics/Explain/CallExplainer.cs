@@ -47,7 +47,7 @@ internal sealed class CallExplainer(MeshFacts facts, string source, string desti
             yield break;
         }
 
-        if (ResponseBeforeRouting() is { } response)
+        if (_call.Request?.OwnResponse is { } response)
         {
             yield return (RouteStep.Name, response);
             foreach (var step in StepsAfterRoute)
@@ -62,17 +62,6 @@ internal sealed class CallExplainer(MeshFacts facts, string source, string desti
         yield return (IntentionStep.Name, new IntentionStep(facts, _call, routed).Explain(observed));
         yield return (LimitStep.Name, new LimitStep(facts, _call, routed).Explain(observed));
         yield return (TrafficStep.Name, new TrafficStep(_call, routed).Explain(observed));
-    }
-
-    private Finding? ResponseBeforeRouting()
-    {
-        if (_call.Request?.OwnResponse is { } response)
-            return response;
-        if (_call.Ingress is not { EvadesRestriction: true })
-            return null;
-        return Finding.Error(
-            "The gateway responds with 400: an app could read the path as that of another rule, which has an allowlist or an authorizer.",
-            "Write the path without //, %2F and parameters.");
     }
 
     /// <returns>Null if the mesh routes the call, and the token may see where to.</returns>

@@ -14,8 +14,8 @@ internal sealed record IngressMatch(IngressPort Listener, string Authority, Ingr
 {
     public bool IsForAnotherBackend { get; private init; }
 
-    /// <inheritdoc cref="GatewayMatch.EvadesRestriction"/>
-    public bool EvadesRestriction { get; private init; }
+    /// <summary>Null for a gateway without attached routes; see <see cref="GatewayMatch.RulesOfHost"/>.</summary>
+    public IReadOnlyList<RouteRule>? RulesOfHost { get; private init; }
 
     /// <param name="authority">Null assumes the service's first host.</param>
     /// <returns>Null if no listener serves the path.</returns>
@@ -45,7 +45,7 @@ internal sealed record IngressMatch(IngressPort Listener, string Authority, Ingr
         var match = new IngressMatch(found.Port, found.Authority, found.Port.Hosts[0])
         {
             IsForAnotherBackend = !found.Path.Rules[0].Shares.Any(share => backend.Clusters.Any(c => c.Name == share.Cluster)),
-            EvadesRestriction = found.EvadesRestriction,
+            RulesOfHost = found.RulesOfHost,
         };
         return (found.Path, match);
 

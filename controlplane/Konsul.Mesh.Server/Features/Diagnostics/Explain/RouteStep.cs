@@ -73,12 +73,19 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
             yield return $"Each request must be allowed by {authorizer.Service}.";
     }
 
-    /// <summary>A proxy tries these in order: a preflight, an abort, a response of its own, a delay, and forwarding.</summary>
+    /// <summary>A proxy tries these in order: a preflight, a refused path, an abort, its own response, a delay, and forwarding.</summary>
     private Finding ActionOfRoute()
     {
         var (route, fix) = NameAndFix();
         if (routed.IsPreflight)
             return Finding.Ok($"{route} responds to the CORS preflight request itself.");
+
+        if (routed.IsPathRefused)
+        {
+            return Finding.Error(
+                "The proxy responds with 400: the app could read the path as one that the routes exclude.",
+                "Write the path without //, %2F and parameters, or give all of its readings the same route.");
+        }
 
         // Proxyless clients inject no faults.
         var fault = call.IsProxyless ? null : _rule.Fault;

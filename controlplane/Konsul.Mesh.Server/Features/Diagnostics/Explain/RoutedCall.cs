@@ -1,6 +1,7 @@
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.Routing;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
@@ -20,6 +21,9 @@ internal sealed record RoutedCall(SimulatedRequest? Request, RouteRule Rule, Lis
     /// <summary>Whether the source's proxy responds to a CORS preflight request, before it asks for a JWT or counts a limit.</summary>
     public bool IsPreflight { get; private init; }
 
+    /// <summary>Whether the source's proxy refuses the path; see <see cref="PathGuard"/>.</summary>
+    public bool IsPathRefused { get; private init; }
+
     public static RoutedCall Of(MeshFacts facts, ResolvedCall call)
     {
         // A preflight request is recognized as it arrives. Any other is routed after an ingress gateway has edited its headers.
@@ -29,13 +33,17 @@ internal sealed record RoutedCall(SimulatedRequest? Request, RouteRule Rule, Lis
 
         var request = call.Ingress?.Host is { } host ? call.Request?.Admit(host) : call.Request;
         var rule = RuleFor(request, call);
+        var forwardedPath = request is null || call.IsProxyless ? request?.Http.Path : ForwardedPath(request, rule, call);
+        if (request is not null && forwardedPath is null)
+            return new RoutedCall(request, rule, Hops: []) { IsPathRefused = true };
+
         var paths = new PathFindings(facts);
         var hops = new List<Hop>();
         foreach (var share in rule.Shares.Where(share => share.Parts > 0))
         {
             // If no cluster has a healthy endpoint, the share's own is the one to explain.
             var target = paths.Serving(call.Path, share.Cluster) ?? call.Path.WithFailover(share.Cluster)[0];
-            var forwarded = request?.Forward(rule, share);
+            var forwarded = request?.Forward(forwardedPath!, share);
             hops.Add(new Hop(share, target, ArrivingAt(facts, call, target, forwarded)));
         }
 
@@ -54,6 +62,13 @@ internal sealed record RoutedCall(SimulatedRequest? Request, RouteRule Rule, Lis
     {
         var defaultRule = call.Path.Rules[^1];
         return call.Path.Rules.FirstOrDefault(rule => Matches(rule, request, call.IsProxyless), defaultRule);
+    }
+
+    private static string? ForwardedPath(SimulatedRequest request, RouteRule matched, ResolvedCall call)
+    {
+        var rules = (call.Ingress?.RulesOfHost ?? call.Path.Rules).Select(rule => new PathRule(rule)).ToList();
+        var own = rules.Find(rule => ReferenceEquals(rule.Definition, matched)) ?? new(matched);
+        return new PathGuard(rules).Admit(request.Http, own, isFromOutside: call.Ingress is not null);
     }
 
     private static bool RespondsToPreflight(RouteRule rule, SimulatedRequest? request, ResolvedCall call) =>

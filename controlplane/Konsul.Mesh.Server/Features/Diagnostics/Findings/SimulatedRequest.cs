@@ -55,22 +55,9 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
     }
 
     /// <summary>The request as a route sends it to one of its clusters.</summary>
-    public SimulatedRequest Forward(RouteRule rule, RouteShare share)
+    /// <param name="path">After the route's rewrite.</param>
+    public SimulatedRequest Forward(string path, RouteShare share)
     {
-        var matched = rule.Match?.PathExact is { Length: > 0 } exact ? exact : rule.Match?.PathPrefix ?? "";
-        var path = rule switch
-        {
-            { RegexRewrite: { } regex } => new RegexRewriter(regex.Pattern, regex.Substitution).Apply(Http.Path),
-            { PathRewrite: not "" } => rule.PathRewrite,
-            { PrefixRewrite: not "" } => RequestPath.Rewrite(Http.Path, matched, rule.PrefixRewrite),
-            _ => Http.Path,
-        };
-        if (path is null)
-        {
-            var refusal = Finding.Error("The proxy responds with 400: the rewritten path has a .. segment.", "Correct the path.");
-            return this with { OwnResponse = refusal };
-        }
-
         var sent = Http with { Target = path + Http.Target[Http.Path.Length..], Scheme = "http" };
         return (this with { Http = sent }).Edit(share.RequestHeaders);
     }
@@ -94,7 +81,7 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
     public (bool IsAllowed, HashSet<string> Providers) Authorize(RequestPermissions permissions, bool hasKeys = true)
     {
         var providers = new HashSet<string>();
-        var request = new PermissionRequest(Http.Method, Http.Path, RequestPath.MostPermissive(Http.Path))
+        var request = new PermissionRequest(Http.Method, PathReadings.Decoded(Http.Path))
         {
             Scheme = Http.Scheme,
             Query = Http.Target[Http.Path.Length..],

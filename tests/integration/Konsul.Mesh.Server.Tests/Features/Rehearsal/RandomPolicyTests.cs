@@ -127,7 +127,7 @@ public sealed class RandomPolicyTests
     {
         var decision = policy.For(request.Destination).Decide(request.Source);
         return decision.Allowed || (request.Path.Length > 0 && decision.Permissions?.Allow(
-            new PermissionRequest(request.Method, request.Path, RequestPath.MostPermissive(request.Path))
+            new PermissionRequest(request.Method, PathReadings.Decoded(request.Path))
             {
                 Tokens = provider => provider == request.Provider ? new TokenReading(Token, IsPresent: true) : default,
                 LoadHeaders = judged =>
@@ -140,7 +140,7 @@ public sealed class RandomPolicyTests
     {
         var call = Call(request.Source, request.Destination, request.Path.Length == 0 ? "tcp" : $"{request.Method} {request.Path}");
         var parent = request.Path[..(request.Path.LastIndexOf('/') + 1)];
-        parent = RequestPath.MostPermissive(request.Path).StartsWith(parent, StringComparison.Ordinal) ? parent : "/";
+        parent = PathReadings.Decoded(request.Path).All(path => path.StartsWith(parent, StringComparison.Ordinal)) ? parent : "/";
         call = call with { Allowed = isAllowed ? 1 : 0, Denied = isAllowed ? 0 : 1 };
         return call.Protocol == ServiceProtocol.Tcp ? call : random.Next(8) switch
         {
