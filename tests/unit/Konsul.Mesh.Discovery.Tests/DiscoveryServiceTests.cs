@@ -41,8 +41,15 @@ public sealed class DiscoveryServiceTests
         await using var server = await TestServer.StartAsync(_mesh, options, time: time);
         await using var proxy = new TestProxy("web-sidecar-proxy", server.Address);
         await SnapshotAsync(proxy, () => proxy.Snapshot.Version == 1);
-        _mesh.Register("api", 80);
-        await Eventually.TrueAsync(() => time.ArmedTimers == 1, () => time.ArmedTimers);
+
+        // The loop may take a change along with the proxy's acknowledgement, and then does not wait.
+        var port = 80;
+        await Eventually.HoldsAsync("the push loop waits", () =>
+        {
+            var waits = time.ArmedTimers == 1;
+            _mesh.Register("api", port++);
+            return Task.FromResult(waits);
+        });
 
         Assert.True(await proxy.Client.ProbeAsync().WaitAsync(Eventually.DefaultTimeout));
         hasLeader = false;
