@@ -30,13 +30,12 @@ internal sealed record CipherOffer(TlsCipherSuite[] Suites, ushort[] SignatureSc
         }
     }
 
-    public static bool IsEcdsa(X509Certificate2 certificate) => certificate.GetKeyAlgorithm() == EcPublicKey;
-
     /// <summary>In TLS 1.2 the cipher suite names the kind of key too. Those of TLS 1.3 work with any.</summary>
     /// <param name="versions">Those that the server has enabled.</param>
     public bool Accepts(X509Certificate2 certificate, SslProtocols versions)
     {
-        var (schemes, suiteName) = IsEcdsa(certificate) ? (EcdsaSchemes, "_ECDSA_") : (RsaSchemes, "_RSA_");
+        var isEcdsa = certificate.GetKeyAlgorithm() == EcPublicKey;
+        var (schemes, suiteName) = isEcdsa ? (EcdsaSchemes, "_ECDSA_") : (RsaSchemes, "_RSA_");
         var usesTls13 = versions.HasFlag(SslProtocols.Tls13)
             && Suites.Any(suite => suite is >= TlsCipherSuite.TLS_AES_128_GCM_SHA256 and <= TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256);
         var hasSuite = usesTls13 || Suites.Any(suite => Enum.GetName(suite)?.Contains(suiteName, StringComparison.Ordinal) == true);

@@ -1,6 +1,5 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
@@ -20,7 +19,7 @@ internal sealed record GatewayListenerModel(string Name, int Port, string Hostna
 
     public IEnumerable<SslStreamCertificateContext> Loaded => Certificates.Where(c => c.IsLoaded).Select(c => c.Current);
 
-    public bool HasEcdsaAndRsa => Certificates.Length > 1 && Loaded.DistinctBy(c => CipherOffer.IsEcdsa(c.TargetCertificate)).Count() > 1;
+    public bool HasEcdsaAndRsa => Certificates.Length > 1 && Loaded.DistinctBy(c => c.TargetCertificate.GetKeyAlgorithm()).Count() > 1;
 
     /// <summary>The first certificate that is valid for the server name and that the client can verify, or else the nearest.</summary>
     /// <param name="isVerifiable">Null for any.</param>
