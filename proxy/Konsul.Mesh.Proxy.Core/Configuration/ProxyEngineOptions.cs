@@ -182,7 +182,8 @@ public sealed record ProxyEngineOptions
     public int TrustedHops { get; init; }
 
     /// <summary>
-    /// The addresses of those proxies. If set, nobody else counts as a hop, and a <see cref="TrustedHops"/> of 0 means any number.
+    /// The address ranges of the proxies whose X-Forwarded headers an ingress gateway believes. If set, no other address counts as a hop,
+    /// and a <see cref="TrustedHops"/> of 0 means any number.
     /// </summary>
     public ImmutableArray<IPNetwork> TrustedProxies { get; init; } = [];
 

@@ -25,7 +25,7 @@ internal static class DedicatedThread
         }
     }
 
-    /// <summary>Whoever awaits the result continues in the pool.</summary>
+    /// <summary>Runs the work on a new thread. Code that awaits the task continues in the thread pool.</summary>
     public static Task<T> RunAsync<T>(string name, Func<T> work) =>
         RunAsync(name, work, TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -37,7 +37,7 @@ internal static class DedicatedThread
             return true;
         });
 
-    /// <summary>Whoever awaits the result continues on the new thread.</summary>
+    /// <summary>Runs the work on a new thread. Code that awaits the task continues on that thread, and so needs no pool.</summary>
     public static Task<T> RunAndContinueAsync<T>(string name, Func<T> work) => RunAsync(name, work, TaskCreationOptions.None);
 
     public static T Wait<T>(ValueTask<T> operation) => Wait(operation.AsTask());

@@ -68,7 +68,7 @@ public sealed class BusyThreadPoolTests
 
         WhileThePoolIsBlocked(() =>
         {
-            // Connections younger than the longest backoff would wait for one.
+            // Only a connection older than the longest backoff, here 50 ms, is redialed at once. No timer can fire in the blocked pool.
             Thread.Sleep(100);
             judge.RejectOnThisThread();
             closing.Transport.Recheck();
