@@ -13,6 +13,7 @@ declare -A package=(
   [redis-server]=redis-server [redis-cli]=redis-tools [openssl]=openssl [curl]=curl [promtool]=prometheus [node]=nodejs [npm]=npm
   [etcd]=etcd-server [etcdctl]=etcd-client [nginx]=nginx-light [psql]=postgresql [shellcheck]=shellcheck [python3]=python3
   [javac]=default-jdk-headless [g++]=g++ [slapd]=slapd [ldapadd]=ldap-utils [ip]=iproute2 [nft]=nftables [strace]=strace [jq]=jq
+  [htpasswd]=apache2-utils
 )
 missing=()
 /usr/bin/python3 -c 'import grpc, google.protobuf' >/dev/null 2>&1 || missing+=(python3-grpcio python3-protobuf)
@@ -28,7 +29,7 @@ if [ $# -eq 0 ]; then
   package+=(
     [h2load]=nghttp2-client [wrk]=wrk [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [unbound]=unbound [patroni]=patroni
     [slowhttptest]=slowhttptest [systemd-analyze]=systemd [chromium]=chromium [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients
-    [mkfs.ext4]=e2fsprogs
+    [mkfs.ext4]=e2fsprogs [pebble]=pebble [certbot]=certbot [lego]=lego
   )
   compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null || missing+=(libfaketime)
 fi

@@ -28,7 +28,7 @@ harness=("${toolchain[@]}" tests/support/Konsul.Mesh.TestKit "$e2e/*" eng/{test,
 hosting=("$core".{Formats,Hosting,Net,Telemetry})
 storage=("$plane".{Etcd,Log,Raft,Raft.Host,State} "$core.Wire")
 server=("$plane.Server/*" "$plane".Server/{Authorization,Composition,Configuration,ConsulAgent,Http,Replication,Scheduling,Startup})
-engine=("$proxy".{Http,Proxy,Proxy.Control,Proxy.Core,Proxy.Sidecar,Transport} "$core.Jwt" ca/Konsul.Mesh.Identity)
+engine=("$proxy".{Http,Passwords,Proxy,Proxy.Control,Proxy.Core,Proxy.Sidecar,Transport} "$core.Jwt" ca/Konsul.Mesh.Identity)
 library=(client/Konsul.Mesh.AspNetCore)
 images=("${toolchain[@]}" 'Dockerfile.*' .dockerignore eng/images eng/notices eng/ui.sh)
 pods=("${images[@]}" deploy/k8s/chart "$controller/*" "$controller"/{Configuration,Runtime,Startup}
@@ -73,11 +73,11 @@ suite deployments programs shared 'eng/test.sh deployments' \
   docs/{quickstart,guides/cluster,guides/nomad}.md samples/Konsul.Samples.Api
 suite clients programs shared 'eng/test.sh clients' \
   "${harness[@]}" "$e2e"/{Clients,Dns} client/Konsul.Mesh.Client "$core".{Formats,Model} "$plane".{Api,Dns} \
-  "$plane".Server/{Authorization,ConsulAgent,Http} cli/Konsul.Mesh.Cli/Commands/Lock docs/guides/ingress-nginx.md \
+  "$plane".Server/{Authorization,ConsulAgent,Http} cli/Konsul.Mesh.Cli/Commands/Lock docs/guides/{acme,ingress-nginx}.md \
   "$features"/{Acl,Agent,Catalog,Coordinates,EtcdGateway,Events,HealthChecks,Login,Queries,Sessions,Transactions}
 suite manifests programs shared eng/test-manifests.sh \
   "${toolchain[@]}" eng/test-manifests.sh tests/e2e/Konsul.Mesh.Manifests.Tests deploy/k8s "$controller" "$core.Injection" \
-  cli/Konsul.Mesh.Cli/Commands/{Inject,Rbac} docs/guides/{gateway-api,gateway-policies,ingress-nginx}.md
+  cli/Konsul.Mesh.Cli/Commands/{Inject,Migrate/Ingress,Rbac} docs/guides/{gateway-api,gateway-policies,ingress-nginx}.md
 suite ui programs shared 'eng/test.sh ui' \
   "${harness[@]}" "$e2e/WebUi" ui eng/ui.sh "$core.Contracts" "$features/WebUi"
 suite library programs shared 'eng/test.sh library' \

@@ -41,8 +41,8 @@ nginx -e stderr -g 'error_log stderr;' -p . -c nginx.conf >nginx.log 2>&1 &
 proxy=(--server 127.0.0.1:8513 --admin-addr 127.0.0.1:0 --agent-addr 127.0.0.1:0)
 konsul-proxy sidecar "${proxy[@]}" --service shop --service-port 9000 >shop.log 2>&1 &
 for i in 1 2; do
-  konsul-proxy gateway "${proxy[@]}" --kind ingress --service edge --listen 10.0.0.2$i --health-addr 10.0.0.2$i:20200 --trusted-hops 1 \
-    >gateway$i.log 2>&1 &
+  konsul-proxy gateway "${proxy[@]}" --kind ingress --service edge --listen 10.0.0.2$i --health-addr 10.0.0.2$i:20200 \
+    --trusted-proxies 10.0.0.0/24 >gateway$i.log 2>&1 &
   gateway=$!
   await get 10.0.0.2$i:8080
 done

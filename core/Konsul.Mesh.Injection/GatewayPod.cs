@@ -21,6 +21,9 @@ public static class GatewayPod
     public static IReadOnlyList<string> ReservedOptions { get; } =
         [.. Arguments("", new()).Select(argument => argument[2..].Split('=')[0]), "cert-file", "key-file", "config", "node", "token"];
 
+    /// <summary>Where the pod finds a key of the Gateway's Secret.</summary>
+    public static string PathOf(string file) => $"{CertificatePath}/{file}";
+
     /// <param name="name">Of its service, its ServiceAccount and the Secret with its certificates.</param>
     /// <param name="options">Further options of konsul-proxy, by name.</param>
     public static JsonObject Spec(

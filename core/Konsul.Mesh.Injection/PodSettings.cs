@@ -27,7 +27,7 @@ internal sealed record PodSettings(
         Annotations.MutualTlsMode, Annotations.PreStopSeconds, Annotations.ProxyLogLevel, Annotations.ProxyCpuRequest,
         Annotations.ProxyCpuLimit, Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit, Annotations.Secrets,
         Annotations.HookToken, Annotations.Proxyless, Annotations.SpiffeSocket, Annotations.Library, Annotations.LibraryContainer,
-        Annotations.CaptureForbiddenBy, .. SecretVolume.Settings,
+        Annotations.CaptureForbiddenBy, Annotations.RequestIdleTimeout, .. SecretVolume.Settings,
     ];
 
     /// <summary>The sidecar's user ID.</summary>
@@ -37,6 +37,9 @@ internal sealed record PodSettings(
     public required LibrarySettings? Library { get; init; }
 
     public required string? CaptureForbiddenBy { get; init; }
+
+    /// <summary>As written; null for the sidecar's default.</summary>
+    public required string? RequestIdleTimeout { get; init; }
 
     public bool IsProxyless => Workload.HasXds;
 
@@ -78,7 +81,16 @@ internal sealed record PodSettings(
             User = user,
             Library = library,
             CaptureForbiddenBy = capture.ForbiddenBy,
+            RequestIdleTimeout = workload.HasXds ? null : ReadIdleTimeout(pod),
         };
+    }
+
+    private static string? ReadIdleTimeout(JsonObject pod)
+    {
+        var text = pod.Annotation(Annotations.RequestIdleTimeout);
+        return text is null || (GoDuration.TryParse(text, out var timeout) && timeout.TotalSeconds >= 1 && timeout.TotalHours <= 24)
+            ? text
+            : throw AnnotationValues.Invalid(Annotations.RequestIdleTimeout, text, "must be a duration between 1s and 24h");
     }
 
     /// <summary>Refuses the annotations without which the app would fail or be exposed, and warns of the other inert ones.</summary>
@@ -91,7 +103,7 @@ internal sealed record PodSettings(
         foreach (var port in AnnotationValues.List(pod.Annotation(Annotations.ExcludeInboundPorts)))
             _ = PodSpec.AppPort(pod, Annotations.ExcludeInboundPorts, port);
 
-        var inert = CaptureAnnotations.Append(Annotations.HookToken)
+        var inert = CaptureAnnotations.Append(Annotations.HookToken).Append(Annotations.RequestIdleTimeout)
             .Where(key => key != Annotations.ExcludeInboundPorts && pod.Annotation(key) is not null).ToList();
         if (AnnotationValues.IsOn(pod, Annotations.TransparentProxy))
             inert.Add(Annotations.TransparentProxy);

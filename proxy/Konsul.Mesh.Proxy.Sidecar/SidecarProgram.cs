@@ -1,5 +1,6 @@
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Sidecar.Health;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
@@ -12,14 +13,16 @@ internal static class SidecarProgram
 {
     /// <param name="buffers">The one budget of the process.</param>
     /// <param name="memory">Measures the process and collects its garbage.</param>
-    public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory) =>
+    public static Task<int> RunAsync(
+        ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory, PasswordVerifier verifyPassword) =>
         ProgramRunner.RunAsync(
             ProxySchema.Create(),
             environment,
             values => values.Verb == WaitOptions.Verb ? null : SidecarOptions.From(values),
             (context, options) => options is null
                 ? WaitCommand.RunAsync(WaitOptions.From(context.Values), context.Time)
-                : ServeAsync(context, options, buffers, memory),
+                : ServeAsync(
+                    context, options, options.Limits with { Buffers = buffers, ProcessMemory = memory, VerifyPassword = verifyPassword }),
             instanceId: options => options is null ? null : InstanceIdOf(options));
 
     /// <summary>
@@ -36,9 +39,13 @@ internal static class SidecarProgram
         return ServiceIds.ProxyId(service, ServiceIds.Of(options, service.Address ?? Environment.MachineName));
     }
 
-    private static async Task<int> ServeAsync(ProgramContext context, SidecarOptions options, BufferBudget buffers, IProcessMemory memory)
+    private static async Task<int> ServeAsync(ProgramContext context, SidecarOptions options, ProxyEngineOptions limits)
     {
-        var limits = options.Limits with { Buffers = buffers, ProcessMemory = memory };
+        if (options.Engine.AcmeWebroot is { Length: > 0 } webroot && !Directory.Exists(webroot))
+        {
+            throw SidecarOptions.Usage($"option --acme-webroot: {webroot} is not a directory that the gateway can reach");
+        }
+
         await using var sidecar = new SidecarHost(context, options with { InstanceId = context.Logging.InstanceId!, Limits = limits });
         return await sidecar.RunAsync();
     }

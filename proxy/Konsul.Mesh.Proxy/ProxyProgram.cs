@@ -1,4 +1,5 @@
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Passwords;
 using Konsul.Mesh.Proxy.NodeAgent;
 using Konsul.Mesh.Proxy.Sidecar;
 using Konsul.Mesh.Transport.Buffers;
@@ -8,5 +9,7 @@ namespace Konsul.Mesh.Proxy;
 internal static class ProxyProgram
 {
     public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory) =>
-        AgentProgram.IsWanted(environment) ? AgentProgram.RunAsync(environment) : SidecarProgram.RunAsync(environment, buffers, memory);
+        AgentProgram.IsWanted(environment)
+            ? AgentProgram.RunAsync(environment)
+            : SidecarProgram.RunAsync(environment, buffers, memory, PasswordHashes.Verify);
 }

@@ -25,10 +25,11 @@ internal static class ValidateCommand
     {
         var problems = new List<string>();
         var entries = new EntrySet();
+        var routes = new GatewayRouteSet();
         var count = 0;
         foreach (var file in ConfigFileReader.Find(run.Value(Paths)!, run.Environment.WarnSkipped))
         {
-            count += Check(file, entries, problems, run.Environment.WarnSkipped);
+            count += Check(file, entries, routes, problems, run.Environment.WarnSkipped);
         }
 
         if (problems.Count == 0 && ConfigGraph.Problem(entries) is { } together)
@@ -39,6 +40,11 @@ internal static class ValidateCommand
         foreach (var entry in ConfigEntryReader.Kinds.SelectMany(entries.OfKind))
         {
             run.Environment.WarnAbout(entry, SettingWarnings.Of(entry, entries));
+        }
+
+        foreach (var warning in routes.Warnings())
+        {
+            Renderer.WriteMessage(run.Environment.Error, $"konsulctl: warning: {warning}\n");
         }
 
         return Task.FromResult(new CommandResult
@@ -54,7 +60,7 @@ internal static class ValidateCommand
     }
 
     /// <summary>All problems of a file, not only its first.</summary>
-    private static int Check(string file, EntrySet entries, List<string> problems, Action<string> skipped)
+    private static int Check(string file, EntrySet entries, GatewayRouteSet routes, List<string> problems, Action<string> skipped)
     {
         try
         {
@@ -67,6 +73,7 @@ internal static class ValidateCommand
                     if (!document.IsEntry)
                     {
                         foreign += document.ValidateResource(skipped) ? 0 : 1;
+                        routes.Add(document.Json!);
                         continue;
                     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Model.Text;
@@ -13,6 +14,8 @@ internal sealed class ConfigDocument(string file, InvisibleCharacters invisible,
     public string File => file;
 
     public bool IsEntry => !ControllerResources.Includes(node);
+
+    public JsonObject? Json => node.ToJson((json, key, value) => json[key] = value) as JsonObject;
 
     private EntryDocument Entry => field ??= new EntryDocument(KubernetesResources.ToEntry(node));
 

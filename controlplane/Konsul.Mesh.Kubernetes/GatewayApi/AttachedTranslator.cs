@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Injection;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 
@@ -31,23 +32,18 @@ internal static class AttachedTranslator
     [
         .. from rule in route.Spec.Rules
            let translated = RuleTranslator.Translate(route, rule, servicePort)
-           from match in rule.Matches
-           from expanded in RuleTranslator.Expand(route.Spec.IsGrpc ? OnlyGrpc(match.Http) : match.Http, rule.Filters, translated.Action)
-           select new AttachedRule
-           {
-               Precedence = PrecedenceOf(route.Spec, match),
-               Route = expanded,
-               Splits = translated.Splits,
-               Edge = EdgeOf(route, rule.Filters.Edge),
-           },
+           let edge = EdgeOf(route, rule.Filters.Edge)
+           from ranked in RuleExpansion.Rank(route.Spec.IsGrpc, rule, translated.Action)
+           select new AttachedRule { Precedence = ranked.Precedence, Route = ranked.Route, Splits = translated.Splits, Edge = edge },
     ];
 
     /// <summary>A rule whose authorizer is invalid has only a response, and needs no policy.</summary>
     private static EdgePolicy? EdgeOf(ResolvedRoute route, RouteFilterSpec? filter)
     {
+        var userFile = filter?.BasicAuth is { } users ? GatewayPod.PathOf(new UserSecret(route.Namespace, users).File) : "";
         if (filter?.ExternalAuth is not var (backend, _))
-            return filter?.ToPolicy(authorizer: "");
-        return route.Backends.TryGetValue(backend, out var authorizer) ? filter.ToPolicy(authorizer.Service) : null;
+            return filter?.ToPolicy(authorizer: "", userFile);
+        return route.Backends.TryGetValue(backend, out var authorizer) ? filter.ToPolicy(authorizer.Service, userFile) : null;
     }
 
     /// <summary>A response or a fault refuses the connections that invalid backends would have got.</summary>
@@ -56,18 +52,5 @@ internal static class AttachedTranslator
         var (action, splits) = RuleTranslator.Translate(route, route.Spec.Rules[0], servicePort: null);
         var refuses = action is not { Response: null, Fault: null };
         return new AttachedRule { Route = refuses ? action with { Destination = null } : null, Splits = splits };
-    }
-
-    /// <summary>Where both kinds of route share a host, a GRPCRoute comes first, and must leave other requests alone.</summary>
-    private static ServiceRouteHttpMatch OnlyGrpc(ServiceRouteHttpMatch match) => match is { PathExact: "", PathPrefix: "" }
-        ? match with { Header = match.Header.Add(new() { Name = "content-type", Prefix = "application/grpc" }) }
-        : match;
-
-    /// <summary>Two lengths of up to 1024 and three counts of up to 16, as decimal digits.</summary>
-    private static long PrecedenceOf(RouteSpec spec, RouteSpec.Match match)
-    {
-        var (a, b, c, d, e) = match.Precedence;
-        (int Value, int Radix)[] digits = [(a, 10_000), (b, 10_000), (c, 100), (d, 100), (e, 100)];
-        return digits.Aggregate(spec.IsGrpc ? 1L : 0, (sum, digit) => (sum * digit.Radix) + Math.Min(digit.Value, digit.Radix - 1));
     }
 }

@@ -26,7 +26,7 @@ internal sealed class RouteFilterResolver(ClusterCache cache)
         {
             try
             {
-                rules.Add(rule with { Filters = Resolve(ns, rule.Filters) });
+                rules.Add(RuleExpansion.WithExtensions(rule, extension => Read(ns, extension)));
             }
             catch (SpecException e)
             {
@@ -37,19 +37,6 @@ internal sealed class RouteFilterResolver(ClusterCache cache)
 
         var version = string.Join(',', used.Select(filter => $"{filter?.Uid()}/{filter?.Generation()}"));
         return (route with { Rules = rules }, unresolved, version);
-    }
-
-    private RouteSpec.Filters Resolve(string ns, RouteSpec.Filters filters)
-    {
-        var edge = filters.Edge ?? new();
-        foreach (var extension in filters.Extensions)
-        {
-            edge = edge.With(Read(ns, extension), extension.Field);
-            if (edge.RegexRewrite is not null && filters is not { FullPath: null, Prefix: null, Redirect: null })
-                throw new SpecException(extension.Field, "regexRewrite excludes a redirect or another new path", "IncompatibleFilters");
-        }
-
-        return filters with { Edge = edge };
     }
 
     private RouteFilterSpec Read(string ns, RouteSpec.Extension extension)

@@ -25,7 +25,7 @@ internal sealed record ServicePort(string Service, int Port, string Protocol)
 internal sealed class RouteResolver(ClusterCache cache)
 {
     /// <summary>v1beta1 is served by every Gateway API release that has v1 routes.</summary>
-    public static readonly ResourceType ReferenceGrants = new(RouteParser.Group, "v1beta1", "referencegrants");
+    public static readonly ResourceType ReferenceGrants = new(RouteParser.Group, "v1beta1", "referencegrants") { OtherVersion = "v1" };
 
     private readonly ResourceCache<CustomResource> _grants = cache.Watch(ReferenceGrants);
 

@@ -9,7 +9,11 @@ using Konsul.Mesh.Model.ConfigEntries.Parts;
 namespace Konsul.Mesh.Kubernetes.GatewayApi;
 
 /// <summary>A route and the ports that its valid backend references resolve to.</summary>
-internal sealed record ResolvedRoute(string Name, RouteSpec Spec, IReadOnlyDictionary<RouteSpec.Reference, ServicePort> Backends);
+internal sealed record ResolvedRoute(string Name, RouteSpec Spec, IReadOnlyDictionary<RouteSpec.Reference, ServicePort> Backends)
+{
+    /// <summary>Where the Secrets of its filters are. It is set for the routes of Gateways and consumers.</summary>
+    public string Namespace { get; init; } = "";
+}
 
 /// <summary>
 /// Translates the routes of one Service port to a router. A rule with several backends gets a splitter under a name of its own, so each
@@ -34,7 +38,7 @@ internal static class RouterTranslator
 
         // The sort is stable, so ties go to the older route and then to the earlier rule.
         var ordered = matches.OrderByDescending(m => m.Match.Precedence)
-            .SelectMany(m => RuleTranslator.Expand(m.Match.Http, m.Filters, m.Action));
+            .SelectMany(m => RuleExpansion.Expand(m.Match.Http, m.Filters, m.Action));
 
         // gRPC clients read 404 as UNIMPLEMENTED.
         var rest = RuleTranslator.Respond(404, "no route matches the request");

@@ -55,6 +55,7 @@ internal static class RuleTranslator
                 RequestHeaders = filters.RequestHeaders,
                 ResponseHeaders = filters.ResponseHeaders,
                 RegexRewrite = filters.Edge?.RegexRewrite,
+                IdleTimeout = filters.Edge?.IdleTimeout ?? TimeSpan.Zero,
             },
             Mirror = mirrors.FirstOrDefault(),
             Mirrors = [.. mirrors.Skip(1)],
@@ -62,25 +63,6 @@ internal static class RuleTranslator
             Cors = filters.Cors,
         };
         return (action, splits.ToImmutable());
-    }
-
-    /// <summary>A prefix matches whole path elements: /a is the exact path /a and the prefix /a/.</summary>
-    public static IEnumerable<ServiceRoute> Expand(ServiceRouteHttpMatch match, RouteSpec.Filters filters, ServiceRoute action)
-    {
-        if (match.PathPrefix is [.. { Length: > 0 } exact, '/'])
-            yield return Route(match with { PathExact = exact, PathPrefix = "" }, filters.Prefix is "" ? "/" : filters.Prefix);
-        yield return Route(match, filters.Prefix is null ? null : filters.Prefix + "/");
-
-        ServiceRoute Route(ServiceRouteHttpMatch http, string? prefix) => action with
-        {
-            Match = new() { Http = http },
-            Redirect = action.Redirect is null ? null : action.Redirect with { Path = filters.FullPath ?? "", PathPrefix = prefix ?? "" },
-
-            // Older proxies know only PrefixRewrite, which replaces all of an exact match.
-            Destination = action.Destination is null ? null
-                : filters.FullPath is { } path && http.PathExact.Length == 0 ? action.Destination with { PathRewrite = path }
-                : action.Destination with { PrefixRewrite = filters.FullPath ?? prefix ?? "" },
-        };
     }
 
     public static ServiceRoute Respond(int status, string text) => new() { Response = new() { StatusCode = status, Body = text + "\n" } };

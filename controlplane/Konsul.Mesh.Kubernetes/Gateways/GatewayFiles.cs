@@ -1,5 +1,3 @@
-using Konsul.Mesh.Injection;
-
 namespace Konsul.Mesh.Kubernetes.Gateways;
 
 /// <summary>The contents of the Secret that a Gateway's pods mount.</summary>
@@ -12,8 +10,6 @@ internal sealed class GatewayFiles
     private int _bytes;
 
     public IReadOnlyDictionary<string, byte[]> All => _files;
-
-    public static string PathOf(string file) => $"{GatewayPod.CertificatePath}/{file}";
 
     /// <returns>False if the Secret has no room for it.</returns>
     public bool TryAdd(string file, byte[] content)

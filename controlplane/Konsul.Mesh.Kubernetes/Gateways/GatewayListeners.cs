@@ -1,6 +1,7 @@
 using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Kubernetes.Gateways;
 
@@ -22,6 +23,8 @@ internal sealed class GatewayListeners(GatewayState gateway, GatewayCertificates
             gateway.Sets.Add(isAllowed ? ReadSet(set, frontend) : new(set, [], NotAllowed(set)));
         }
 
+        foreach (var onPort in gateway.Listeners.Where(listener => listener is { IsAccepted: true, IsTls: true }).GroupBy(l => l.Port))
+            MarkOverlaps(onPort.ToDictionary(listener => listener.Hostname));
         if (!gateway.Listeners.Exists(listener => listener.IsAccepted))
             throw new SpecException("spec.listeners", "no listener is accepted; see status.listeners", "ListenersNotValid");
     }
@@ -34,15 +37,31 @@ internal sealed class GatewayListeners(GatewayState gateway, GatewayCertificates
         var onPort = rivals.Where(rival => rival != listener).ToList();
         var at = listener.Spec.Path;
         if (onPort.Find(rival => rival.Protocol != listener.Protocol && !(rival.IsTls && listener.IsTls)) is { } mixed)
-            return new("ProtocolConflict", $"{at}.protocol: {Describe(mixed)} has another protocol on this port");
+            return new("ProtocolConflict", $"{at}.protocol: {Describe(mixed, listener)} has another protocol on this port");
         if (onPort.Find(rival => rival.Hostname == listener.Hostname) is { } same)
-            return new("HostnameConflict", $"{at}.hostname: {Describe(same)} has the same host name and port");
+            return new("HostnameConflict", $"{at}.hostname: {Describe(same, listener)} has the same host name and port");
         return null;
-
-        // A status must not reveal another tenant's resources.
-        string Describe(ListenerState rival) =>
-            rival.Owner == listener.Owner ? $"listener {rival.Name}" : "a listener of the Gateway or of an older ListenerSet";
     }
+
+    /// <summary>A browser may reuse the connection of the wider listener for the other's host. That costs it a 421.</summary>
+    private static void MarkOverlaps(Dictionary<string, ListenerState> byHostname)
+    {
+        foreach (var (hostname, listener) in byHostname)
+        {
+            foreach (var wider in HostPatterns.Wider(hostname).Select(byHostname.GetValueOrDefault).OfType<ListenerState>())
+            {
+                listener.Overlap ??= OverlapOf(listener, wider);
+                wider.Overlap ??= OverlapOf(wider, listener);
+            }
+        }
+
+        static Problem OverlapOf(ListenerState listener, ListenerState rival) =>
+            new("OverlappingHostnames", $"{listener.Spec.Path}.hostname: {Describe(rival, listener)} takes some of the same names");
+    }
+
+    /// <summary>The status of <paramref name="listener"/> must not reveal another tenant's resources.</summary>
+    private static string Describe(ListenerState rival, ListenerState listener) =>
+        rival.Owner == listener.Owner ? $"listener {rival.Name}" : "a listener of the Gateway or of another ListenerSet";
 
     private ListenerSetState ReadSet(CustomResource set, SpecNode frontend)
     {

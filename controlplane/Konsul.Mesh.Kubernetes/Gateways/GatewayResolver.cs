@@ -24,6 +24,8 @@ internal sealed class GatewayResolver(ClusterCache cache, GatewayCache gateways,
 
     public BackendTlsPolicies TlsPolicies() => new(cache, objects);
 
+    public GatewayUsers UsersOf(GatewayState gateway) => new(gateway, objects);
+
     /// <summary>This controller's classes whose parameters have been read.</summary>
     public List<(CustomResource Class, Problem? Rejected)> Classes()
     {

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
+using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
@@ -63,6 +64,6 @@ internal sealed class GatewayState(CustomResource resource)
         Name = $"{Service}.{GatewayCache.Digest(ClusterNames.Qualify(datacenter, cluster))}",
         Parent = new() { Service = Service, Datacenter = datacenter, Cluster = cluster },
         Listeners = [.. Listeners.Where(listener => listener.IsServed).Select(listener => listener.ToEntry())],
-        BackendCertFile = BackendCertificate is null ? "" : GatewayFiles.PathOf(BackendCertificate),
+        BackendCertFile = BackendCertificate is null ? "" : GatewayPod.PathOf(BackendCertificate),
     };
 }

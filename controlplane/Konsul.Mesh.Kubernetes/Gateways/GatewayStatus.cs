@@ -11,6 +11,7 @@ namespace Konsul.Mesh.Kubernetes.Gateways;
 internal static class GatewayStatus
 {
     private const string Insecure = "InsecureFrontendValidationMode";
+    private const string Overlapping = "OverlappingTLSConfig";
 
     public static JsonObject OfClass(CustomResource resource, Problem? rejected, DateTimeOffset now) => new()
     {
@@ -88,18 +89,24 @@ internal static class GatewayStatus
         var old = (gateway.Old?["listeners"] as JsonArray)?.FirstOrDefault(l => $"{l?["name"]}" == listener.Name);
         var (conditions, rejected) = (gateway with { Old = old }, listener.Rejected ?? listener.Conflict);
         var closed = (listener.IsOfSet ? listener.Conflict : null) ?? Invalid(rejected ?? listener.Unresolved ?? down);
+        var all = WithOthers(
+            old,
+            conditions.Of("Accepted", rejected),
+            conditions.Of("Conflicted", listener.Conflict is not null, listener.Conflict ?? new("NoConflicts", "")),
+            conditions.Of("ResolvedRefs", listener.Unresolved),
+            conditions.Of("Programmed", listener.IsServed ? down : closed));
+
+        // The Gateway API forbids this condition while it is false.
+        all.RemoveAll(condition => $"{condition?["type"]}" == Overlapping);
+        if (listener.Overlap is not null)
+            all.Add(conditions.Of(Overlapping, true, listener.Overlap));
         return new JsonObject
         {
             ["name"] = listener.Name,
             ["supportedKinds"] =
                 new JsonArray([.. listener.Kinds.Select(k => new JsonObject { ["group"] = RouteParser.Group, ["kind"] = k })]),
             ["attachedRoutes"] = listener.Routes.Count,
-            ["conditions"] = WithOthers(
-                old,
-                conditions.Of("Accepted", rejected),
-                conditions.Of("Conflicted", listener.Conflict is not null, listener.Conflict ?? new("NoConflicts", "")),
-                conditions.Of("ResolvedRefs", listener.Unresolved),
-                conditions.Of("Programmed", listener.IsServed ? down : closed)),
+            ["conditions"] = all,
         };
     }
 

@@ -88,6 +88,9 @@ internal sealed class ListenerState
 
     public Problem? Conflict { get; set; }
 
+    /// <summary>Set if another TLS listener of its port takes some of the same server names.</summary>
+    public Problem? Overlap { get; set; }
+
     /// <summary>Its first invalid route kind or certificate.</summary>
     public Problem? Unresolved { get; set; }
 
@@ -118,8 +121,8 @@ internal sealed class ListenerState
         Port = Port,
         Hostname = Hostname,
         Protocol = Protocol is "TLS" or "TCP" ? Protocol.ToLowerInvariant() : "",
-        CertFiles = [.. Certificates.Select(GatewayFiles.PathOf)],
-        ClientCaFile = ClientRoots is null ? "" : GatewayFiles.PathOf(ClientRoots),
+        CertFiles = [.. Certificates.Select(GatewayPod.PathOf)],
+        ClientCaFile = ClientRoots is null ? "" : GatewayPod.PathOf(ClientRoots),
         AllowUnverifiedClients = AllowsUnverifiedClients,
     };
 }

@@ -57,14 +57,20 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
             var isPassthrough = listeners.Count > 0 && listeners.TrueForAll(listener => listener is { IsTls: true, TerminatesTls: false });
             var policies = isPassthrough ? null : _policies;
             var (filtered, invalidFilter, filterVersion) = _filters.Resolve(route.Id.Namespace, spec);
-            var (resolved, unresolved, isPending) = Resolve(plan, route, filtered, target => resolver.BackendOfGateway(
+
+            // A route that no listener admits must not take room in the Gateway's Secret.
+            var users = gateways.UsersOf(gateway);
+            var (guarded, invalidUsers) = listeners.Count == 0 ? (filtered, null) : users.Mount(route.Id.Namespace, filtered);
+            var (resolved, unresolved, isPending) = Resolve(plan, route, guarded, target => resolver.BackendOfGateway(
                 route.Id.Kind.Name, route.Id.Namespace, target, spec.RoutesConnections, policies));
-            outcomes.ForEach(outcome => outcome.Warning = invalidFilter ?? unresolved);
+            outcomes.ForEach(outcome => outcome.Warning = invalidFilter ?? invalidUsers ?? unresolved);
             if (listeners.Count == 0)
                 continue;
 
             var names = listeners.ConvertAll(l => l.EntryName);
-            var parent = new Target(gateway.Namespace, gateway.Service, $"{string.Join(' ', names)} {filterVersion}", isPending);
+            var rulesWithUsers = string.Concat(guarded.Rules.Select(rule => rule.Filters.Edge?.BasicAuth is null ? '0' : '1'));
+            var inputs = $"{string.Join(' ', names)} {filterVersion} {rulesWithUsers}";
+            var parent = new Target(gateway.Namespace, gateway.Service, inputs, isPending || users.IsPending);
             if (Add(plan, route, resolved, parent, outcomes, () => AttachedTranslator.ForGateway(resolved, names)))
                 listeners.ForEach(l => l.Routes[(route.Id.Kind.Name, route.Name)] = HostsOf(spec, l));
             foreach (var backend in filtered.References.Where(target => IsGranted(route, target)))
@@ -91,6 +97,17 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
 
         var target = new Target(route.Id.Namespace, parent.Service, $"{parent}");
         Add(plan, route, resolved, target, [outcome], () => AttachedTranslator.ForConsumer(resolved, parent));
+    }
+
+    /// <summary>Keeps the htpasswd files that the stored entries name. Call it after all routes are attached.</summary>
+    public void KeepUserFiles(EntryPlan plan, IEnumerable<ManagedEntry> owned)
+    {
+        var byGateway = owned.Select(stored => stored.Entry).OfType<AttachedRoute>().ToLookup(route => route.Parent?.Service);
+        foreach (var gateway in plan.Gateways.Values)
+        {
+            foreach (var route in byGateway[gateway.Service])
+                gateways.UsersOf(gateway).MountFor(route);
+        }
     }
 
     /// <summary>Whether an entry from an earlier generation of a route still has its listeners' consent and its grants.</summary>
@@ -172,7 +189,7 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
             isPending |= port is null && problem is null;
         }
 
-        return (new ResolvedRoute(route.Name, spec, backends), unresolved, isPending);
+        return (new ResolvedRoute(route.Name, spec, backends) { Namespace = route.Id.Namespace }, unresolved, isPending);
     }
 
     /// <returns>Whether the route is accepted.</returns>
@@ -213,6 +230,6 @@ internal sealed class AttachmentPlanner(ClusterCache cache, RouteResolver resolv
 
     /// <param name="Namespace">The entry's.</param>
     /// <param name="Inputs">What the translation depends on besides the route and its backends.</param>
-    /// <param name="IsPending">A backend's policy has not been read yet, so the stored entry must stay as it is.</param>
+    /// <param name="IsPending">A backend's policy or a Secret has not been read yet, so the stored entry must stay as it is.</param>
     private sealed record Target(string Namespace, string Parent, string Inputs, bool IsPending = false);
 }

@@ -47,6 +47,7 @@ internal sealed class EntryPlanner(
         }
 
         Routes.Plan(plan, ResourceKind.Routes.SelectMany(kind => Parse(plan, kind)).Select(route => route.Resource), owned, checker);
+        _attachments.KeepUserFiles(plan, owned);
         plan.TlsPolicies.AddRange(_attachments.UsedTlsPolicies);
 
         // A resource that now names another service keeps its old entry until the new one is written.

@@ -210,7 +210,8 @@ internal sealed class ResourceReconciler : IReconciler
             return;
         }
 
+        var served = type with { Version = _cache.Watch(type).ApiVersion ?? type.Version };
         if (status.Update(resource.Status, _time.GetUtcNow()) is { } update)
-            await Conditions.WriteAsync(_kubernetes, type, resource, update, cancellationToken);
+            await Conditions.WriteAsync(_kubernetes, served, resource, update, cancellationToken);
     }
 }

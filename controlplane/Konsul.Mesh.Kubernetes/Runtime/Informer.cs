@@ -67,22 +67,18 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         return item;
     }
 
-    /// <summary>A 404 can also come from a load balancer, so only discovery can show that a type is not installed.</summary>
+    /// <returns>The resource version, or null if none of the type's versions is installed.</returns>
     private async Task<string?> ListIfInstalledAsync(CancellationToken cancellationToken)
     {
         try
         {
-            var version = await ListAsync(cancellationToken);
+            string? version = null;
+            foreach (var apiVersion in type.Versions)
+                version ??= await ListIfServedAsync(apiVersion, cancellationToken);
             cache.IsForbidden = false;
+            if (version is null)
+                cache.Replace([]);
             return version;
-        }
-        catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.NotFound && type.IsCustom)
-        {
-            if (!_isMissing && await IsInstalledAsync(cancellationToken))
-                throw;
-            cache.IsForbidden = false;
-            cache.Replace([]);
-            return null;
         }
         catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.Forbidden && type.IsOptional && !_hasListed)
         {
@@ -93,31 +89,47 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         }
     }
 
-    private async Task<bool> IsInstalledAsync(CancellationToken cancellationToken)
+    /// <summary>A 404 can also come from a load balancer, so only discovery can show that a version is not served.</summary>
+    private async Task<string?> ListIfServedAsync(string apiVersion, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ListAsync(apiVersion, cancellationToken);
+        }
+        catch (HttpOperationException e) when (e.Response.StatusCode == HttpStatusCode.NotFound && type.IsCustom)
+        {
+            if (!_isMissing && await IsServedAsync(apiVersion, cancellationToken))
+                throw;
+            return null;
+        }
+    }
+
+    private async Task<bool> IsServedAsync(string apiVersion, CancellationToken cancellationToken)
     {
         var groups = await client.Apis.GetAPIVersionsAsync(cancellationToken);
-        if (!groups.Groups.Any(group => group.Name == type.Group && group.Versions.Any(v => v.Version == type.Version)))
+        if (!groups.Groups.Any(group => group.Name == type.Group && group.Versions.Any(v => v.Version == apiVersion)))
             return false;
-        var resources = await client.CustomObjects.GetAPIResourcesAsync(type.Group, type.Version, cancellationToken);
+        var resources = await client.CustomObjects.GetAPIResourcesAsync(type.Group, apiVersion, cancellationToken);
         return resources.Resources.Any(resource => resource.Name == type.Plural);
     }
 
-    private async Task<string> ListAsync(CancellationToken cancellationToken)
+    private async Task<string> ListAsync(string apiVersion, CancellationToken cancellationToken)
     {
         var items = new List<T>();
         for (string? next = null; ;)
         {
             using var response = type.Namespace is { } ns
                 ? await client.CustomObjects.ListNamespacedCustomObjectWithHttpMessagesAsync<Page>(
-                    type.Group, type.Version, ns, type.Plural, continueParameter: next, fieldSelector: _selector, limit: PageSize,
+                    type.Group, apiVersion, ns, type.Plural, continueParameter: next, fieldSelector: _selector, limit: PageSize,
                     cancellationToken: cancellationToken)
                 : await client.CustomObjects.ListClusterCustomObjectWithHttpMessagesAsync<Page>(
-                    type.Group, type.Version, type.Plural, continueParameter: next, fieldSelector: _selector, limit: PageSize,
+                    type.Group, apiVersion, type.Plural, continueParameter: next, fieldSelector: _selector, limit: PageSize,
                     cancellationToken: cancellationToken);
             items.AddRange(response.Body.Items.Select(Trim));
             next = response.Body.Metadata.ContinueProperty;
             if (string.IsNullOrEmpty(next))
             {
+                cache.ApiVersion = apiVersion;
                 cache.Replace(items);
                 return response.Body.Metadata.ResourceVersion;
             }
@@ -130,7 +142,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(WatchSeconds + 30), time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         var events = client.CustomObjects.WatchListClusterCustomObjectAsync(
-            type.Group, type.Version, type.Plural, allowWatchBookmarks: true, resourceVersion: _version, timeoutSeconds: WatchSeconds,
+            type.Group, cache.ApiVersion, type.Plural, allowWatchBookmarks: true, resourceVersion: _version, timeoutSeconds: WatchSeconds,
             fieldSelector: _selector, onError: e => throw e, cancellationToken: linked.Token);
         await foreach (var (kind, value) in events)
         {

@@ -20,6 +20,9 @@ internal sealed class ResourceCache<T>
     /// <summary>Whether it is empty only because the controller may not list the type.</summary>
     public bool IsForbidden { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>The version of the API that its objects were last listed with; null before that.</summary>
+    public string? ApiVersion { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public IEnumerable<T> All => _namespaces.SelectMany(ns => ns.Value.Select(item => item.Value));
 
     /// <param name="ns">"" for a cluster-scoped type.</param>

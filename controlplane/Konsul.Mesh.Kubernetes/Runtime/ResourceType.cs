@@ -3,6 +3,11 @@ namespace Konsul.Mesh.Kubernetes.Runtime;
 /// <summary>A Kubernetes resource type. The core group is "".</summary>
 internal sealed record ResourceType(string Group, string Version, string Plural)
 {
+    /// <summary>A version with the same fields, which is used where the CRD does not serve <see cref="Version"/>.</summary>
+    public string? OtherVersion { get; init; }
+
+    public IEnumerable<string> Versions => OtherVersion is null ? [Version] : [Version, OtherVersion];
+
     /// <summary>Restricts an informer to the objects of this name, which RBAC can grant with resourceNames.</summary>
     public string? Name { get; init; }
 

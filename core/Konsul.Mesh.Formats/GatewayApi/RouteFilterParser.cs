@@ -10,12 +10,16 @@ public static class RouteFilterParser
 {
     public const string Group = "konsul.io";
     public const string Kind = "RouteFilter";
+    public const int MaxRegexPriority = 9999;
+
+    /// <summary>The longest that a proxy accepts.</summary>
+    public static readonly TimeSpan MaxIdleTimeout = TimeSpan.FromDays(1);
 
     /// <param name="ns">That of the filter, and so of its routes.</param>
     /// <exception cref="SpecException">Names the first field that is invalid.</exception>
     public static RouteFilterSpec Parse(SpecNode spec, string ns)
     {
-        spec.Only("allowedSources", "maxRequestBytes", "compress", "regexRewrite", "externalAuth");
+        spec.Only("allowedSources", "maxRequestBytes", "compress", "regexRewrite", "regexPriority", "idleTimeout", "basicAuth", "externalAuth");
         var filter = spec["externalAuth"].IsSet ? ParseExternalAuth(spec["externalAuth"], ns) : new RouteFilterSpec();
         filter = filter with
         {
@@ -23,6 +27,9 @@ public static class RouteFilterParser
             MaxRequestBytes = spec["maxRequestBytes"].Size(),
             Compress = spec["compress"].IsSet ? spec["compress"].IsTrue : null,
             RegexRewrite = spec["regexRewrite"].IsSet ? ParseRewrite(spec["regexRewrite"]) : null,
+            RegexPriority = spec["regexPriority"].Number(0, MaxRegexPriority),
+            IdleTimeout = spec["idleTimeout"].IsSet ? ParseIdleTimeout(spec["idleTimeout"]) : null,
+            BasicAuth = spec["basicAuth"].IsSet ? ParseBasicAuth(spec["basicAuth"]) : null,
         };
         Validate(filter, spec);
         return filter;
@@ -61,6 +68,21 @@ public static class RouteFilterParser
     private static string ParseSource(SpecNode source) =>
         AddressRanges.Check(source.Required) is { } reason ? throw source.Error(reason) : source.Required;
 
+    /// <summary>Zero could mean no limit or the gateway's own.</summary>
+    private static TimeSpan ParseIdleTimeout(SpecNode node) =>
+        node.Duration() is { Ticks: > 0 } timeout && timeout <= MaxIdleTimeout ? timeout : throw node.Error("must be between 1ms and 24h");
+
+    private static BasicAuthSpec ParseBasicAuth(SpecNode node)
+    {
+        var secret = node.Only("secretRef", "realm")["secretRef"].Only("name", "key");
+        var (name, key) = (secret["name"].Required, secret["key"].IsSet ? secret["key"].Required : BasicAuthSpec.DefaultKey);
+        if (!name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '.'))
+            throw secret["name"].Error("must be the name of a Secret in the RouteFilter's namespace");
+        if (!key.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_'))
+            throw secret["key"].Error("must be a key of the Secret");
+        return new BasicAuthSpec(name, key, node["realm"].Text ?? "");
+    }
+
     private static RegexRewrite ParseRewrite(SpecNode node) =>
         new() { Pattern = node.Only("pattern", "substitution")["pattern"].Required, Substitution = node["substitution"].Required };
 
@@ -71,7 +93,7 @@ public static class RouteFilterParser
         {
             Route = new() { Destination = new() { RegexRewrite = filter.RegexRewrite } },
             Splits = [new() { Service = "backend", Weight = 100 }],
-            Edge = filter.ToPolicy("authorizer"),
+            Edge = filter.ToPolicy("authorizer", "users"),
         };
         var probe = new AttachedRoute
         {
@@ -87,7 +109,9 @@ public static class RouteFilterParser
         catch (ConfigEntryException e)
         {
             var member = JsonNamingPolicy.CamelCase.ConvertName(e.Path.Split('.')[^1]);
-            var field = e.Path.Contains(nameof(RegexRewrite), StringComparison.Ordinal) ? spec["regexRewrite"] : spec;
+            var field = e.Path.Contains(nameof(RegexRewrite), StringComparison.Ordinal) ? spec["regexRewrite"]
+                : e.Path.Contains(nameof(EdgePolicy.BasicAuth), StringComparison.Ordinal) ? spec["basicAuth"]
+                : spec;
             throw field.Error(e.Message.Replace(e.Path, member, StringComparison.Ordinal));
         }
     }

@@ -13,17 +13,26 @@ public sealed record RouteFilterSpec
 
     public RegexRewrite? RegexRewrite { get; init; }
 
+    /// <summary>Ranks the rule among those that match a path by a regex. The greater one wins.</summary>
+    public int? RegexPriority { get; init; }
+
+    public TimeSpan? IdleTimeout { get; init; }
+
+    public BasicAuthSpec? BasicAuth { get; init; }
+
     /// <summary>The check lacks its service until the backend is resolved.</summary>
     public (RouteSpec.Reference Backend, RouteAuthorizer Check)? ExternalAuth { get; init; }
 
     /// <param name="authorizer">The catalog service of <see cref="ExternalAuth"/>'s backend.</param>
-    /// <returns>Null if the filters only rewrite.</returns>
-    public EdgePolicy? ToPolicy(string authorizer) =>
-        this is { AllowedSources: null, MaxRequestBytes: null, Compress: null, ExternalAuth: null } ? null : new()
+    /// <param name="userFile">Where the gateway finds the Secret of <see cref="BasicAuth"/>.</param>
+    /// <returns>Null if the filters only change the rule's routing.</returns>
+    public EdgePolicy? ToPolicy(string authorizer, string userFile) =>
+        this is { AllowedSources: null, MaxRequestBytes: null, Compress: null, BasicAuth: null, ExternalAuth: null } ? null : new()
         {
             AllowedSources = [.. AllowedSources ?? []],
             MaxRequestBytes = MaxRequestBytes,
             Compress = Compress,
+            BasicAuth = BasicAuth is null ? null : new() { UserFile = userFile, Realm = BasicAuth.Realm },
             Authorizer = ExternalAuth is var (_, check) ? check with { Service = authorizer } : null,
         };
 
@@ -37,6 +46,9 @@ public sealed record RouteFilterSpec
             MaxRequestBytes = Either(MaxRequestBytes, other.MaxRequestBytes, "maxRequestBytes"),
             Compress = Either(Compress, other.Compress, "compress"),
             RegexRewrite = Either(RegexRewrite, other.RegexRewrite, "regexRewrite"),
+            RegexPriority = Either(RegexPriority, other.RegexPriority, "regexPriority"),
+            IdleTimeout = Either(IdleTimeout, other.IdleTimeout, "idleTimeout"),
+            BasicAuth = Either(BasicAuth, other.BasicAuth, "basicAuth"),
             ExternalAuth = Either(ExternalAuth, other.ExternalAuth, "externalAuth"),
         };
 

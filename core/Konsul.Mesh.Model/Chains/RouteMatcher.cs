@@ -69,6 +69,18 @@ public sealed class RouteMatcher
         }
     }
 
+    /// <summary>Whether it matches the path as it is written or as an app may read it, so that "//login" counts as /login.</summary>
+    public bool MatchesAnyReading(IRoutedRequest request) =>
+        Matches(request) || (!PathReadings.IsPlain(request.Path) && MatchesAmbiguous(request));
+
+    private bool MatchesAmbiguous(IRoutedRequest request)
+    {
+        var readings = PathReadings.Escaped(request.Path);
+        return readings.Count > PathReadings.Limit
+            ? HoldsApartFromPath(request)
+            : readings.Any(reading => MatchesReading(request, reading, Uri.UnescapeDataString(reading)));
+    }
+
     private bool HoldsApartFromPath(IRoutedRequest request)
     {
         if (!(_match.Methods.IsEmpty || _match.Methods.Contains(request.Method)))

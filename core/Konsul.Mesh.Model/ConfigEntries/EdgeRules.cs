@@ -9,6 +9,7 @@ internal static class EdgeRules
 {
     private const int MaxSources = 1000;
     private const int MaxHeaders = 64;
+    private const int MaxRealmLength = 256;
 
     public static void Policy(string at, EdgePolicy? policy)
     {
@@ -24,8 +25,17 @@ internal static class EdgeRules
         }
 
         Rule.Require(policy.MaxRequestBytes is null or >= 0, $"{at}.MaxRequestBytes", $"{at}.MaxRequestBytes must not be negative");
+        if (policy.BasicAuth is { } basicAuth)
+            BasicAuth($"{at}.BasicAuth", basicAuth);
         if (policy.Authorizer is { } authorizer)
             Authorizer($"{at}.Authorizer", authorizer);
+    }
+
+    private static void BasicAuth(string at, BasicAuthentication basicAuth)
+    {
+        Rule.Require(basicAuth.UserFile.Length > 0, $"{at}.UserFile", $"{at}.UserFile is required");
+        var isValidRealm = basicAuth.Realm.Length <= MaxRealmLength && !basicAuth.Realm.AsSpan().ContainsAnyExceptInRange(' ', '~');
+        Rule.Require(isValidRealm, $"{at}.Realm", $"{at}.Realm must have at most {MaxRealmLength} characters of printable ASCII");
     }
 
     private static void Authorizer(string at, RouteAuthorizer authorizer)

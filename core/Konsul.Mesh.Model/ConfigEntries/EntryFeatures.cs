@@ -11,6 +11,7 @@ public static class EntryFeatures
     /// <returns>The <see cref="ServerFeatures">feature</see> that every server needs before the entry is written, or null.</returns>
     public static string? RequiredBy(ConfigEntry entry) => entry switch
     {
+        _ when EdgePoliciesOf(entry).Any(policy => policy?.BasicAuth is not null) => ServerFeatures.BasicAuth,
         _ when HasEdgeFields(entry) => ServerFeatures.Edge,
         _ when NeedsRe2(EntryPatterns.All(entry)) => ServerFeatures.Re2Patterns,
         _ when EntryNamespaces.PeerReferences(entry).Any() => ServerFeatures.Peering,
@@ -31,6 +32,13 @@ public static class EntryFeatures
 
     private static bool NeedsRe2(IEnumerable<(string Path, string Pattern)> patterns) =>
         patterns.Any(field => SafeRegex.IsOnlyRe2(field.Pattern) && SafeRegex.WhyNotRe2(field.Pattern) is null);
+
+    private static IEnumerable<EdgePolicy?> EdgePoliciesOf(ConfigEntry entry) => entry switch
+    {
+        AttachedRoute route => route.Rules.Select(rule => rule.Edge),
+        IngressGateway gateway => gateway.Listeners.SelectMany(listener => listener.Services).Select(service => service.Edge),
+        _ => [],
+    };
 
     private static bool HasEdgeFields(ConfigEntry entry) => entry switch
     {

@@ -104,6 +104,9 @@ internal static class GatewayRules
             Rule.Require(
                 http || service.Edge?.Authorizer is null, $"{path}.Edge.Authorizer",
                 $"{path}: external authorization is not supported on a tcp listener (port {listener.Port})");
+            Rule.Require(
+                http || service.Edge?.BasicAuth is null, $"{path}.Edge.BasicAuth",
+                $"{path}: basic authentication is not supported on a tcp listener (port {listener.Port})");
             Rule.Modifiers($"{path}.RequestHeaders", service.RequestHeaders);
             Rule.Modifiers($"{path}.ResponseHeaders", service.ResponseHeaders);
             DefaultsRules.HealthCheck($"{path}.PassiveHealthCheck", service.PassiveHealthCheck);

@@ -32,7 +32,7 @@ public sealed class PathRule(RouteRule rule)
             return rule.PathRewrite.Length > 0 ? rule.PathRewrite : path;
         }
 
-        var matched = rule.Match?.PathExact is { Length: > 0 } exact ? exact : rule.Match?.PathPrefix ?? "";
+        var matched = rule.Match?.LiteralPath() ?? "";
         var rewritten = _regex is null ? RequestPath.Rewrite(path, matched, rule.PrefixRewrite) : _regex.Apply(path);
         var replacement = rule.RegexRewrite?.Substitution ?? rule.PrefixRewrite;
         if (rewritten is null || (HasDotSegment(rewritten) && !HasDotSegment(path) && !HasDotSegment(replacement)))

@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Model.Versioning;
 /// <summary>The features that proxies announce on their discovery stream.</summary>
 public static class ProxyFeatures
 {
+    /// <inheritdoc cref="ServerFeatures.BasicAuth"/>
+    public const string BasicAuth = "basic_auth";
+
     /// <inheritdoc cref="ServerFeatures.Edge"/>
     public const string Edge = "edge";
 
@@ -25,7 +28,7 @@ public static class ProxyFeatures
 
     /// <summary>The features of this build.</summary>
     public static ImmutableArray<string> Current { get; } =
-        [Edge, Egress, ExtendedRoutes, ExternalAuthorization, Namespaces, Peering, TrafficReports];
+        [BasicAuth, Edge, Egress, ExtendedRoutes, ExternalAuthorization, Namespaces, Peering, TrafficReports];
 
     /// <summary>The features of a proxy that this build knows.</summary>
     /// <param name="announced">Empty from 0.1.0.</param>

@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Model.Versioning;
 /// <summary>The features that servers announce. The names are stored and exchanged between releases, so they never change.</summary>
 public static class ServerFeatures
 {
+    /// <summary>Basic authentication in edge policies.</summary>
+    public const string BasicAuth = "basic_auth";
+
     /// <summary>An intermediate CA that an external issuer renews. An older leader would replace it with a generated root.</summary>
     public const string CaIssuer = "ca_issuer";
 
@@ -68,6 +71,7 @@ public static class ServerFeatures
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
             .AddRange(CaIssuer, ConfigSets, Edge, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
+            .Add(BasicAuth)
             .Order(StringComparer.Ordinal),
     ];
 }

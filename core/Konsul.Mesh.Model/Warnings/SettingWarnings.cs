@@ -15,7 +15,8 @@ public static class SettingWarnings
         entry.DroppedSettings.Concat(Unsupported(entry)).Concat(UnfollowedChains(entry, entries))
             .Concat(ExternalCheckWarnings.Of(entry, entries)).Concat(AmbiguousDestinations(entry, entries))
             .Concat(ExportedRoutes(entry, entries)).Concat(DotNetPatterns(entry))
-            .Concat(Below(Setting.Of(entry), new InertSettings(entry, entries))).DistinctBy(warning => warning.Field);
+            .Concat(Below(Setting.Of(entry), new InertSettings(entry, entries))).Concat(ShadowedRules.Of(entry, entries))
+            .DistinctBy(warning => warning.Field);
 
     /// <summary>Those that do not depend on another entry.</summary>
     public static IEnumerable<SettingWarning> Of(ConfigEntry entry) => Of(entry, new SingleEntry(entry));

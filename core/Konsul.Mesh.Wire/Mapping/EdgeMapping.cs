@@ -17,6 +17,8 @@ internal static class EdgeMapping
             wire.MaxRequestBytes = limit;
         if (policy.Compress is { } compresses)
             wire.Compress = compresses;
+        if (policy.BasicAuth is { } basicAuth)
+            wire.BasicAuth = new() { UserFile = basicAuth.UserFile, Realm = basicAuth.Realm };
         return wire;
     }
 
@@ -32,8 +34,19 @@ internal static class EdgeMapping
             AllowedSources = [.. wire.AllowedSources],
             MaxRequestBytes = wire.HasMaxRequestBytes ? wire.MaxRequestBytes : null,
             Compress = wire.HasCompress ? wire.Compress : null,
+            BasicAuth = Read(fields, $"{at}.basic_auth", wire.BasicAuth),
             Authorizer = Read(fields, $"{at}.authorizer", wire.Authorizer),
         };
+    }
+
+    private static BasicAuthentication? Read(ResourceFields fields, string at, V1.BasicAuthentication? wire)
+    {
+        if (wire is null)
+            return null;
+
+        if (wire.Realm.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            fields.Fail($"{at}.realm", "must be printable ASCII");
+        return new BasicAuthentication { UserFile = wire.UserFile, Realm = wire.Realm };
     }
 
     private static V1.RouteAuthorizer? ToWire(RouteAuthorizer? authorizer) => authorizer is null ? null : new()

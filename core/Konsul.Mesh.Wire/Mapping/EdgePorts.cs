@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Wire.Mapping;
@@ -14,14 +15,22 @@ internal static class EdgePorts
         if (port.Tls is { ClientCaFile: not "" } || port.Listeners.Any(listener => listener.ClientCaFile.Length > 0 || !listener.IsHttp()))
             return null;
 
-        var open = port.Hosts.RemoveAll(host => host.Edge?.RestrictsAccess() == true);
-        if (open.Length == port.Hosts.Length)
-            return port;
-        return open.IsEmpty ? null : port with { Hosts = open };
+        return WithoutHosts(port, policy => policy.RestrictsAccess());
     }
+
+    /// <summary>The same for a gateway that lacks only <see cref="Model.Versioning.ProxyFeatures.BasicAuth"/>.</summary>
+    public static IngressPort? WithoutBasicAuth(IngressPort port) => WithoutHosts(port, policy => policy.BasicAuth is not null);
 
     /// <summary>What is left under external authorization, which can check only requests.</summary>
     public static IngressPort? OnlyRequests(IngressPort port) => port.Protocol == ServiceProtocol.Tcp
         ? null
         : port with { Listeners = port.Listeners.RemoveAll(listener => !listener.IsHttp()) };
+
+    private static IngressPort? WithoutHosts(IngressPort port, Predicate<EdgePolicy> isUnsupported)
+    {
+        var served = port.Hosts.RemoveAll(host => host.Edge is { } policy && isUnsupported(policy));
+        if (served.Length == port.Hosts.Length)
+            return port;
+        return served.IsEmpty ? null : port with { Hosts = served };
+    }
 }

@@ -27,7 +27,8 @@ public static class GatewayMapping
         {
             Service = service,
             Ingress = { ports.Select(EdgePorts.ForOlderProxies).OfType<IngressPort>().Select(ToWire) },
-            EdgeIngress = { ports.Where(port => !ReferenceEquals(EdgePorts.ForOlderProxies(port), port)).Select(ToWire) },
+            EdgeIngress = { ChangedBy(EdgePorts.ForOlderProxies, ports.Select(EdgePorts.WithoutBasicAuth).OfType<IngressPort>()) },
+            BasicAuthIngress = { ChangedBy(EdgePorts.WithoutBasicAuth, ports) },
             Names = { gateway.Names },
             Outside = { gateway.Outside },
             PassesOn = gateway.PassesOn,
@@ -38,11 +39,20 @@ public static class GatewayMapping
         AccessLog = AccessLogMapping.ToWire(gateway.AccessLogs),
     };
 
+    /// <summary>The ports that an older proxy gets only in part, or not at all.</summary>
+    private static IEnumerable<V1.IngressPort> ChangedBy(Func<IngressPort, IngressPort?> restrict, IEnumerable<IngressPort> ports) =>
+        ports.Where(port => !ReferenceEquals(restrict(port), port)).Select(ToWire);
+
+    private static List<V1.IngressPort> Replace(IEnumerable<V1.IngressPort> ports, IReadOnlyCollection<V1.IngressPort> replacements)
+    {
+        var replaced = replacements.Select(port => port.Port).ToHashSet();
+        return [.. ports.Where(port => !replaced.Contains(port.Port)), .. replacements];
+    }
+
     internal static Gateway Read(ResourceFields fields, Listener wire, RequestNormalization? normalization)
     {
         var checks = ExternalCheckMapping.Unguard(wire.Gateway);
-        var replaced = wire.Gateway.EdgeIngress.Select(port => port.Port).ToHashSet();
-        var ports = wire.Gateway.Ingress.Where(port => !replaced.Contains(port.Port)).Concat(wire.Gateway.EdgeIngress).ToList();
+        var ports = Replace(Replace(wire.Gateway.Ingress, wire.Gateway.EdgeIngress), wire.Gateway.BasicAuthIngress);
         fields.Service("gateway.service", wire.Gateway.Service);
         if (ports.Count > MaxPorts || ports.Sum(p => p.Hosts.Count + p.GuardedHosts.Count) > MaxHosts)
         {

@@ -51,7 +51,7 @@ public static class RouteTableMapping
         var rules = ImmutableArray.CreateBuilder<RouteRule>(wire.Rules.Count);
         for (var i = 0; i < wire.Rules.Count && fields.Good; i++)
         {
-            rules.Add(Read(fields, $"rules[{i}]", wire.Rules[i].Guarded ?? wire.Rules[i]));
+            rules.Add(Read(fields, $"rules[{i}]", wire.Rules[i].Guarded?.Guarded ?? wire.Rules[i].Guarded ?? wire.Rules[i]));
         }
 
         var attachment = wire.Attachment is { } to ? new RouteAttachment([.. to.Listeners], [.. to.Hostnames], to.Order) : null;
@@ -63,14 +63,22 @@ public static class RouteTableMapping
     private static V1.RouteRule ToWire(RouteRule rule)
     {
         var wire = ToUnguardedWire(rule);
-        return !rule.RequiresEdge() ? wire : new V1.RouteRule
+        if (rule.Edge?.BasicAuth is not null)
         {
-            Match = wire.Match,
-            Precedence = wire.Precedence,
-            Response = new RouteResponse { Status = 503, Body = "the proxy must be upgraded to serve this route\n" },
-            Guarded = wire,
-        };
+            // A proxy with the feature "edge" removes one guard, and must find another.
+            wire = Guard(wire);
+        }
+
+        return rule.RequiresEdge() ? Guard(wire) : wire;
     }
+
+    private static V1.RouteRule Guard(V1.RouteRule wire) => new()
+    {
+        Match = wire.Match,
+        Precedence = wire.Precedence,
+        Response = new RouteResponse { Status = 503, Body = "the proxy must be upgraded to serve this route\n" },
+        Guarded = wire,
+    };
 
     private static V1.RouteRule ToUnguardedWire(RouteRule rule)
     {

@@ -202,6 +202,12 @@ public sealed record ProxyEngineOptions
     /// <summary>Whether an ingress gateway compresses responses, where a route does not say. Default false.</summary>
     public bool CompressesResponses { get; init; }
 
+    /// <summary>The directory in which an ACME client puts the challenges that an ingress gateway serves. Empty for none.</summary>
+    public string AcmeWebroot { get; init; } = "";
+
+    /// <summary>For an ingress gateway's basic authentication. The default, for the hosts that run no gateway, refuses all.</summary>
+    public PasswordVerifier VerifyPassword { get; init; } = static (_, _) => false;
+
     /// <summary>The store for shared rate limits and sessions. Null for none, the default.</summary>
     public RedisOptions? Redis { get; init; }
 

@@ -42,7 +42,8 @@ internal sealed class GatewayModule : IDisposable
     /// <summary>Forgets the files that neither the snapshot nor the gateway's ports use.</summary>
     public void RetireFiles(ProxySnapshot snapshot, IEnumerable<ListenerModel> ports)
     {
-        var ofPorts = ports.SelectMany(port => port.Ingress?.Secrets ?? []).ToList();
+        var users = ports.SelectMany(port => port.Ingress?.BasicAuths ?? []).Select(basicAuth => basicAuth.Users);
+        var ofPorts = ports.SelectMany(port => port.Ingress?.Secrets ?? []).Concat(users).ToHashSet();
         var ofServices = (snapshot.Gateway?.Outside ?? [])
             .Select(name => snapshot.Clusters.GetValueOrDefault(name)?.Outside)
             .Concat(BackendsWithClientCertificate(snapshot).Select(cluster => cluster.BackendTls))
@@ -62,7 +63,12 @@ internal sealed class GatewayModule : IDisposable
             .Select(secret => secret.Error)
             .OfType<string>()
             .Select(reason => new SettingError(SettingError.Certificate, "a listener's certificate", reason));
-        return ofServices.Concat(ofPorts);
+        var ofUsers = listeners
+            .SelectMany(listener => listener.Model.Ingress?.BasicAuths ?? [])
+            .Select(basicAuth => basicAuth.Error)
+            .OfType<SettingError>()
+            .Distinct();
+        return ofServices.Concat(ofPorts).Concat(ofUsers);
     }
 
     public void Dispose()

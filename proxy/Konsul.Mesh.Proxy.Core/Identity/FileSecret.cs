@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.Identity;
 
 /// <summary>
-/// A value loaded from PEM files that may be replaced at any time. The current value is kept until the new files are valid.
+/// A value loaded from files that may be replaced at any time. The current value is kept until the new files are valid.
 /// </summary>
 /// <param name="read">Parses the file contents.</param>
 /// <param name="validate">Says why a value is invalid at present. An invalid value never replaces a valid one.</param>

@@ -1,14 +1,18 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Identity;
 
-/// <summary>Caches a gateway's certificate and CA files, and reloads them when they change. Thread-safe.</summary>
+/// <summary>Caches a gateway's certificate, CA and htpasswd files, and reloads them when they change. Thread-safe.</summary>
 internal sealed class FileSecrets(TimeProvider time, ILogger log)
 {
+    /// <summary>No path has this character, so an entry that names one file for two purposes gets two secrets.</summary>
+    private const string NoKeyOfUsers = "\0";
+
     private readonly Dictionary<(string, string), IFileSecret> _known = [];
 
     /// <summary>Whether the exception indicates an unreadable or invalid file.</summary>
@@ -36,11 +40,16 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
             return all.Count > 0 ? all : throw new CryptographicException($"{path} contains no certificate.");
         }), mayWait);
 
+    /// <summary>An htpasswd file, which is loaded once it can be read.</summary>
+    public FileSecret<UserList> Users(string path) =>
+        Get<UserList>((path, NoKeyOfUsers), () => new([path], texts => new UserList(new PasswordFile(texts[0]))), mayWait: true);
+
+    /// <summary>Those of certificates and roots.</summary>
     public IReadOnlyList<string> Errors()
     {
         lock (_known)
         {
-            return [.. _known.Values.Select(s => s.Error).OfType<string>()];
+            return [.. _known.Values.Where(s => s is not FileSecret<UserList>).Select(s => s.Error).OfType<string>()];
         }
     }
 

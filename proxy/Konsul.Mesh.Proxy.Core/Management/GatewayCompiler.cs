@@ -86,7 +86,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
                     port.Tls is null ? null : Certificate(host.CertFile, host.KeyFile))
                 {
                     Permissions = host.Permission is { } permission ? RequestPermissions.Of(permission) : null,
-                    Edge = EdgeModel.Of(host.Edge),
+                    Edge = EdgeModel.Of(host.Edge, files),
                 };
                 byCluster.Add(host.Cluster, service);
             }
@@ -99,6 +99,7 @@ internal sealed class GatewayCompiler(ProxyEngineOptions options, FileSecrets fi
         return new IngressModel(new HostTable<IngressService>(byHost), tls)
         {
             Certificates = [.. byHost.Where(h => h.Value.Certificate is not null).Select(h => (h.Key, h.Value.Certificate!))],
+            BasicAuths = [.. byCluster.Values.Select(service => service.Edge?.BasicAuth).OfType<BasicAuthModel>()],
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Routing;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Management;
@@ -59,12 +60,16 @@ internal static class RouteTableCompiler
     }
 
     /// <param name="own">Direct responses are reported under this cluster.</param>
-    public static RuleModel[] Compile(RouteTable table, RoutedCluster own, ImmutableDictionary<string, RoutedCluster> clusters) =>
+    /// <param name="files">Null for a cluster's table. Only those that are attached to a gateway have edge policies.</param>
+    public static RuleModel[] Compile(
+        RouteTable table, RoutedCluster own, ImmutableDictionary<string, RoutedCluster> clusters, FileSecrets? files = null) =>
     [
-        .. table.Rules.Select(rule => new RuleModel(new PathRule(rule), Shares(own, rule, clusters), EdgeModel.Of(rule.Edge))
-        {
-            Cors = rule.Cors is { } cors ? new CorsStep(cors) : null,
-        }),
+        .. from rule in table.Rules
+           let edge = files is null ? null : EdgeModel.Of(rule.Edge, files)
+           select new RuleModel(new PathRule(rule), Shares(own, rule, clusters), edge)
+           {
+               Cors = rule.Cors is { } cors ? new CorsStep(cors) : null,
+           },
     ];
 
     private static (int, RequestPlan)[] Shares(RoutedCluster own, RouteRule rule, ImmutableDictionary<string, RoutedCluster> clusters)

@@ -54,6 +54,7 @@ internal sealed class VirtualHostCompiler(FileSecrets files)
         return new IngressModel(new HostTable<IngressService>(services), port.Tls is null ? null : IngressTls.Of(port.Tls, null))
         {
             Listeners = [.. listeners.Values],
+            BasicAuths = [.. services.Values.SelectMany(service => service.Routes!.BasicAuths).Distinct()],
         };
 
         IngressService ServiceOf(VirtualHost host) =>
@@ -82,7 +83,7 @@ internal sealed class VirtualHostCompiler(FileSecrets files)
         if (!_tables.TryGetValue(table.Cluster, out var known))
         {
             RoutedCluster[] used = [own, .. table.Clusters.Select(c => _clusters.GetValueOrDefault(c) ?? throw Missing($"cluster {c}"))];
-            _tables[table.Cluster] = known = new(table, used, RouteTableCompiler.Compile(table, own, _clusters));
+            _tables[table.Cluster] = known = new(table, used, RouteTableCompiler.Compile(table, own, _clusters, files));
         }
 
         return known.Rules;

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
@@ -91,7 +92,8 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
 
         foreach (var limit in limits.Alternatives)
         {
-            if (TryAdd(limit))
+            // Another reading of the path may add a limit, but must not take the place of a stricter one.
+            if (TryAdd(limit) && (PathReadings.IsPlain(request.Path) || limit.Model.Matcher?.Matches(request) != false))
             {
                 break;
             }
@@ -101,7 +103,7 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
 
         bool TryAdd(LimitState limit)
         {
-            var matches = limit.Model.Matcher?.Matches(request) != false;
+            var matches = limit.Model.Matcher?.MatchesAnyReading(request) != false;
             if (matches)
             {
                 (charges ??= new(limits.Requests.Length)).Add(new Charge(limit, limit.Model.Key.Of(request), limit.UnitsOf(request)));

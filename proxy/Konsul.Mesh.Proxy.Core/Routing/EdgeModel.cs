@@ -2,11 +2,12 @@ using System.Net;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
 
 /// <summary>An <see cref="EdgePolicy"/>, compiled.</summary>
-internal sealed class EdgeModel(EdgePolicy policy)
+internal sealed class EdgeModel(EdgePolicy policy, FileSecrets files)
 {
     private readonly IPNetwork[] _sources = [.. policy.AllowedSources.Select(AddressRanges.Parse)];
 
@@ -15,16 +16,18 @@ internal sealed class EdgeModel(EdgePolicy policy)
 
     public bool? Compresses => policy.Compress;
 
+    public BasicAuthModel? BasicAuth { get; } = policy.BasicAuth is { } settings ? new(settings, files) : null;
+
     /// <summary>Null for none.</summary>
     public IReadOnlyList<ExternalCheck>? Checks { get; } = policy.Authorizer is { } authorizer ? [ExternalCheck.Of(authorizer)] : null;
 
     /// <summary>Whether none of its requests needs the general path.</summary>
     public bool IsAlwaysFast => policy is { Authorizer: null, Compress: not true, MaxRequestBytes: null or 0 };
 
-    public static EdgeModel? Of(EdgePolicy? policy) => policy is null ? null : new(policy);
+    public static EdgeModel? Of(EdgePolicy? policy, FileSecrets files) => policy is null ? null : new(policy, files);
 
     public bool Admits(IPAddress? client) => _sources.Length == 0 || AddressRanges.Contain(_sources, client);
 
-    /// <summary>A connection that is relayed cannot be checked by an authorizer.</summary>
-    public bool AdmitsConnection(EndPoint? client) => Checks is null && Admits((client as IPEndPoint)?.Address);
+    /// <summary>A connection that is relayed has no password, and cannot be checked by an authorizer.</summary>
+    public bool AdmitsConnection(EndPoint? client) => BasicAuth is null && Checks is null && Admits((client as IPEndPoint)?.Address);
 }

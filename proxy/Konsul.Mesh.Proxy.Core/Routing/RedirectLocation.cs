@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <param name="match">What the rule matched, which a <c>PathPrefix</c> replaces.</param>
 internal sealed class RedirectLocation(ServiceRouteRedirect redirect, ServiceRouteHttpMatch? match)
 {
-    private readonly string _matched = match?.PathExact is { Length: > 0 } exact ? exact : match?.PathPrefix ?? "";
+    private readonly string _matched = match?.LiteralPath() ?? "";
 
     /// <summary>Whether the rule's parts of the location are visible ASCII. Those of a request on the fast path always are.</summary>
     public bool IsVerbatim =>

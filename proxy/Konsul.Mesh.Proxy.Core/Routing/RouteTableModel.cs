@@ -26,6 +26,9 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
     /// <summary>The clusters that requests are forwarded to.</summary>
     public IEnumerable<ClusterState> Targets => rules.SelectMany(rule => rule.Targets);
 
+    /// <summary>Those of its own rules, without the fallback's.</summary>
+    public IEnumerable<BasicAuthModel> BasicAuths => rules.Select(rule => rule.Edge?.BasicAuth).OfType<BasicAuthModel>();
+
     private IEnumerable<PathRule> PathRules => rules.Select(rule => rule.Paths).Concat(fallback?.PathRules ?? []);
 
     /// <summary>Whether the fast path supports every rule that may take the request.</summary>

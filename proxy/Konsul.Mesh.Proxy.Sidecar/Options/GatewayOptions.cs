@@ -21,7 +21,7 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
     private static readonly string[] OfIngress =
     [
         "cert-file", "key-file", "trusted-hops", "forward-client-cert", "session-ttl", "response-cache-mib", "proxy-protocol-from",
-        "trusted-proxies", "forwarded-host", "max-request-bytes", "compress",
+        "trusted-proxies", "forwarded-host", "max-request-bytes", "compress", "acme-webroot",
     ];
 
     /// <summary>Empty: none.</summary>
@@ -45,6 +45,9 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
     public long MaxRequestBytes { get; private init; }
 
     public bool CompressesResponses { get; private init; }
+
+    /// <summary>Empty: no ACME challenges are served.</summary>
+    public string AcmeWebroot { get; private init; } = "";
 
     /// <summary>Where other datacenters reach a mesh gateway; null for its own address. Port 0 means its own port.</summary>
     public HostPort? Wan { get; private init; }
@@ -107,6 +110,7 @@ internal sealed record GatewayOptions(string KindWord, HostPort Listen)
             ForwardsHost = values.Flag("forwarded-host"),
             MaxRequestBytes = values.Integer("max-request-bytes"),
             CompressesResponses = values.Flag("compress"),
+            AcmeWebroot = values.Text("acme-webroot"),
             Wan = values.TextOrNull("wan-address") is { } wan ? ReadWan(wan, kind) : null,
         };
         var (name, id, address) = SidecarOptions.ReadNames(values);

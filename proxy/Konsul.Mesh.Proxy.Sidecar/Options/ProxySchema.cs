@@ -165,6 +165,10 @@ internal static class ProxySchema
             OptionSpec.Flag("forwarded-host", "Ingress: send X-Forwarded-Host and X-Forwarded-Port to apps"),
             OptionSpec.Integer("max-request-bytes", "Ingress: size limit of request bodies, unless a route sets its own; 0 for none", 0),
             OptionSpec.Flag("compress", "Ingress: compress text responses with gzip, unless a route says otherwise"),
+            OptionSpec.Text("acme-webroot", "Ingress: directory from which to serve the HTTP-01 challenges of an ACME client") with
+            {
+                Placeholder = "DIR",
+            },
             HealthAddress,
             OptionSpec.List("trusted-proxies", "Ingress: addresses of the proxies in front whose X-Forwarded headers are believed") with
             {

@@ -48,6 +48,7 @@ internal sealed record SidecarOptions
         ForwardsHost = Service?.Gateway?.ForwardsHost ?? false,
         MaxRequestBytes = Service?.Gateway?.MaxRequestBytes ?? 0,
         CompressesResponses = Service?.Gateway?.CompressesResponses ?? false,
+        AcmeWebroot = Service?.Gateway?.AcmeWebroot ?? "",
         CertificateHops = ForwardClientCertificate ? TrustedHops : 0,
         UseKmux = UseKmux,
         FastestLane = FastestLane,

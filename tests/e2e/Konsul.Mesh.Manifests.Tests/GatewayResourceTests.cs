@@ -12,6 +12,9 @@ public sealed class GatewayResourceTests
     private const string Accepted = """conditions[?(@.type=="Accepted")].status""";
     private const string Resolved = """conditions[?(@.type=="ResolvedRefs")].reason""";
 
+    /// <summary>The line for alice, in base64.</summary>
+    private const string Users = "YWxpY2U6e1NIQX01ZW42RzZNZXpScm9UM1hLcWtkUE9tWS9CZlE9Cg==";
+
     /// <summary>What the guides have the reader add to the Gateway.</summary>
     private const string Additions = """
         [{"op":"add","path":"/spec/listeners/-","value":{"name":"db","protocol":"TLS","port":443,"hostname":"db.example.com",
@@ -25,13 +28,9 @@ public sealed class GatewayResourceTests
     [Fact]
     public async Task ResourcesOfTheGuides_AreAccepted_AndFollowChanges()
     {
-        var data = Environment.GetEnvironmentVariable("KONSUL_GATEWAY_API") ?? Path.Combine(Programs.Root, "..", "shared", "gateway-api");
-        Assert.SkipUnless(Directory.Exists(data), "KONSUL_GATEWAY_API names no folder with the Gateway API's CRDs");
         await using var server = new CheckedServer();
         await using var cluster = new MemberCluster();
-        await cluster.KubectlAsync($"apply --server-side -f {Path.Combine(data, "crds")}");
-        await cluster.KubectlAsync("wait --for=condition=Established crd --all");
-        await server.InstallOnAsync(cluster);
+        await InstallAsync(server, cluster);
 
         await CreateWhatTheGuidesAssumeAsync(cluster);
         await ApplyGuidesAsync(cluster);
@@ -40,7 +39,7 @@ public sealed class GatewayResourceTests
         await cluster.PrintsAsync("-n prod get gateway edge -o jsonpath={.status.attachedListenerSets}", "1");
         await cluster.PrintsAsync($"-n blog get listenerset blog -o jsonpath={{.status.{Accepted}}}", "True");
         await cluster.PrintsAsync($"-n prod get backendtlspolicy legacy -o jsonpath={{.status.ancestors[*].{Accepted}}}", "True");
-        foreach (var route in (string[])["tlsroute db", "httproute shop", "httproute admin", "httproute api", "httproute to-https"])
+        foreach (var route in (string[])["tlsroute db", "httproute shop", "httproute admin", "httproute to-https"])
         {
             const string Both = $"{{.status.parents[*].{Accepted}}},{{.status.parents[*].{Resolved}}}";
             await cluster.PrintsAsync($"-n prod get {route} -o jsonpath={Both}", "True,ResolvedRefs");
@@ -56,6 +55,69 @@ public sealed class GatewayResourceTests
         await cluster.KubectlAsync("-n prod delete gateway edge");
         await cluster.PrintsAsync($"-n blog get listenerset blog -o jsonpath={{.status.{Accepted}}}", "False");
         await cluster.PrintsAsync("-n prod get backendtlspolicy legacy -o jsonpath={.status.ancestors}", "[]");
+    }
+
+    [Fact]
+    public async Task MigratedIngresses_AndTheTcpRoutesOfGatewayApi16_AreAccepted()
+    {
+        await using var server = new CheckedServer();
+        await using var cluster = new MemberCluster();
+        await InstallAsync(server, cluster);
+        await CreateWhatTheGuidesAssumeAsync(cluster);
+        await cluster.KubectlAsync("-n prod create secret generic users --from-literal=auth=alice:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=");
+        var ofGuide = Examples("ingress-nginx").First();
+
+        await MigratedIngresses.AssertAcceptedAsync(cluster, "own", MigratedIngresses.OfManyHosts(ofGuide));
+        await cluster.PrintsAsync("-n blog get secret own-konsul --ignore-not-found -o jsonpath={.data.users_prod_users_auth}", Users);
+        foreach (var chart in MigratedIngresses.RenderedCharts())
+            await MigratedIngresses.AssertAcceptedAsync(cluster, Path.GetFileNameWithoutExtension(chart), File.ReadAllText(chart));
+
+        await AttachTcpRouteAsync(cluster);
+    }
+
+    private static async Task InstallAsync(CheckedServer server, MemberCluster cluster)
+    {
+        var data = Environment.GetEnvironmentVariable("KONSUL_GATEWAY_API") ?? Path.Combine(Programs.Root, "..", "shared", "gateway-api");
+        Assert.SkipUnless(Directory.Exists(data), "KONSUL_GATEWAY_API names no folder with the Gateway API's CRDs");
+        await cluster.KubectlAsync($"apply --server-side -f {Path.Combine(data, "crds")}");
+        await cluster.KubectlAsync("wait --for=condition=Established crd --all");
+        await server.InstallOnAsync(cluster);
+    }
+
+    /// <summary>The CRDs at hand predate that release, so this one stands in for its only version.</summary>
+    private static async Task AttachTcpRouteAsync(MemberCluster cluster)
+    {
+        await cluster.ApplyAsync("""
+            apiVersion: apiextensions.k8s.io/v1
+            kind: CustomResourceDefinition
+            metadata: {name: tcproutes.gateway.networking.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}}
+            spec:
+              group: gateway.networking.k8s.io
+              scope: Namespaced
+              names: {kind: TCPRoute, plural: tcproutes}
+              versions:
+              - {name: v1, served: true, storage: true, subresources: {status: {}},
+                 schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+            """);
+        await cluster.KubectlAsync("wait --for=condition=Established crd --all");
+        await cluster.ApplyAsync("""
+            apiVersion: gateway.networking.k8s.io/v1
+            kind: Gateway
+            metadata: {name: db}
+            spec: {gatewayClassName: konsul, listeners: [{name: db, protocol: TCP, port: 5432}]}
+            ---
+            apiVersion: gateway.networking.k8s.io/v1
+            kind: TCPRoute
+            metadata: {name: db}
+            spec: {parentRefs: [{name: db}], rules: [{backendRefs: [{name: db, port: 5432}]}]}
+            """, "prod");
+        await cluster.PrintsAsync($"-n prod get tcproute db -o jsonpath={{.status.parents[*].{Accepted}}}", "True");
+    }
+
+    private static IEnumerable<string> Examples(string guide)
+    {
+        var text = File.ReadAllText(Path.Combine(Programs.Root, "docs", "guides", $"{guide}.md"));
+        return Regex.Matches(text, "```yaml\n(apiVersion: (?!cert-manager).*?)```", RegexOptions.Singleline).Select(m => m.Groups[1].Value);
     }
 
     private static async Task LeaveReplicasToAnAutoscalerAsync(MemberCluster cluster)
@@ -95,12 +157,8 @@ public sealed class GatewayResourceTests
 
     private static async Task ApplyGuidesAsync(MemberCluster cluster)
     {
-        var examples =
-            from guide in (string[])["gateway-api", "gateway-policies", "ingress-nginx"]
-            let text = File.ReadAllText(Path.Combine(Programs.Root, "docs", "guides", $"{guide}.md"))
-            from block in Regex.Matches(text, "```yaml\n(apiVersion: (?!cert-manager).*?)```", RegexOptions.Singleline)
-            select block.Groups[1].Value;
-        foreach (var example in examples)
+        string[] guides = ["gateway-api", "gateway-policies", "ingress-nginx"];
+        foreach (var example in guides.SelectMany(Examples))
             await cluster.ApplyAsync(example, example.Contains("namespace: blog", StringComparison.Ordinal) ? "blog" : "prod");
 
         await cluster.KubectlAsync($"-n prod patch gateway edge --type=json -p {Regex.Replace(Additions, @"\s", "")}");

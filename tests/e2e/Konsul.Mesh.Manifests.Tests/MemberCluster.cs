@@ -61,6 +61,9 @@ internal sealed class MemberCluster(int maxStreams = 0) : IAsyncDisposable
 
     public Task ApplyAsync(string yaml, string ns = "konsul-system") => RunAsync("kubectl", $"-n {ns} apply -f", Write("input.yaml", yaml));
 
+    /// <summary>For objects in several namespaces.</summary>
+    public Task ApplyFileAsync(string file) => RunAsync("kubectl", "--namespace= apply -f", file);
+
     /// <param name="command">Arguments, separated by spaces.</param>
     public Task<string> KubectlAsync(string command) => RunAsync("kubectl", command);
 

@@ -118,6 +118,7 @@ public sealed class LibraryPodTests
     [InlineData("mtls-mode", "permissive")]
     [InlineData("exclude-outbound-ports", "5432")]
     [InlineData("proxy-log-level", "debug")]
+    [InlineData("request-idle-timeout", "1h")]
     [InlineData("proxy-memory-limit", "1Gi")]
     public void Inject_InertAnnotation_Warns(string key, string value) =>
         Assert.Equal($"konsul.io/{key} has no effect in a library pod", OnlyWarning(With(Library(), key, value)));

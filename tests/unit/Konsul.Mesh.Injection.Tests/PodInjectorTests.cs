@@ -214,6 +214,7 @@ public sealed class PodInjectorTests
     [InlineData("exclude-uids", "-1", "user ID")]
     [InlineData("pre-stop-seconds", "5s", "between 0 and 3600")]
     [InlineData("proxy-log-level", "loud", "trace, debug")]
+    [InlineData("request-idle-timeout", "3600", "between 1s and 24h")]
     [InlineData("proxy-memory-limit", "1GB", "quantity")]
     public void Inject_InvalidAnnotation_IsRefusedByName(string key, string value, string reason)
     {

@@ -56,13 +56,7 @@ internal static class InjectCommand
         if (run.Settings.Format is OutputFormat.Name)
             throw new CliException(CliExit.Usage, "--output must be yaml or json");
         var config = ConfigOf(run);
-        var documents = run.Value(Paths)!
-            .SelectMany(path => path == "-"
-                ? ManifestDocument.ReadAll(run.Environment.In, "stdin")
-                : Read(path, s => ManifestDocument.ReadAll(s, path)))
-            .ToList();
-        if (documents.TrueForAll(document => document.Root is null))
-            throw new CliException(CliExit.BadFile, "the input has no Kubernetes objects");
+        var documents = ManifestFiles.Read(run.Value(Paths)!, run.Environment.In);
         var count = new ManifestInjector(
             documents,
             config,
@@ -78,7 +72,7 @@ internal static class InjectCommand
 
     private static InjectorConfig ConfigOf(Invocation run)
     {
-        var config = run.Value(ConfigFile) is { } path ? Read(path, ParseConfig) : Defaults;
+        var config = run.Value(ConfigFile) is { } path ? ManifestFiles.Open(path, ParseConfig) : Defaults;
         try
         {
             return (config with
@@ -103,20 +97,6 @@ internal static class InjectCommand
         {
             using var reader = new StreamReader(stream, Encoding.UTF8);
             return InjectorConfig.Parse(reader.ReadToEnd());
-        }
-    }
-
-    private static T Read<T>(string path, Func<Stream, T> parse)
-    {
-        try
-        {
-            using var stream = Directory.Exists(path) ? throw new IOException("it is a directory") : File.OpenRead(path);
-            return parse(stream);
-        }
-        catch (Exception e)
-            when (e is IOException or UnauthorizedAccessException or InjectionException || (e is ArgumentException && path.Length == 0))
-        {
-            throw new CliException(CliExit.BadFile, $"cannot read {path}: {e.Message}");
         }
     }
 

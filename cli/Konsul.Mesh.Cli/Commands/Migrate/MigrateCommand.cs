@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Cli.Commands.Migrate.Ingress;
 using Konsul.Mesh.Cli.Output;
 
 namespace Konsul.Mesh.Cli.Commands.Migrate;
@@ -36,6 +37,7 @@ internal static class MigrateCommand
         new Command("migrate", "Copy keys, config entries, intentions and ACLs from a running Consul; exit 1 if anything was not copied")
         {
             From, DryRun, Overwrite, Only, Token, TokenFile, Datacenter, CaCert, CaPath, ServerName, ClientCert, ClientKey, SkipVerify,
+            MigrateIngressCommand.Create(environment),
         }.Runs(environment, RunAsync);
 
     private static Option<string?> Text(string name, string helpName, string description) =>

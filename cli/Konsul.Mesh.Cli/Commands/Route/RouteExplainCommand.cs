@@ -200,11 +200,8 @@ internal static class RouteExplainCommand
         return words.Count == 0 ? "forwards" : "forwards, " + string.Join(", ", words);
     }
 
-    private static string Rewrite(ServiceRoute route, string with, string path)
-    {
-        var match = route.Match?.Http;
-        return RequestPath.Rewrite(path, match?.PathExact is { Length: > 0 } exact ? exact : match?.PathPrefix ?? "", with);
-    }
+    private static string Rewrite(ServiceRoute route, string with, string path) =>
+        RequestPath.Rewrite(path, route.Match?.Http?.LiteralPath() ?? "", with);
 
     private static (string Service, ChainHttpRequest Request) RequestOf(Invocation run)
     {

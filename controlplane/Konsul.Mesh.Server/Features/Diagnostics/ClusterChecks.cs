@@ -38,10 +38,14 @@ internal sealed class ClusterChecks(MeshFacts facts)
 
         foreach (var server in health.Servers.Where(s => !s.IsHealthy))
         {
-            var hasStorageProblem = facts.Servers.Any(report => report.Name == server.Name && StorageFindings.Explains(report));
-            var (problem, fix) = hasStorageProblem
-                ? ("cannot keep its log", "Repair what the check of the servers' storage names.")
-                : ("is unreachable or behind the leader", $"Start it, or remove it with `konsulctl raft remove-peer --id {server.Id}`.");
+            var (problem, fix) = facts.Servers.FirstOrDefault(report => report.Name == server.Name) switch
+            {
+                { } report when StorageFindings.Explains(report) =>
+                    ("cannot keep its log", "Repair what the check of the servers' storage names."),
+                { Status: not null } =>
+                    ("is running but behind the leader", "If it does not catch up, look at its load and at its network to the leader."),
+                _ => ("is unreachable or behind the leader", $"Start it, or remove it with `konsulctl raft remove-peer --id {server.Id}`."),
+            };
             yield return Finding.Warning($"The server {problem}. The cluster tolerates {health.FailureTolerance} more failures.", fix)
                 .About(server.Name);
         }

@@ -32,7 +32,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
         from entry in ConfigEntryReader.Kinds.SelectMany(facts.View.Config.OfKind)
         where (!ConfigEntryReader.IsNamespaced(entry.Kind) || includes(entry.Name)) && isReadable(entry)
         from finding in (Kinds.Contains(entry.Kind) ? Dangling(entry) : [])
-            .Concat(SettingWarnings.Of(entry, facts.View.Config).Select(w => Finding.Warning($"{w}.", "Correct or remove the setting.")))
+            .Concat(SettingWarnings.Of(entry, facts.View.Config).Select(warning => ToFinding(entry, warning)))
             .Concat(entry is ServiceDefaults ? new EgressFindings(facts).Entry(entry.Name) : [])
             .Concat(new ExternalCheckFindings(facts).Of(entry))
             .Concat(new ExternalCheckFindings(facts).OfRoutes(entry.Name, (entry as IngressGateway)?.Authorizers() ?? []))
@@ -57,6 +57,10 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
         entry is AttachedRoute route && route.Rules.Any(r => r.Route is { Response.StatusCode: >= 500 } or { Fault.AbortPercent: > 0 })
             ? Finding.Warning($"{facts.ResourceOf(entry.Name)} fails some requests.", "Read the conditions in the route's status.")
             : null;
+
+    /// <summary>The controller writes an attached route, so its users know only the resource.</summary>
+    private Finding ToFinding(ConfigEntry entry, SettingWarning warning) => Finding.Warning(
+        $"{warning}.", entry is AttachedRoute ? $"Correct {facts.ResourceOf(entry.Name)}." : "Correct or remove the setting.");
 
     private static IEnumerable<string?> NamesIn(ConfigEntry entry) => entry switch
     {

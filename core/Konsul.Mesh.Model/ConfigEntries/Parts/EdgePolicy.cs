@@ -17,9 +17,12 @@ public sealed record EdgePolicy
     /// <field default="the gateway's `--compress`"/>
     public bool? Compress { get; init; }
 
+    /// <summary>Requires a user name and a password, which the app does not receive.</summary>
+    public BasicAuthentication? BasicAuth { get; init; }
+
     /// <summary>Asks another service whether to allow each request.</summary>
     public RouteAuthorizer? Authorizer { get; init; }
 
     /// <summary>Whether a gateway that ignored it would admit requests that it must refuse.</summary>
-    public bool RestrictsAccess() => !AllowedSources.IsEmpty || Authorizer is not null;
+    public bool RestrictsAccess() => !AllowedSources.IsEmpty || BasicAuth is not null || Authorizer is not null;
 }

@@ -27,4 +27,7 @@ public sealed record ServiceRouteHttpMatch
     /// <summary>Matches the requests that have one of these methods.</summary>
     /// <field default="any method" values="GET HEAD POST PUT PATCH DELETE OPTIONS CONNECT TRACE"/>
     public ImmutableArray<string> Methods { get; init => field = HttpMethodNames.Normalize(value); } = [];
+
+    /// <summary>The exact path or else the prefix, which is what a prefix rewrite replaces. Empty if it has neither.</summary>
+    public string LiteralPath() => PathExact.Length > 0 ? PathExact : PathPrefix;
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Konsul.Mesh.Model.Text.Patterns;
@@ -97,6 +98,27 @@ public sealed class NfaRegex
         }
 
         return [.. _groups.Select(g => slots.TryGetValue(2 * g, out var start) ? text[start..slots[(2 * g) + 1]] : "")];
+    }
+
+    /// <summary>Some text that it is likely to match, in which each optional part occurs once. The caller must check that.</summary>
+    /// <param name="alphabet">The characters to choose from, the most wanted first.</param>
+    public string Example(string alphabet)
+    {
+        var text = new StringBuilder();
+        var hasTaken = new bool[_program.Length];
+        var (state, hasEnded) = (0, false);
+        for (var step = 0; step < 4 * _program.Length && _program[state] is (not NfaOp.Match and var op, var x, var y); step++)
+        {
+            hasEnded |= op is NfaOp.TextEnd or NfaOp.TextEndOrFinalNewline or NfaOp.LineEnd;
+            if (op == NfaOp.Class)
+                text.Append(alphabet.FirstOrDefault(c => _classes[x].Value.Contains(c), alphabet[0]));
+
+            // A split takes its branches in turn, so a loop is left after one pass.
+            hasTaken[state] = !hasTaken[state] && !hasEnded;
+            state = op switch { NfaOp.Split => hasTaken[state] ? x : y, NfaOp.Jump => x, _ => state + 1 };
+        }
+
+        return text.ToString();
     }
 
     private bool Holds(NfaOp assertion, string text, int at) => assertion switch

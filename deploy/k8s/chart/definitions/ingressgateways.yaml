@@ -120,6 +120,11 @@ spec:
                                 allowedSources: {type: array, items: {type: string}}
                                 maxRequestBytes: {type: integer}
                                 compress: {type: boolean}
+                                basicAuth:
+                                  type: object
+                                  properties:
+                                    userFile: {type: string}
+                                    realm: {type: string}
                                 authorizer:
                                   type: object
                                   properties:

@@ -52,6 +52,30 @@ spec:
                       description: The new escaped path, in which $1 to $9 stand for the pattern's groups.
                       type: string
                       maxLength: 1024
+                regexPriority:
+                  description: Ranks the rule among those whose path is a regular expression. The greater one wins, and the default is 0.
+                  type: integer
+                  minimum: 0
+                  maximum: 9999
+                idleTimeout:
+                  description: Ends a request that carries no data in either direction for this long, such as 1h. The default is 5m.
+                  type: string
+                basicAuth:
+                  description: Requires a user name and a password. Other requests get 401.
+                  type: object
+                  required: [secretRef]
+                  properties:
+                    secretRef:
+                      description: A Secret in this namespace, and its key that holds an htpasswd file.
+                      type: object
+                      required: [name]
+                      properties:
+                        name: {type: string}
+                        key: {type: string, default: auth}
+                    realm:
+                      description: The name of the protected area. The default is Restricted.
+                      type: string
+                      maxLength: 256
                 externalAuth:
                   description: A Service that allows or denies each request by Envoy's protocol for external authorization.
                   type: object

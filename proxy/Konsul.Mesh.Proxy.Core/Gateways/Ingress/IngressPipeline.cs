@@ -26,9 +26,13 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 /// <item>Rate limits protect Redis and the authorizers, which come next.</item>
 /// <item>The session is loaded, so that the authorizers see it.</item>
 /// <item>The gateway's own checks run. They and the session edit headers, which may lead to another rule, so stage 5 is repeated.</item>
-/// <item>The rule's authorizer runs. The request keeps its rule from here on, or the new headers could lead it past a policy.</item>
+/// <item>
+/// The rule's password is checked, and its authorizer runs. The request keeps its rule from here on, or the new headers could lead it past
+/// a policy.
+/// </item>
 /// <item>The headers are edited, and <see cref="OutboundPipeline"/> applies the rule and sends the request.</item>
 /// </list>
+/// An ACME challenge precedes them all, because a CA has no credentials and may come from anywhere.
 /// </remarks>
 internal sealed class IngressPipeline(
     ForwardingServices services, RateLimiter rateLimiter, GatewaySessions? sessions, ResponseCache? cache, OutboundPipeline outbound,
@@ -45,6 +49,8 @@ internal sealed class IngressPipeline(
         };
 
     private readonly EdgeStage _edge = new(services.Options);
+    private readonly BasicAuthStage _basicAuth = new(services.Options.VerifyPassword, services.Time);
+    private readonly AcmeChallenges? _challenges = services.Options.AcmeWebroot is { Length: > 0 } webroot ? new(webroot) : null;
 
     public override RequestDestination Resolve(ProxyRequest request)
     {
@@ -68,7 +74,14 @@ internal sealed class IngressPipeline(
         return isNeeded ? FallbackReason.Route : null;
     }
 
-    public override PooledTask<LocalReply?> RunAsync(ProxyRequest request)
+    public override PooledTask<LocalReply?> RunAsync(ProxyRequest request) =>
+        _challenges is not null && AcmeChallenges.IsChallenge(request) ? ServeChallengeAsync(request, _challenges) : AdmitAsync(request);
+
+    private async PooledTask<LocalReply?> ServeChallengeAsync(ProxyRequest request, AcmeChallenges challenges) =>
+        await challenges.FindAsync(request) ?? await AdmitAsync(request);
+
+    /// <summary>Stages 1 to 5, which never wait.</summary>
+    private PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
     {
         var port = request.Connection.Listener.Model.Ingress;
         if (request.Destination.Ingress is not { } service || port is null)
@@ -128,9 +141,15 @@ internal sealed class IngressPipeline(
         }
 
         var firstRule = policy.Route.Rule;
-        if (AdmitByRule(request, service, ref policy) is { } refusedByRule)
+        var mayHaveNewHeaders = policy.Sessions is not null || gatewayChecks is not null;
+        if (mayHaveNewHeaders && AdmitByRule(request, service, ref policy) is { } refusedByRule)
         {
             return Refuse(request, service, refusedByRule);
+        }
+
+        if (policy.BasicAuth is { } basicAuth && await _basicAuth.AuthenticateAsync(request, basicAuth) is { } unauthenticated)
+        {
+            return Refuse(request, service, unauthenticated);
         }
 
         if (policy.OwnChecks is { } checks && await authorizer.AuthorizeAsync(request, checks) is { } refused)
@@ -200,7 +219,8 @@ internal sealed class IngressPipeline(
     /// <summary>A response may depend on who asked if the request is checked or has a client certificate. It is then not cached.</summary>
     private static SendFilter? ChooseCacheFilter(ProxyRequest request, IngressService service, in IngressPolicy policy)
     {
-        var isPersonal = policy.GatewayChecks is not null || policy.OwnChecks is not null || request.Connection.VerifiedClient is not null;
+        var isChecked = policy is not { GatewayChecks: null, BasicAuth: null, OwnChecks: null };
+        var isPersonal = isChecked || request.Connection.VerifiedClient is not null;
         var filter = isPersonal ? null : policy.Cache?.FilterFor(request, service);
         policy.Cache?.InvalidateAfter(request);
         return filter;

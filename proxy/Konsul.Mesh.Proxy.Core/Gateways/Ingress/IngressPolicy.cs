@@ -12,5 +12,7 @@ internal readonly record struct IngressPolicy(
 {
     public IReadOnlyList<ExternalCheck>? OwnChecks => Edge?.Checks;
 
-    public bool MayWait => this is not { GatewayChecks: null, OwnChecks: null, Sessions: null, Cache: null };
+    public BasicAuthModel? BasicAuth => Edge?.BasicAuth;
+
+    public bool MayWait => this is not { GatewayChecks: null, BasicAuth: null, OwnChecks: null, Sessions: null, Cache: null };
 }

@@ -3,6 +3,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Routing;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 
@@ -12,6 +13,9 @@ internal sealed record IngressModel(HostTable<IngressService> Hosts, IngressTls?
 {
     /// <summary>Per-host certificates.</summary>
     public IReadOnlyList<(string Host, FileSecret<SslStreamCertificateContext> Certificate)> Certificates { get; init; } = [];
+
+    /// <summary>Those of its hosts and rules.</summary>
+    public IReadOnlyList<BasicAuthModel> BasicAuths { get; init; } = [];
 
     /// <summary>Empty unless the port is a Gateway's.</summary>
     public IReadOnlyList<GatewayListenerModel> Listeners

@@ -33,7 +33,9 @@ public sealed class StalledServerTests : IAsyncDisposable
         await _cluster[other].UntilAsync("/v1/operator/autopilot/health", r => r.Status == HttpStatusCode.TooManyRequests);
         foreach (var asked in new[] { frozen, other })
         {
-            var check = await _cluster[asked].UntilAsync("/v1/mesh/check", r => r.Text.Contains("cannot keep its log"));
+            // On a busy machine a server may miss one round of reports, and is then taken for unreachable.
+            var check = await _cluster[asked].UntilAsync(
+                "/v1/mesh/check", r => r.Text.Contains("cannot keep its log") && !r.Text.Contains("is unreachable"));
             Assert.False(check.Json.GetProperty("Success").GetBoolean());
             Assert.Contains($"The data disk at {_cluster.DirectoryOf(frozen)} has not completed a write", check.Text);
             Assert.DoesNotContain("remove-peer", check.Text);

@@ -20,6 +20,7 @@ internal sealed class Credentials : IDisposable
         Add("key", key.ExportPkcs8PrivateKeyPem());
         Add("bundle", $"{Variables["cert"]}\n{Variables["key"]}");
         Add("jwks", jwt.KeySet);
+        Add("users", "alice:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=");
         foreach (var (name, who, hours) in new[] { ("admin", "admin", 1), ("guest", "guest", 1), ("expired", "admin", -1) })
         {
             var expiry = DateTimeOffset.UtcNow.AddHours(hours).ToUnixTimeSeconds();

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Tests;
@@ -29,6 +30,8 @@ internal sealed partial class TestMesh
         _running["web"] = (engine, metrics);
         return engine.StartAsync();
     }
+
+    public IEnumerable<SettingError> SettingErrorsOf(string proxy) => _running[proxy].Engine.FindSettingErrors();
 
     public async Task<string> MetricsAsync(string proxy) => (await MetricsPage.ScrapeAsync(_running[proxy].Metrics)).ToString();
 }

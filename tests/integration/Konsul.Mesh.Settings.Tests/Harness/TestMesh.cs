@@ -11,6 +11,7 @@ using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Warnings;
+using Konsul.Mesh.Passwords;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
@@ -161,7 +162,14 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
             {
                 var (metrics, patient) = (new MetricRegistry(TimeProvider.System), Eventually.DefaultTimeout);
                 var engine = new ProxyEngine(
-                    new ProxyEngineOptions { InstanceId = name, EventLoops = 1, DetectionTimeout = patient, LocalConnectTimeout = patient },
+                    new ProxyEngineOptions
+                    {
+                        InstanceId = name,
+                        EventLoops = 1,
+                        DetectionTimeout = patient,
+                        LocalConnectTimeout = patient,
+                        VerifyPassword = PasswordHashes.Verify,
+                    },
                     new StaticIdentitySource(apps.Credentials.Identity(datacenter, snapshot.Service, CertsOf(datacenter))),
                     NullLoggerFactory.Instance,
                     new MeshMetrics(metrics), random: new SeededRandom(1),

@@ -18,6 +18,9 @@ internal static class EdgeRows
         GivenHttp("!tested Compress: true").NotIn(Cell.Grpc)
             .Then(Call().WithMethod("POST").WithHeader("accept-encoding", "gzip")
                 .Reaches(FirstApi, ResponseHeader("content-encoding", "gzip"))),
+        GivenHttp("BasicAuth: {!tested UserFile: $usersFile, !tested Realm: staff}").Then(
+            Call().Gets(ResponseHeader("www-authenticate", "Basic realm=\"staff\", charset=\"UTF-8\"")),
+            Call().WithHeader("authorization", "Basic YWxpY2U6c2VjcmV0").Reaches(FirstApi)),
         .. Within("Authorizer: {...}", Authorizer(), notIn: Cell.Grpc | AnyRemote | External)
             .Select(row => row.WithInstances(FirstApi, LightAlt)),
     ]);

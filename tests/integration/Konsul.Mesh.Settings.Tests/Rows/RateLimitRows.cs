@@ -20,6 +20,8 @@ internal static class RateLimitRows
         [
             .. Rules(),
             .. Within("Match: {...}", RequestMatches(matching => matching.Times(2).GetInTurn(Served, Limited))),
+            GivenHttp("Match: {!tested PathPrefix: /login}").NotIn(Cell.Grpc)
+                .Then(Call("/login").Gets(Served), Call("//login").Gets(Limited), Call("//other").Gets(Served)),
             GivenHttp("!tested Mode: exact, !tested OnBackendFailure: closed").ThenConfigures(
                 mesh => mesh.Destination.RateLimits["api"].Limits[0] is { Mode: "exact", OnBackendFailure: "closed" },
                 because: "it needs a Redis server"),

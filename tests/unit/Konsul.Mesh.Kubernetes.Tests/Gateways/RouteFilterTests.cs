@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Konsul.Mesh.Kubernetes.Resources;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Tests.Resources;
@@ -39,6 +41,11 @@ public sealed class RouteFilterTests : GatewayFixture
     [InlineData(@"regexRewrite: {pattern: '/(a)', substitution: '/\1'}", "must refer to groups as $1")]
     [InlineData("regexRewrite: {pattern: '/(a)', substitution: '/${1}'}", "must refer to groups as $1")]
     [InlineData("regexRewrite: {pattern: '/(?P<n>a)', substitution: /$n}", "must refer to groups as $1")]
+    [InlineData("regexPriority: 1", "regexPriority requires a path of the type RegularExpression")]
+    [InlineData("idleTimeout: 0s", "spec.idleTimeout: must be between")]
+    [InlineData("basicAuth: {secretRef: {name: gone}}", "InvalidBasicAuthSecret: spec.rules[0]: Secret prod/gone does not exist")]
+    [InlineData("basicAuth: {secretRef: {name: other/users}}", "must be the name of a Secret in the RouteFilter's namespace")]
+    [InlineData("basicAuth: {secretRef: {name: users}, realm: Büro}", "spec.basicAuth: realm must have")]
     [InlineData("externalAuth: {backendRef: {name: gone, port: 80}}", "Service prod/gone does not exist")]
     [InlineData("externalAuth: {backendRef: {name: api, namespace: other, port: 80}}", "needs a ReferenceGrant")]
     public async Task Filter_ThatIsMissingOrInvalid_FailsOnlyItsRule(string? spec, string expected)
@@ -83,6 +90,55 @@ public sealed class RouteFilterTests : GatewayFixture
 
         Assert.Equal("grpc", FirstRule.Edge!.Authorizer!.Protocol);
         Assert.Equal([("prod/login", null), ("prod/api", 5)], FirstRule.Route!.AllMirrors().Select(m => (m.Service, m.Percent)));
+    }
+
+    [Fact]
+    public async Task IdleTimeoutAndPriority_ReachTheEntry()
+    {
+        const string Regex = "matches: [{path: {type: RegularExpression, value: '/.*'}}]";
+        Mesh.Apply("RouteFilter", "a", "{idleTimeout: 1h, regexPriority: 9999}");
+        Route("r", $"rules: [{{{Regex}, filters: [{Named("a")}]}}, {{{Regex}}}, {{matches: [{{path: {{type: Exact, value: /}}}}]}}]"
+            .Replace("{matches", $"{{{ToApi}, matches"));
+        await Mesh.SettleAsync();
+
+        var rules = Routes.Single().Rules;
+        Assert.Equal([2, 0, 1], Enumerable.Range(0, 3).OrderByDescending(index => rules[index].Precedence));
+        Assert.Equal(TimeSpan.FromHours(1), FirstRule.Route!.Destination!.IdleTimeout);
+    }
+
+    [Fact]
+    public async Task BasicAuth_MountsTheUsers_AndFollowsTheirSecret()
+    {
+        const string Alice = "alice:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=";
+        Mesh.Apply("RouteFilter", "a", "{basicAuth: {secretRef: {name: users}, realm: staff}}");
+        var route = RouteWith(Named("a"));
+        await Mesh.SettleAsync();
+        Assert.Equal(500, FirstRule.Route!.Response!.StatusCode);
+
+        SetUsers($"{Alice}\r\nbob:hunter2\r\n");
+        await Mesh.SettleAsync();
+
+        var (file, content) = State.Files.All.Single();
+        Assert.Equal(($"{Alice}\n", "staff"), (Encoding.UTF8.GetString(content), FirstRule.Edge!.BasicAuth!.Realm));
+        Assert.EndsWith($"/{file}", FirstRule.Edge.BasicAuth.UserFile);
+        Assert.Contains("line 2 is skipped", ResourceHarness.Condition(route, "ResolvedRefs"));
+
+        // A controller that has not read the Secret yet must remove neither the rule nor the file.
+        Mesh.Objects.IsSynced = false;
+        Mesh.Restart();
+        Assert.Empty(await Mesh.SettleAsync());
+        Assert.True(State.IsPending);
+
+        Mesh.Objects.IsSynced = true;
+        Mesh.Objects.Items.Clear();
+        await Mesh.SettleAsync();
+        Assert.Equal((500, 0), (FirstRule.Route!.Response!.StatusCode, State.Files.All.Count));
+
+        void SetUsers(string text) => Mesh.Objects.Items.Add(new V1Secret
+        {
+            Metadata = new() { NamespaceProperty = "prod", Name = "users" },
+            Data = new Dictionary<string, byte[]> { ["auth"] = Encoding.UTF8.GetBytes(text) },
+        });
     }
 
     private static string Named(string filter) =>

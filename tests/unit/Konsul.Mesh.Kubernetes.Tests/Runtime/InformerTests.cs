@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using k8s.Models;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.TestKit;
@@ -42,6 +43,29 @@ public sealed class InformerTests
         await _time.AdvanceUntilAsync("it lists again", Step, () => _lists >= 3);
 
         Assert.Equal(isKept, _cache.All.Any());
+    }
+
+    [Fact]
+    public async Task TypeWithTwoVersions_FollowsTheOneThatIsServed()
+    {
+        var served = "v1alpha2";
+        var watched = new ConcurrentDictionary<string, bool>();
+        await using var api = await StartAsync("konsul.io", http =>
+        {
+            var path = http.Request.Path.Value!.TrimEnd('/');
+            var isServed = path == $"/apis/konsul.io/{served}/pods";
+            if (isServed && IsWatch(http))
+                watched[path.Split('/')[3]] = true;
+            return path == "/apis" ? RespondAsync(http, 200, Groups.Replace("v1", served))
+                : isServed && !IsWatch(http) ? RespondAsync(http, 200, List)
+                : RespondAsync(http, isServed ? 410 : 404);
+        }, otherVersion: "v1alpha2");
+        await _time.AdvanceUntilAsync("it watches the old version", Step, () => watched.ContainsKey("v1alpha2"));
+
+        served = "v1";
+        await _time.AdvanceUntilAsync("it watches the new version", Step, () => watched.ContainsKey("v1"));
+
+        Assert.Equal("v1", _cache.ApiVersion);
     }
 
     [Fact]
@@ -125,7 +149,7 @@ public sealed class InformerTests
 
     private static bool IsWatch(HttpContext http) => http.Request.Query.ContainsKey("watch");
 
-    private async Task<FakeApiServer> StartAsync(string group, RequestDelegate handle)
+    private async Task<FakeApiServer> StartAsync(string group, RequestDelegate handle, string? otherVersion = null)
     {
         var api = await FakeApiServer.StartAsync(http =>
         {
@@ -133,13 +157,13 @@ public sealed class InformerTests
                 Interlocked.Increment(ref IsWatch(http) ? ref _watches : ref _lists);
             return handle(http);
         });
-        Run(api, group, _time);
+        Run(api, group, _time, otherVersion: otherVersion);
         return api;
     }
 
-    private void Run(FakeApiServer api, string group, TimeProvider time, TimeSpan? keepAlive = null)
+    private void Run(FakeApiServer api, string group, TimeProvider time, TimeSpan? keepAlive = null, string? otherVersion = null)
     {
-        var type = new ResourceType(group, "v1", "pods") { IsOptional = _isOptional };
+        var type = new ResourceType(group, "v1", "pods") { IsOptional = _isOptional, OtherVersion = otherVersion };
         api.Run((client, stop) => (_informer = new(client, type, _cache, time, NullLogger.Instance)).RunAsync(stop), time, keepAlive);
     }
 }

@@ -30,6 +30,22 @@ public sealed class EdgeMappingTests
     }
 
     [Fact]
+    public void BasicAuth_IsRefusedByProxiesWithAndWithoutTheFeatureEdge()
+    {
+        EdgePolicy password = new() { BasicAuth = new() { UserFile = "/users" } };
+        IngressHost[] hosts = [new("open", "api"), new("office", "api") { Edge = Allowlist }, new("staff", "api") { Edge = password }];
+        IngressPort[] ports = [new(1, ServiceProtocol.Http, null, [.. hosts]), new(2, ServiceProtocol.Http, null, [hosts[2]])];
+
+        var rule = RouteTableMapping.ToWire(new RouteTable("api", [Forward with { Edge = password }])).Rules.Single();
+        var gateway = GatewayMapping.ToWire(new Gateway { Address = "0.0.0.0", Ingress = [.. ports] }, "edge").Gateway;
+
+        Assert.Equal((503u, 503u), (rule.Response.Status, rule.Guarded.Response.Status));
+        Assert.Equal(["open"], gateway.Ingress.Single().Hosts.Select(host => host.Host));
+        Assert.Equal(["open", "office"], gateway.EdgeIngress.Single().Hosts.Select(host => host.Host));
+        Assert.Equal([3, 1], gateway.BasicAuthIngress.Select(port => port.Hosts.Count));
+    }
+
+    [Fact]
     public void PortsAndHosts_ThatAnOlderProxyCannotProtect_AreMissingForIt()
     {
         IngressHost any = new("*", "api");

@@ -29,13 +29,15 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
             action = action with { Details = [assumption] };
         }
 
-        var requirements = Requirements(_rule.Edge ?? call.Ingress?.Host?.Edge);
+        var policy = _rule.Edge ?? call.Ingress?.Host?.Edge;
+        var requirements = Requirements(policy);
         action = action with { Details = [.. action.Details, .. AssumedPath(), .. requirements, .. Rewrite()] };
 
         // A route's rewrite may produce a path that the destination's proxy refuses.
         var refusals = routed.Hops.Select(hop => hop.Request?.OwnResponse).OfType<Finding>();
         var ignoredByGrpc = call.IsProxyless ? new ProxylessFindings(facts).Route(call.Source, _path, _rule) : [];
-        var ignoredByOlderProxies = new ProxyFindings(facts).Ignoring(_rule, call.SourceProxies);
+        var proxies = new ProxyFindings(facts);
+        var ignoredByOlderProxies = proxies.Ignoring(_rule, call.SourceProxies).Concat(proxies.Refusing(policy, call.SourceProxies));
         return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies, .. ProblemsOfAuthorizer()]);
     }
 
@@ -69,6 +71,8 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
             yield return $"Only clients in {DisplayText.Of(string.Join(", ", edge.AllowedSources), most: 200)} are admitted.";
         if (edge is { MaxRequestBytes: > 0 and var limit })
             yield return $"A request body above {limit} bytes gets 413.";
+        if (edge?.BasicAuth is not null)
+            yield return "A request without a valid user name and password gets 401.";
         if (edge?.Authorizer is { } authorizer)
             yield return $"Each request must be allowed by {authorizer.Service}.";
     }

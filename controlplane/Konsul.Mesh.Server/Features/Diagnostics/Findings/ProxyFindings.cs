@@ -113,6 +113,17 @@ internal sealed class ProxyFindings(MeshFacts facts)
             yield return Finding.Warning($"{lacks} and ignores MaxRequestBytes, Compress and further mirrors.", "Upgrade that proxy.");
     }
 
+    /// <param name="policy">That of a gateway's rule or host.</param>
+    public IEnumerable<Finding> Refusing(Model.ConfigEntries.Parts.EdgePolicy? policy, IReadOnlyList<ServiceInstance> proxies)
+    {
+        var old = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.BasicAuth) == true).ToList();
+        if (old.Count > 0 && policy?.BasicAuth is not null)
+        {
+            yield return Finding.Error(
+                $"{facts.Names(old)} lacks the feature {ProxyFeatures.BasicAuth} and refuses these requests.", "Upgrade that proxy.");
+        }
+    }
+
     public IEnumerable<Finding> UnreachableRedis(IReadOnlyList<ServiceInstance> proxies) =>
         from proxy in proxies
         let redis = facts.ReportOf(proxy)?.Status.Redis
@@ -136,6 +147,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
         SettingError.AccessLog => "Create the directory and let the proxy write to it, or correct the path.",
         SettingError.Certificate => "Put valid PEM files there, or correct the paths in the gateway's entry. No restart is needed.",
         SettingError.Jwks => "Make the JWKS available to the proxy, or correct JSONWebKeySet in the jwt-provider entry.",
+        SettingError.Passwords => "Correct the htpasswd file, and let the gateway read it. No restart is needed.",
         SettingError.Port => "Choose another port, or free this one and restart the proxy.",
         SettingError.Proxyless => ProxylessFindings.Fix,
         SettingError.XdsServer => "Start the app's server with xDS credentials, after bootstrap.json exists.",

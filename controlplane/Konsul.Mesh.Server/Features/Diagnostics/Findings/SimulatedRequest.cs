@@ -105,7 +105,7 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
             match = Query.Target.Length > 0 ? match : new ServiceRouteHttpMatch { Methods = match.Methods };
         }
 
-        return new RouteMatcher(match).Matches(Http);
+        return new RouteMatcher(match).MatchesAnyReading(Http);
     }
 
     /// <summary>The request as an ingress gateway's listener receives it.</summary>

@@ -75,6 +75,24 @@ public sealed class AttachedRouteTests
     }
 
     [Fact]
+    public async Task Check_NamesAShadowedRule_AndAMissingPasswordFile()
+    {
+        const string ToApi = "'Splits':[{'Service':'api','Weight':100}]";
+        const string Admin = "'Route':{'Match':{'HTTP':{'PathPrefix':'/admin/'}}},'Edge':{'BasicAuth':{'UserFile':'/missing/users'}}";
+        await using var mesh = await LiveMesh.StartAsync();
+        await mesh.Server.SendAsync("DELETE", "/v1/config/ingress-gateway/edge");
+        await mesh.ApplyAsync(
+            $"{{'Kind':'attached-listeners','Name':'l',{Parent},'Listeners':[{{'Name':'l','Port':{mesh.Ports["edge"]}}}]}}",
+            Route("admin", "'l'", "", $"{{{Admin},{ToApi}}}"),
+            Route("all", "'l'", "", $"{{'Precedence':1,'Route':{{'Match':{{'HTTP':{{'PathRegex':'/(.*)'}} }} }},{ToApi}}}"));
+
+        var check = await mesh.Server.UntilAsync("/v1/mesh/check", r => r.Text.Contains("cannot use the UserFile /missing/users"));
+
+        Assert.Contains("restricts /admin/, but the open rule for /(.*) is tried first and takes requests such as /admin/x", check.Text);
+        Assert.Equal(200, (await mesh.SendAsync(new MeshCall("edge", "GET", "/admin/x"))).Status);
+    }
+
+    [Fact]
     public async Task Explain_BesideAListenerThatRedirects_AgreesWithTheListenerThatServes()
     {
         const string ToApi = "'Splits':[{'Service':'api','Weight':100}]";

@@ -1,0 +1,32 @@
+using Konsul.Mesh.Injection;
+
+namespace Konsul.Mesh.Cli.Commands.Inject;
+
+/// <summary>Reads the files of Kubernetes manifests that a command line names.</summary>
+internal static class ManifestFiles
+{
+    /// <param name="input">Read for the path "-".</param>
+    public static List<ManifestDocument> Read(IEnumerable<string> paths, Stream input)
+    {
+        var documents = paths
+            .SelectMany(path => path == "-" ? ManifestDocument.ReadAll(input, "stdin") : Open(path, s => ManifestDocument.ReadAll(s, path)))
+            .ToList();
+        return documents.Exists(document => document.Root is not null)
+            ? documents
+            : throw new CliException(CliExit.BadFile, "the input has no Kubernetes objects");
+    }
+
+    public static T Open<T>(string path, Func<Stream, T> parse)
+    {
+        try
+        {
+            using var stream = Directory.Exists(path) ? throw new IOException("it is a directory") : File.OpenRead(path);
+            return parse(stream);
+        }
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or InjectionException || (e is ArgumentException && path.Length == 0))
+        {
+            throw new CliException(CliExit.BadFile, $"cannot read {path}: {e.Message}");
+        }
+    }
+}

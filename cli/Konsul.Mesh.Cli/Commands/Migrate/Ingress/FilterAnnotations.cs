@@ -1,0 +1,117 @@
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Model.Headers;
+
+namespace Konsul.Mesh.Cli.Commands.Migrate.Ingress;
+
+/// <summary>Converts the annotations of one Ingress that become standard filters.</summary>
+internal sealed class FilterAnnotations
+{
+    private const string KeepsTarget = "$request_uri";
+    private const int DefaultCorsMaxAge = 1_728_000;
+
+    private static readonly string[] DefaultCorsMethods = ["GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"];
+
+    private static readonly string[] DefaultCorsHeaders =
+    [
+        "DNT", "Keep-Alive", "User-Agent", "X-Requested-With", "If-Modified-Since", "Cache-Control", "Content-Type", "Range",
+        "Authorization",
+    ];
+
+    private readonly NginxSettings _annotations;
+
+    public FilterAnnotations(NginxSettings annotations, InputObjects input, string ns)
+    {
+        _annotations = annotations;
+        Redirect = ReadRedirect("temporal-redirect", 302) ?? ReadRedirect("permanent-redirect", 301);
+        Cors = annotations.Flag("enable-cors") == true ? ReadCors() : null;
+        Host = ReadHeaderValue("upstream-vhost");
+        ForwardedPrefix = annotations.Text("rewrite-target") is null ? null : ReadHeaderValue("x-forwarded-prefix");
+        ResponseHeaders = ReadCustomHeaders(input, ns);
+    }
+
+    /// <summary>Takes the place of the backend; null for none.</summary>
+    public JsonObject? Redirect { get; }
+
+    public JsonObject? Cors { get; }
+
+    public string? Host { get; }
+
+    /// <summary>For the paths that are rewritten.</summary>
+    public string? ForwardedPrefix { get; }
+
+    public IReadOnlyDictionary<string, string> ResponseHeaders { get; }
+
+    /// <summary>Whether neither nginx nor a Gateway would replace a part of it.</summary>
+    private static bool IsLiteral(string value) => !value.Contains('$') && !new HeaderTemplate(value).HasVariables;
+
+    private string? ReadHeaderValue(string name)
+    {
+        var value = _annotations.Text(name);
+        if (value is null || IsLiteral(value))
+            return value;
+
+        _annotations.Skip(name, "it has a variable");
+        return null;
+    }
+
+    /// <summary>Without its redirect, a rule would serve the backend that the Ingress only has to name.</summary>
+    private JsonObject? ReadRedirect(string name, int defaultStatus)
+    {
+        if (_annotations.Text(name) is not { } target)
+            return null;
+
+        var status = _annotations.Number($"{name}-code") ?? defaultStatus;
+        var keepsTarget = target.EndsWith(KeepsTarget, StringComparison.Ordinal);
+        var location = keepsTarget ? target[..^KeepsTarget.Length] : target;
+        var isPlain = Uri.TryCreate(location, UriKind.Absolute, out var url) && !location.Contains('$')
+            && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "", HostNameType: UriHostNameType.Dns };
+        if (!isPlain || (keepsTarget && url!.AbsolutePath != "/"))
+        {
+            _annotations.Refuse(name, $"a Gateway redirects to a fixed URL without a query, or to a host followed by {KeepsTarget}");
+            return null;
+        }
+
+        if (status is not (301 or 302 or 303 or 307 or 308))
+        {
+            _annotations.Skip($"{name}-code", $"a Gateway cannot redirect with {status}, and uses {defaultStatus}");
+            status = defaultStatus;
+        }
+
+        return Filters.Redirect(status, url!.Scheme, url.IdnHost, url.IsDefaultPort ? null : url.Port, keepsTarget ? null : url.AbsolutePath);
+    }
+
+    private JsonObject ReadCors()
+    {
+        var origins = ListOr("cors-allow-origin", ["*"]);
+        var allowsCredentials = _annotations.Flag("cors-allow-credentials") ?? true;
+        return Filters.Cors(new()
+        {
+            ["allowOrigins"] = Filters.Strings(origins.Contains("*") ? ["*"] : origins),
+            ["allowMethods"] = Filters.Strings(ListOr("cors-allow-methods", DefaultCorsMethods).Select(m => m.ToUpperInvariant()).Distinct()),
+            ["allowHeaders"] = Filters.Strings(ListOr("cors-allow-headers", DefaultCorsHeaders)),
+            ["exposeHeaders"] = ListOr("cors-expose-headers", []) is [_, ..] exposed ? Filters.Strings(exposed) : null,
+
+            // nginx responds with a literal *, with which browsers send no credentials. A Gateway would name the origin instead.
+            ["allowCredentials"] = allowsCredentials && !origins.Contains("*"),
+            ["maxAge"] = Math.Max(1, _annotations.Number("cors-max-age") ?? DefaultCorsMaxAge),
+        });
+
+        string[] ListOr(string name, string[] defaults) => _annotations.List(name) is [_, ..] items ? [.. items.Distinct()] : defaults;
+    }
+
+    /// <summary>These are often security headers.</summary>
+    private Dictionary<string, string> ReadCustomHeaders(InputObjects input, string ns)
+    {
+        const string Name = "custom-headers";
+        if (_annotations.Text(Name) is not { } written)
+            return [];
+
+        var configMap = ObjectName.Parse(written, ns);
+        var headers = input.DataOf(configMap)?.ToDictionary(header => header.Key, header => header.Value.Trim());
+        if (headers is not null && headers.Values.All(IsLiteral))
+            return headers;
+
+        _annotations.Refuse(Name, headers is null ? $"add the ConfigMap {configMap} to the input" : "one of its headers has a variable");
+        return [];
+    }
+}

@@ -1,0 +1,201 @@
+using System.Text.Json.Nodes;
+
+namespace Konsul.Mesh.Cli.Tests;
+
+/// <summary>The conversion of annotations. Konsul.Mesh.Kubernetes.Tests compares the routing of paths with nginx.</summary>
+public sealed class MigrateIngressTests
+{
+    private const string Tls = "tls: [{hosts: [shop.test], secretName: site}],";
+    private const string Controller = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ingress-nginx-controller, namespace: ingress-nginx}\n";
+
+    [Theory]
+    [InlineData("", "'maxRequestBytes':1048576")]
+    [InlineData("proxy-body-size: 4G", "'maxRequestBytes':4294967296")]
+    [InlineData("proxy-body-size: 0", "'maxRequestBytes':0")]
+    [InlineData("proxy-read-timeout: 3600", "'idleTimeout':'3600s'")]
+    [InlineData("proxy-send-timeout: '10'", "'idleTimeout':'60s'")]
+    [InlineData("whitelist-source-range: '10.0.0.0/8, 192.0.2.1,'", "'allowedSources':['10.0.0.0/8','192.0.2.1']")]
+    [InlineData("auth-type: basic; auth-secret: prod/users; auth-realm: Staff", "'basicAuth':{'secretRef':{'name':'users'},'realm':'Staff'}")]
+    [InlineData("upstream-vhost: 'app.internal:8080'", "{'name':'Host','value':'app.internal:8080'}")]
+    [InlineData("rewrite-target: /new; x-forwarded-prefix: /old", "{'name':'X-Forwarded-Prefix','value':'/old'}")]
+    [InlineData("app-root: /ui", "'replaceFullPath':'/ui'},'statusCode':302")]
+    [InlineData("permanent-redirect: 'https://b.test$request_uri'", "{'scheme':'https','hostname':'b.test','statusCode':301}")]
+    [InlineData("temporal-redirect: 'http://b.test:81/a'; temporal-redirect-code: 307", "'replaceFullPath':'/a'},'statusCode':307")]
+    [InlineData("from-to-www-redirect: true", "['www.shop.test'],'rules':[{'filters':[{'type':'RequestRedirect'")]
+    [InlineData("server-alias: b.test", "'hostnames':['b.test']")]
+    [InlineData("enable-cors: true", "'allowCredentials':false,'maxAge':1728000")]
+    [InlineData("enable-cors: true; cors-allow-origin: 'https://a.test, capacitor://localhost'", "'allowCredentials':true")]
+    [InlineData("force-ssl-redirect: true", "'headers':[{'type':'Exact','name':'X-Forwarded-Proto','value':'http'}]")]
+    [InlineData("ssl-passthrough: true; backend-protocol: HTTPS", "'kind':'TLSRoute'")]
+    [InlineData("backend-protocol: GRPC", "'backendRefs':[{'name':'web','port':80}]")]
+    public async Task Annotation_IsConverted(string annotations, string expected)
+    {
+        var run = await MigrateAsync(Ingress(annotations));
+
+        Assert.Contains(expected, Compact(run));
+        Assert.DoesNotContain("is not converted", run.Error);
+        Assert.All(NamesIn(annotations), name => Assert.Matches($"Ingress prod/shop: converted .*{name}", run.Error));
+    }
+
+    [Theory]
+    [InlineData("affinity: cookie", "affinity is not converted: set LoadBalancer")]
+    [InlineData("proxy-read-timeout: 60s", "proxy-read-timeout is not converted: \"60s\" is not a number")]
+    [InlineData("enable-modsecurity: false", "enable-modsecurity is not converted")]
+    [InlineData("made-up: x", "made-up is not converted")]
+    [InlineData("auth-secret: users", "auth-secret is not converted")]
+    [InlineData("upstream-vhost: '%REQ(x)%'", "upstream-vhost is not converted: it has a variable")]
+    [InlineData("satisfy: any; allowlist-source-range: 10.0.0.0/8", "satisfy is not converted: a Gateway requires both")]
+    public async Task Annotation_ThatOpensNothing_IsReported(string annotations, string expected)
+    {
+        var run = await MigrateAsync(Ingress(annotations));
+
+        Assert.Equal(0, run.Code);
+        Assert.Contains($"warning: Ingress prod/shop: {expected}", run.Error);
+    }
+
+    [Theory]
+    [InlineData("server-snippet: 'deny all'")]
+    [InlineData("configuration-snippet: 'return 403'")]
+    [InlineData("auth-url: 'http://login/auth'")]
+    [InlineData("auth-type: digest; auth-secret: users")]
+    [InlineData("auth-type: basic")]
+    [InlineData("auth-type: basic; auth-secret: other/users")]
+    [InlineData("auth-type: basic; auth-secret: users; auth-secret-type: auth-map")]
+    [InlineData("auth-tls-secret: prod/ca")]
+    [InlineData("denylist-source-range: 10.0.0.0/8")]
+    [InlineData("whitelist-source-range: ','")]
+    [InlineData("limit-rps: 5")]
+    [InlineData("enable-modsecurity: true")]
+    [InlineData("backend-protocol: HTTPS")]
+    [InlineData("custom-headers: prod/headers")]
+    [InlineData("rewrite-target: '/index.php?page=$1'")]
+    [InlineData("permanent-redirect: 'https://$host/new'")]
+    public async Task Protection_ThatCannotBeConverted_FailsUnlessItIsIgnored(string annotations)
+    {
+        var name = NamesIn(annotations).First();
+
+        var refused = await MigrateAsync(Ingress(annotations));
+        var ignored = await MigrateAsync(Ingress(annotations), "--ignore", $"nginx.ingress.kubernetes.io/{name}");
+
+        Assert.Equal((1, ""), (refused.Code, refused.Out));
+        Assert.Contains($"error: Ingress prod/shop: {name} cannot be converted", refused.Error);
+        Assert.Equal(0, ignored.Code);
+        Assert.Contains($"{name} is left out, as you asked", ignored.Error);
+    }
+
+    [Theory]
+    [InlineData("use-regex: true", "/(?!admin)", "", 1, "the path /(?!admin) ")]
+    [InlineData("whitelist-source-range: 10/8", "/", "", 1, "must be an IP address or a CIDR range")]
+    [InlineData("ssl-passthrough: true; whitelist-source-range: 10.0.0.0/8", "/", "", 1, "cannot apply to shop.test")]
+    [InlineData("", "/", "tls: [{hosts: [shop.test]}],", 1, "--default-ssl-certificate")]
+    [InlineData("", "/", "defaultBackend: {service: {name: a, port: {name: http}}},", 1, "add the Service prod/a to the input")]
+    [InlineData("", "admin", "", 65, "spec.rules[0].http.paths[0].path: must start with a slash")]
+    [InlineData("", "/", "ingressClassName: traefik,", 65, "no Ingress of the class nginx")]
+    [InlineData("", "/", "rule: [],", 65, "spec.rule: is not supported")]
+    public async Task Ingress_ThatCannotBeConverted_PrintsNothing(string annotations, string path, string spec, int code, string message)
+    {
+        var run = await MigrateAsync(Ingress(annotations, path, spec));
+
+        Assert.Equal((code, ""), (run.Code, run.Out));
+        Assert.Contains(message, run.Error);
+    }
+
+    [Fact]
+    public async Task CatchAllRegex_OfAnotherNamespace_RanksBelowTheAllowlist()
+    {
+        var admin = Ingress("whitelist-source-range: 10.0.0.0/8", "/admin", Tls, "ops/admin");
+        var run = await MigrateAsync($"{Ingress("use-regex: true; ssl-redirect: false", "/(.*)")}\n---\n{admin}");
+
+        var output = Compact(run);
+        Assert.Contains("'name':'admin-priority-20','namespace':'ops'},'spec':{'regexPriority':20}", output);
+        Assert.Contains("'name':'shop-priority-10','namespace':'prod'},'spec':{'regexPriority':10}", output);
+        Assert.Contains("'name':'admin-to-https'", output);
+        Assert.Contains("'to':[{'group':'','kind':'Secret','name':'site'}]", output);
+        Assert.Contains("{'name':'Strict-Transport-Security','value':'max-age=31536000; includeSubDomains'}", output);
+        Assert.DoesNotContain("is tried first", run.Error);
+    }
+
+    [Fact]
+    public async Task LongerCatchAll_ShadowsTheAllowlistInNginxToo_AndIsNamed()
+    {
+        var admin = Ingress("whitelist-source-range: 10.0.0.0/8", "/ops", name: "prod/ops");
+
+        var run = await MigrateAsync($"{Ingress("use-regex: true", "/()(.*)")}\n---\n{admin}");
+
+        Assert.Contains("as in ingress-nginx: HTTPRoute prod/ops restricts (?i)/ops.*, but the open rule", run.Error);
+    }
+
+    [Fact]
+    public async Task Canary_KeepsTheAllowlistOfItsIngress()
+    {
+        var canary = Ingress("canary: true; canary-weight: 10; canary-by-header: x-new; limit-rps: 1", name: "prod/new").Replace("web", "next");
+
+        var run = await MigrateAsync($"{Ingress("whitelist-source-range: 10.0.0.0/8")}\n---\n{canary}");
+
+        var rules = Items(run).Single(item => $"{item["kind"]}" == "HTTPRoute")["spec"]!["rules"]!.AsArray();
+        Assert.Equal(["next:", "web:", "web:90 next:10"], rules.Select(BackendsOf));
+        Assert.All(rules, rule => Assert.Equal("shop", $"{rule!["filters"]![0]!["extensionRef"]!["name"]}"));
+        Assert.Contains("limit-rps is not converted: ingress-nginx ignores it", run.Error);
+
+        static string BackendsOf(JsonNode? rule) => string.Join(' ', rule!["backendRefs"]!.AsArray().Select(b => $"{b!["name"]}:{b["weight"]}"));
+    }
+
+    [Fact]
+    public async Task Host_WithoutARootPath_DoesNotFallToAWildcard()
+    {
+        var wildcard = Ingress("", name: "prod/any").Replace("shop.test", "'*.test'");
+
+        var run = await MigrateAsync($"{Ingress("", "/api")}\n---\n{wildcard}");
+
+        Assert.Contains("{'name':'http-shop.test','protocol':'HTTP','port':80,'hostname':'shop.test'}", Compact(run));
+    }
+
+    [Theory]
+    [InlineData("whitelist-source-range: 10.0.0.0/8", 0, "'allowedSources':['10.0.0.0/8']")]
+    [InlineData("use-forwarded-headers: 'true', proxy-real-ip-cidr: 10.1.0.0/16", 0, "trusted-proxies")]
+    [InlineData("use-proxy-protocol: 'true'", 1, "any client could name its own address")]
+    [InlineData("global-auth-url: 'http://login'", 1, "global-auth-url cannot be converted")]
+    public async Task ConfigMap_OfTheController_AppliesToEveryIngress(string data, int code, string expected)
+    {
+        var run = await MigrateAsync($"{Controller}data: {{{data}}}\n---\n{Ingress("")}");
+
+        Assert.Equal(code, run.Code);
+        Assert.Contains(expected, code == 0 ? Compact(run) : run.Error);
+    }
+
+    [Fact]
+    public async Task Allowlist_WithTheOldPrefix_IsNotLostSilently()
+    {
+        var run = await MigrateAsync(Ingress("whitelist-source-range: 10.0.0.0/8").Replace("nginx.ingress", "ingress"));
+
+        Assert.Equal(1, run.Code);
+        Assert.Contains("it has the prefix ingress.kubernetes.io/", run.Error);
+    }
+
+    private static IEnumerable<string> NamesIn(string annotations) =>
+        annotations.Split("; ", StringSplitOptions.RemoveEmptyEntries).Select(annotation => annotation.Split(':')[0]);
+
+    /// <param name="annotations">Without their prefix, and separated by semicolons.</param>
+    private static string Ingress(string annotations, string path = "/", string spec = "", string name = "prod/shop")
+    {
+        var prefixed = annotations.Split("; ", StringSplitOptions.RemoveEmptyEntries).Select(item => $"nginx.ingress.kubernetes.io/{item}");
+        var paths = $"[{{path: '{path}', pathType: Prefix, backend: {{service: {{name: web, port: {{number: 80}}}}}}}}]";
+        return $$"""
+            apiVersion: networking.k8s.io/v1
+            kind: Ingress
+            metadata: {namespace: {{name.Split('/')[0]}}, name: {{name.Split('/')[1]}}, annotations: { {{string.Join(", ", prefixed)}} } }
+            spec: { {{spec}} rules: [{host: shop.test, http: {paths: {{paths}} } }] }
+            """;
+    }
+
+    private static Task<CliRun> MigrateAsync(string input, params string[] options) =>
+        CliRun.OfAsync(["migrate", "ingress", "-", "-o", "json", .. options], input: input);
+
+    private static IEnumerable<JsonNode> Items(CliRun run)
+    {
+        Assert.True(run.Code == 0, run.Error);
+        return JsonNode.Parse(run.Out)!["items"]!.AsArray().OfType<JsonNode>();
+    }
+
+    private static string Compact(CliRun run) => string.Concat(Items(run).Select(item => item.ToJsonString())).Replace('"', '\'');
+}

@@ -1,0 +1,123 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Cli;
+using Konsul.Mesh.Cli.Startup;
+using Konsul.Mesh.Kubernetes.Tests.Resources;
+using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Routing;
+using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
+
+namespace Konsul.Mesh.Kubernetes.Tests.Gateways;
+
+/// <summary>Compares real nginx with the rules that the controller makes of what konsulctl migrate ingress prints.</summary>
+public sealed class MigratedIngressTests : GatewayFixture
+{
+    private static readonly string[] Segments = ["", "/", "/a", "/A", "/b", "/ab", "/b.c", "/bxc"];
+
+    [Fact]
+    public async Task Request_ReachesTheSameServiceWithTheSamePath_AsInNginx()
+    {
+        var nginx = Programs.Find("nginx");
+        Assert.SkipWhen(nginx is null, "nginx is not installed");
+        var random = new Random(80);
+        var hosts = Enumerable.Range(0, 40).Select(number => new GeneratedHost(number, random)).ToList();
+        using var folder = new TemporaryFolder();
+        var listen = $"127.0.0.1:{FreePorts.Next()}";
+        await using var control = ProgramProcess.Start("nginx", nginx, ["-p", folder.Path, "-e", "stderr", "-c", Configure(folder, listen, hosts)]);
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false });
+
+        await MigrateAsync(hosts, random);
+
+        await Eventually.TrueAsync(() => File.Exists(folder.File("nginx.pid")), () => control.Output);
+        var paths = Segments.SelectMany(_ => Segments, string.Concat).SelectMany(path => new[] { path, path + "/" })
+            .Where(path => path.Length > 0 && !path.Contains("//")).Distinct().ToList();
+        foreach (var host in hosts)
+        {
+            var rules = RulesOf(host.Name);
+            foreach (var path in paths)
+            {
+                var (expected, actual) = (await AskNginxAsync(client, listen, host.Name, path), Route(rules, path));
+                Assert.True(expected == actual, $"{path}: nginx gives {expected} and we {actual}, for {string.Join('\n', host.Entries)}");
+            }
+        }
+    }
+
+    private static string Configure(TemporaryFolder folder, string listen, List<GeneratedHost> hosts)
+    {
+        var echo = $"127.0.0.1:{FreePorts.Next()}";
+        var temporary = string.Concat("client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path temp;"));
+        File.WriteAllText(folder.File("nginx.conf"), $$"""
+            daemon off; master_process off; pid nginx.pid; error_log stderr crit;
+            events {}
+            http {
+                access_log off; absolute_redirect off; root missing; {{temporary}}
+                server { listen {{echo}}; return 200 "$http_x_service $request_uri"; }
+                {{string.Join('\n', hosts.Select(host => host.ServerBlock(listen, echo)))}}
+            }
+            """);
+        return folder.File("nginx.conf");
+    }
+
+    private static async Task<string> AskNginxAsync(HttpClient client, string listen, string host, string path)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{listen}{path}") { Headers = { Host = host } };
+        using var response = await client.SendAsync(request);
+
+        // On purpose, our rewrites never start a path with two slashes.
+        return response.IsSuccessStatusCode
+            ? (await response.Content.ReadAsStringAsync()).Replace(" //", " /")
+            : $"{(int)response.StatusCode} {response.Headers.Location}";
+    }
+
+    private static string Route(List<(AttachedRule Rule, PathRule Paths)> rules, string path)
+    {
+        var request = new ChainHttpRequest("GET", path, []);
+        var (rule, paths) = rules.Find(candidate => candidate.Paths.Matcher.Matches(request));
+        return rule is null ? "404 "
+            : rule.Route!.Redirect is { } redirect ? $"{redirect.StatusCode} {redirect.Path}"
+            : $"{QualifiedName.NameOf(rule.Splits.Single().Service)} {paths.Rewrite(path)}";
+    }
+
+    private List<(AttachedRule Rule, PathRule Paths)> RulesOf(string host) =>
+    [
+        .. from route in Routes.Where(route => route.Hostnames.Contains(host)).OrderBy(route => route.Order, StringComparer.Ordinal)
+           from rule in route.Rules
+           orderby rule.Precedence descending
+           let destination = rule.Route!.Destination ?? new()
+           select (rule, new PathRule(new()
+           {
+               Match = rule.Route!.Match!.Http,
+               PathRewrite = destination.PathRewrite,
+               PrefixRewrite = destination.PrefixRewrite,
+               RegexRewrite = destination.RegexRewrite,
+           })),
+    ];
+
+    /// <summary>It applies the resources in a random order, because their age must not matter.</summary>
+    private async Task MigrateAsync(List<GeneratedHost> hosts, Random random)
+    {
+        using var input = new MemoryStream(Encoding.UTF8.GetBytes(string.Join("\n---\n", hosts.SelectMany(host => host.Ingresses()))));
+        using MemoryStream output = new(), error = new();
+        var environment = new CliEnvironment(new Dictionary<string, string>(), input, output, error, null) { Time = Mesh.Time };
+        var code = await KonsulCtl.RunAsync(["migrate", "ingress", "-", "--gateway", "prod/edge", "-o", "json"], environment);
+        Assert.True(code == 0, Encoding.UTF8.GetString(error.ToArray()));
+
+        foreach (var ns in (string[])["prod", "team"])
+        {
+            Mesh.Cache.Namespaces.Upsert(
+                new() { Metadata = new() { Name = ns, Labels = new Dictionary<string, string> { ["kubernetes.io/metadata.name"] = ns } } });
+            foreach (var index in Enumerable.Range(0, 6))
+                Mesh.AddService($"s{index}", ns);
+        }
+
+        var resources = JsonNode.Parse(output.ToArray())!["items"]!.AsArray().Where(item => item!["spec"] is not null).ToArray();
+        random.Shuffle(resources);
+        var applied = resources.Select(item => Mesh.Apply(
+            $"{item!["kind"]}", $"{item["metadata"]!["name"]}", item["spec"]!.ToJsonString(), $"{item["metadata"]!["namespace"]}")).ToList();
+        await Mesh.SettleAsync();
+        Assert.All(applied.Where(r => r.Kind == "HTTPRoute"), route => Assert.Equal("True", ResourceHarness.Condition(route, "ResolvedRefs")));
+    }
+}
