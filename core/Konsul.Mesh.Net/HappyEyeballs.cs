@@ -49,10 +49,15 @@ public static class HappyEyeballs
         var addresses = IPAddress.TryParse(host, out var literal)
             ? [literal]
             : await Dns.GetHostAddressesAsync(host, cancellation).WaitAsync(cancellation);
+        return [.. Alternate(addresses).Select(address => new IPEndPoint(address, port))];
+    }
+
+    /// <summary>Orders a name's addresses so that their families take turns.</summary>
+    /// <exception cref="SocketException">There are none.</exception>
+    public static IPAddress[] Alternate(IPAddress[] addresses)
+    {
         var ordered = addresses.Distinct().GroupBy(a => a.AddressFamily).SelectMany(family => family.Index()).OrderBy(a => a.Index);
-        return addresses.Length > 0
-            ? [.. ordered.Select(a => new IPEndPoint(a.Item, port))]
-            : throw new SocketException((int)SocketError.NoData);
+        return addresses.Length > 0 ? [.. ordered.Select(a => a.Item)] : throw new SocketException((int)SocketError.NoData);
     }
 
     /// <summary>The first connection that succeeds; later ones are closed. When all fail, the last failure is thrown.</summary>

@@ -106,6 +106,11 @@ internal sealed class SidecarHost : IAsyncDisposable
     private async Task RunProxyAsync()
     {
         AppContext.SetSwitch(ProxyEngineOptions.RejectBareLineFeedsSwitch, true);
+        if (_options is { TrustedHops: > 0, Service.Gateway.TrustedProxies.IsEmpty: true })
+        {
+            _log.LogWarning("With --trusted-hops alone, a client that connects directly can name its own address. Add --trusted-proxies.");
+        }
+
         await using var plane = new ProxyDataPlane(_member) { OnAccepted = _workload.Publish };
         var engine = plane.Engine;
         _engine = engine;

@@ -31,7 +31,8 @@ internal sealed class GatewayRouteSet
             {
                 var spec = RouteParser.ParseForGateway(kind == "GRPCRoute", ns, json);
                 var order = $"{metadata["creationTimestamp"].Json} {ns}/{name}";
-                _routes.AddRange(RouteSpec.GatewayParents(ns, json).Select(p => new Route($"{kind} {ns}/{name}", ns, order, spec, p.Parent)));
+                foreach (var (_, parent) in RouteSpec.GatewayParents(ns, json))
+                    _routes.Add(new Route($"{kind} {ns}/{name}", ns, order, spec, parent));
             }
         }
         catch (SpecException)
@@ -59,7 +60,7 @@ internal sealed class GatewayRouteSet
             Listeners = route.Parent.SectionName is { } section ? [section] : [.. sections.Distinct()],
             Hostnames = [.. route.Spec.Hostnames],
             Order = route.Order,
-            Rules = [.. route.Spec.Rules.SelectMany(rule => ToRules(route, WithFilters(route.Namespace, rule)))],
+            Rules = [.. route.Spec.Rules.SelectMany(rule => ToRules(route, WithFilters(route, rule)))],
         };
     }
 
@@ -79,12 +80,12 @@ internal sealed class GatewayRouteSet
     }
 
     /// <summary>A rule whose filter is not in the files may be restricted or open, so it counts as neither.</summary>
-    private RouteSpec.Rule WithFilters(string ns, RouteSpec.Rule rule)
+    private RouteSpec.Rule WithFilters(Route route, RouteSpec.Rule rule)
     {
         try
         {
-            return RuleExpansion.WithExtensions(
-                rule, filter => _filters.GetValueOrDefault((ns, filter.Name)) ?? throw new SpecException(filter.Field, "is unknown"));
+            return RuleExpansion.WithExtensions(route.Spec.IsGrpc, rule, filter =>
+                _filters.GetValueOrDefault((route.Namespace, filter.Name)) ?? throw new SpecException(filter.Field, "is unknown"));
         }
         catch (SpecException)
         {

@@ -26,7 +26,7 @@ internal sealed class RouteFilterResolver(ClusterCache cache)
         {
             try
             {
-                rules.Add(RuleExpansion.WithExtensions(rule, extension => Read(ns, extension)));
+                rules.Add(RuleExpansion.WithExtensions(route.IsGrpc, rule, extension => Read(ns, extension)));
             }
             catch (SpecException e)
             {

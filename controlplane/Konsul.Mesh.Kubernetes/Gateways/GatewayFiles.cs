@@ -7,12 +7,16 @@ internal sealed class GatewayFiles
     private const int MaxBytes = 1_040_000;
 
     private readonly Dictionary<string, byte[]> _files = [];
+    private readonly Dictionary<string, int> _bytesByOwner = [];
     private int _bytes;
 
     public IReadOnlyDictionary<string, byte[]> All => _files;
 
+    public int BytesOf(string owner) => _bytesByOwner.GetValueOrDefault(owner);
+
+    /// <param name="owner">The namespace whose quota it counts toward; empty for none.</param>
     /// <returns>False if the Secret has no room for it.</returns>
-    public bool TryAdd(string file, byte[] content)
+    public bool TryAdd(string file, byte[] content, string owner = "")
     {
         if (_files.ContainsKey(file))
             return true;
@@ -21,6 +25,7 @@ internal sealed class GatewayFiles
 
         _files[file] = content;
         _bytes += content.Length;
+        _bytesByOwner[owner] = BytesOf(owner) + content.Length;
         return true;
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
@@ -11,11 +12,14 @@ namespace Konsul.Mesh.Kubernetes.Gateways;
 /// <summary>Adds the htpasswd files of a Gateway's routes to the files that its pods mount, so that no hash reaches the servers.</summary>
 internal sealed class GatewayUsers(GatewayState gateway, IObjectSource objects)
 {
-    /// <summary>About 900 users with bcrypt. One route must not use up the room that all of them share.</summary>
-    private const int MaxBytes = 64 * 1024;
+    /// <summary>About 1,800 users with bcrypt. One tenant must not use up the room that all of them share.</summary>
+    private const int MaxBytesPerNamespace = 128 * 1024;
 
     /// <summary>That of a Secret's key.</summary>
     private const int MaxFileNameLength = 253;
+
+    /// <summary>By the content of a key. Every pass asks for each rule's file.</summary>
+    private static readonly ConditionalWeakTable<byte[], UsableLines> Parsed = [];
 
     /// <summary>Whether a Secret has not been read yet.</summary>
     public bool IsPending { get; private set; }
@@ -42,18 +46,26 @@ internal sealed class GatewayUsers(GatewayState gateway, IObjectSource objects)
     {
         var paths = stored.Rules.Select(rule => rule.Edge?.BasicAuth?.UserFile).OfType<string>().Distinct();
         foreach (var secret in paths.Select(UserSecret.OfPath).OfType<UserSecret>())
-            Mount(secret);
+        {
+            // If the file vanished, the pods would keep its previous users.
+            if (!Mount(secret).IsMounted && secret.File.Length <= MaxFileNameLength)
+                gateway.Files.TryAdd(secret.File, []);
+        }
     }
 
-    private static string Decode(byte[] content)
+    /// <summary>Nothing else is copied, so that naming the wrong key reveals nothing to the Gateway's namespace.</summary>
+    private static UsableLines Parse(byte[] content)
     {
         using var reader = new StreamReader(new MemoryStream(content), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
-        return reader.ReadToEnd();
+        var file = new PasswordFile(reader.ReadToEnd());
+        return new(Encoding.UTF8.GetBytes(string.Concat(file.Hashes.Select(user => $"{user.Key}:{user.Value}\n"))), file.Problem);
     }
 
     /// <returns>A file with an unusable line has a reason, and is mounted for its other users.</returns>
     private (bool IsMounted, string? Reason) Mount(UserSecret source)
     {
+        if (source.File.Length > MaxFileNameLength)
+            return (false, "has too long a name");
         if (!objects.TryGet(source.Namespace, source.Name, out V1Secret? secret))
         {
             (IsPending, gateway.IsPending) = (true, true);
@@ -64,16 +76,14 @@ internal sealed class GatewayUsers(GatewayState gateway, IObjectSource objects)
             return (false, "does not exist");
         if (secret.Data?.AsReadOnly().GetValueOrDefault(source.Key) is not { } content)
             return (false, $"has no key {source.Key}");
-        if (source.File.Length > MaxFileNameLength)
-            return (false, "has too long a name");
-        if (content.Length > MaxBytes)
-            return (false, $"has more than {MaxBytes} bytes in the key {source.Key}");
 
-        // Nothing else is copied, so that naming the wrong key reveals nothing to the Gateway's namespace.
-        var file = new PasswordFile(Decode(content));
-        var lines = string.Concat(file.Hashes.Select(user => $"{user.Key}:{user.Value}\n"));
-        return gateway.Files.TryAdd(source.File, Encoding.UTF8.GetBytes(lines))
-            ? (true, file.Problem is null ? null : $"has a problem in the key {source.Key}: {file.Problem}")
+        var (lines, problem) = Parsed.GetValue(content, Parse);
+        if (!gateway.Files.All.ContainsKey(source.File) && gateway.Files.BytesOf(source.Namespace) + lines.Length > MaxBytesPerNamespace)
+            return (false, $"does not fit in the {MaxBytesPerNamespace / 1024} KiB that the users of one namespace may have on a Gateway");
+        return gateway.Files.TryAdd(source.File, lines, source.Namespace)
+            ? (true, problem is null ? null : $"has a problem in the key {source.Key}: {problem}")
             : (false, "does not fit in the 1 MiB that all files of a Gateway share");
     }
+
+    private sealed record UsableLines(byte[] Lines, string? Problem);
 }

@@ -19,7 +19,8 @@ public static class RouteFilterParser
     /// <exception cref="SpecException">Names the first field that is invalid.</exception>
     public static RouteFilterSpec Parse(SpecNode spec, string ns)
     {
-        spec.Only("allowedSources", "maxRequestBytes", "compress", "regexRewrite", "regexPriority", "idleTimeout", "basicAuth", "externalAuth");
+        spec.Only(
+            "allowedSources", "maxRequestBytes", "compress", "regexRewrite", "regexPriority", "idleTimeout", "basicAuth", "externalAuth");
         var filter = spec["externalAuth"].IsSet ? ParseExternalAuth(spec["externalAuth"], ns) : new RouteFilterSpec();
         filter = filter with
         {

@@ -7,7 +7,7 @@ public static class RuleExpansion
 {
     /// <summary>Adds the settings of the RouteFilters that a rule names.</summary>
     /// <exception cref="SpecException">The filters do not go together.</exception>
-    public static RouteSpec.Rule WithExtensions(RouteSpec.Rule rule, Func<RouteSpec.Extension, RouteFilterSpec> read)
+    public static RouteSpec.Rule WithExtensions(bool isGrpc, RouteSpec.Rule rule, Func<RouteSpec.Extension, RouteFilterSpec> read)
     {
         var edge = rule.Filters.Edge ?? new();
         foreach (var extension in rule.Filters.Extensions)
@@ -15,8 +15,8 @@ public static class RuleExpansion
             edge = edge.With(read(extension), extension.Field);
             if (edge.RegexRewrite is not null && rule.Filters is not { FullPath: null, Prefix: null, Redirect: null })
                 throw Incompatible(extension, "regexRewrite excludes a redirect or another new path");
-            if (edge.RegexPriority is not null && !rule.Matches.Any(match => match.Http.PathRegex.Length > 0))
-                throw Incompatible(extension, "regexPriority requires a path of the type RegularExpression");
+            if (edge.RegexPriority is not null && (isGrpc || !rule.Matches.Any(match => match.Http.PathRegex.Length > 0)))
+                throw Incompatible(extension, "regexPriority requires a path of the type RegularExpression in an HTTPRoute");
         }
 
         return rule with { Filters = rule.Filters with { Edge = edge } };

@@ -46,6 +46,8 @@ internal sealed class ProbedRule(ServiceRoute route, EdgePolicy? edge, Immutable
 
     private ImmutableArray<ServiceSplit> Splits => splits;
 
+    private EdgePolicy? Edge => edge;
+
     private HeaderModifiers? RequestHeaders => route.Destination?.RequestHeaders;
 
     private PathRule Rewrites => field ??= new(new RouteRule
@@ -59,6 +61,12 @@ internal sealed class ProbedRule(ServiceRoute route, EdgePolicy? edge, Immutable
     /// <param name="steps">Decreased by the work done.</param>
     /// <exception cref="RegexMatchTimeoutException">The steps ran out.</exception>
     public bool Matches(string path, ref long steps) => Pattern?.IsMatch(path, ref steps) ?? Literal.Matches(path);
+
+    /// <summary>Whether it forwards without a kind of check that the other has, such as a password.</summary>
+    public bool IsWeakerThan(ProbedRule other) => Forwards && (IsOpen
+        || (other.Edge is { AllowedSources.IsEmpty: false } && edge!.AllowedSources.IsEmpty)
+        || (other.Edge?.BasicAuth is not null && edge!.BasicAuth is null)
+        || (other.Edge?.Authorizer is not null && edge!.Authorizer is null));
 
     /// <inheritdoc cref="PathRule.Rewrite"/>
     public string? Rewrite(string path) => Rewrites.Rewrite(path);

@@ -1,6 +1,8 @@
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Model.Text.Patterns;
 
@@ -20,6 +22,11 @@ public sealed class ShadowedRules
 {
     /// <summary>Counted against the steps, so that one entry cannot cause more than a thousand rewrites.</summary>
     private const long StepsOfRewrite = NfaRegex.DefaultSteps / 1000;
+
+    private const long StepsOfRow = 100;
+
+    /// <summary>A check looks at a rule once for each restricted route of its host.</summary>
+    private static readonly ConditionalWeakTable<AttachedRule, ProbedRule> Probed = [];
 
     private long _steps = NfaRegex.DefaultSteps;
 
@@ -71,7 +78,7 @@ public sealed class ShadowedRules
             || (!own.Methods.IsEmpty && !own.Methods.Intersect(theirs.Methods).Any());
         var hasOtherValue = own.Header.Any(one => theirs.Header.Any(
             other => one.Name.Equals(other.Name, StringComparison.OrdinalIgnoreCase) && one != other));
-        return open.IsOpen && !isException && !hasOtherValue;
+        return open.IsWeakerThan(restricted) && !isException && !hasOtherValue;
     }
 
     private IEnumerable<SettingWarning> InRouter(ServiceRouter router)
@@ -118,13 +125,17 @@ public sealed class ShadowedRules
     }
 
     /// <summary>In the order in which a gateway tries the rules.</summary>
-    private static List<(AttachedRoute Owner, int Index, ProbedRule Rule)> TableOf(IEnumerable<AttachedRoute> routes) =>
-    [
-        .. from route in routes
-           from rule in route.Rules.Index()
-           orderby rule.Item.Precedence descending
-           select (route, rule.Index, new ProbedRule(rule.Item.Route ?? new(), rule.Item.Edge, rule.Item.Splits)),
-    ];
+    private List<(AttachedRoute Owner, int Index, ProbedRule Rule)> TableOf(IEnumerable<AttachedRoute> routes)
+    {
+        var rows =
+            from route in routes
+            from rule in route.Rules.Index()
+            orderby rule.Item.Precedence descending
+            select (route, rule.Index, Probed.GetValue(rule.Item, item => new ProbedRule(item.Route ?? new(), item.Edge, item.Splits)));
+        var table = rows.ToList();
+        Spend(table.Count * StepsOfRow);
+        return table;
+    }
 
     /// <param name="earlier">The rules that are tried before the restricted one.</param>
     private string? FindShadow(ProbedRule restricted, List<ProbedRule> earlier)
@@ -135,7 +146,8 @@ public sealed class ShadowedRules
             string[] paths = isFromOutside ? [restricted.Example, restricted.Example + open.Example] : [restricted.Example];
             if (Array.Find(paths, path => Matches(restricted, path) && Takes(open, path, earlier)) is { } proof)
             {
-                return $"restricts {restricted.WrittenPath}, but the open rule for {open.WrittenPath} is tried first "
+                var kind = open.IsOpen ? "open" : "less restricted";
+                return $"restricts {restricted.WrittenPath}, but the {kind} rule for {open.WrittenPath} is tried first "
                     + $"and takes requests such as {DisplayText.Of(proof)}";
             }
         }
@@ -149,10 +161,13 @@ public sealed class ShadowedRules
             return null;
 
         var tails = Enumerable.Range(0, received.Length).Where(at => received[at] == '/').Select(at => received[at..]).ToList();
-        foreach (var open in rules.Where(rule => Competes(rule, restricted) && rule.SharesBackendWith(restricted)))
+        foreach (var open in rules.Where(rule => rule.IsOpen && Competes(rule, restricted) && rule.SharesBackendWith(restricted)))
         {
             var directory = open.Example[..open.Example.LastIndexOf('/')];
-            var paths = tails.Select(tail => directory + tail);
+
+            // A rule for some methods leaves its own paths open to the others on purpose.
+            var paths = tails.Select(tail => directory + tail)
+                .Where(path => restricted.Match.Methods.IsEmpty || !Matches(restricted, path));
             if (paths.FirstOrDefault(path => Takes(open, path, rules) && Rewrite(open, path) == received) is { } proof)
             {
                 return $"restricts {restricted.WrittenPath}, but the open rule for {open.WrittenPath} gives the same app the same path "

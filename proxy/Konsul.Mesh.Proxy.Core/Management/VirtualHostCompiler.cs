@@ -80,7 +80,7 @@ internal sealed class VirtualHostCompiler(FileSecrets files)
 
     private RuleModel[] RulesOf(RouteTable table, RoutedCluster own)
     {
-        if (!_tables.TryGetValue(table.Cluster, out var known))
+        if (!_tables.TryGetValue(table.Cluster, out var known) || Array.Exists(known.BasicAuths, basicAuth => !basicAuth.IsWatched))
         {
             RoutedCluster[] used = [own, .. table.Clusters.Select(c => _clusters.GetValueOrDefault(c) ?? throw Missing($"cluster {c}"))];
             _tables[table.Cluster] = known = new(table, used, RouteTableCompiler.Compile(table, own, _clusters, files));
@@ -91,5 +91,8 @@ internal sealed class VirtualHostCompiler(FileSecrets files)
 
     private static NotSupportedException Missing(string resource) => new($"The {resource} is unknown.");
 
-    private sealed record CompiledTable(RouteTable Source, RoutedCluster[] Clusters, RuleModel[] Rules);
+    private sealed record CompiledTable(RouteTable Source, RoutedCluster[] Clusters, RuleModel[] Rules)
+    {
+        public BasicAuthModel[] BasicAuths { get; } = [.. Rules.Select(rule => rule.Edge?.BasicAuth).OfType<BasicAuthModel>()];
+    }
 }

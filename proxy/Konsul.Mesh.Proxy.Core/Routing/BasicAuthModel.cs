@@ -10,6 +10,9 @@ internal sealed class BasicAuthModel(BasicAuthentication settings, FileSecrets f
     /// <summary>The file may not exist yet.</summary>
     public FileSecret<UserList> Users { get; } = files.Users(settings.UserFile);
 
+    /// <summary>Whether its file is still reloaded. That ends when no port has used the file for a moment.</summary>
+    public bool IsWatched => Users == files.Users(settings.UserFile);
+
     /// <summary>The value of WWW-Authenticate (RFC 7617 section 2).</summary>
     public string Challenge { get; } = $"Basic realm={Quote(settings.Realm)}, charset=\"UTF-8\"";
 

@@ -24,8 +24,8 @@ internal static class MigratedIngresses
     public static string OfManyHosts(string ingresses)
     {
         var hosts = Enumerable.Range(0, 66).Select(number => $"h{number}.test").ToList();
-        var paths = Enumerable.Range(0, 20).Select(number => PathTo($"/p{number}"));
-        var rules = hosts.Select(host => $"{{host: {host}, http: {{paths: [{(host == hosts[0] ? string.Join(", ", paths) : PathTo("/"))}]}}}}");
+        var paths = string.Join(", ", Enumerable.Range(0, 20).Select(number => PathTo($"/p{number}")));
+        var rules = hosts.Select(host => $"{{host: {host}, http: {{paths: [{(host == hosts[0] ? paths : PathTo("/"))}]}}}}");
         return $$"""
             {{ingresses}}
             ---
@@ -35,7 +35,8 @@ internal static class MigratedIngresses
             spec: {tls: [{hosts: ["*.test"], secretName: shop-tls}], rules: [{{string.Join(", ", rules)}}]}
             """;
 
-        static string PathTo(string path) => $"{{path: {path}, pathType: Prefix, backend: {{service: {{name: web, port: {{number: 80}}}}}}}}";
+        static string PathTo(string path) =>
+            $"{{path: {path}, pathType: Prefix, backend: {{service: {{name: web, port: {{number: 80}}}}}}}}";
     }
 
     /// <param name="manifests">They are applied too, for their Services. Their objects are in the namespace prod.</param>
@@ -43,11 +44,10 @@ internal static class MigratedIngresses
     {
         using var folder = new TemporaryFolder();
         await File.WriteAllTextAsync(folder.File("in.yaml"), manifests);
+        var command = $"\"$0\" migrate ingress in.yaml -n prod --gateway blog/{name} --ignore server-snippet > out.yaml";
         await using var migrate = ProgramProcess.Start(
-            "konsulctl", Programs.Ctl, ["migrate", "ingress", "in.yaml", "-n", "prod", $"--gateway=blog/{name}", "--ignore=server-snippet"],
-            workingDirectory: folder.Path);
+            "konsulctl", "/bin/sh", ["-c", command, Programs.Ctl], workingDirectory: folder.Path);
         Assert.True(await migrate.WaitForExitAsync() == 0, migrate.Output);
-        await File.WriteAllTextAsync(folder.File("out.yaml"), migrate.StandardOutput);
 
         await cluster.KubectlAsync($"apply -f {folder.File("in.yaml")} --namespace=prod");
         await cluster.ApplyFileAsync(folder.File("out.yaml"));

@@ -6,7 +6,8 @@ namespace Konsul.Mesh.Cli.Tests;
 public sealed class MigrateIngressTests
 {
     private const string Tls = "tls: [{hosts: [shop.test], secretName: site}],";
-    private const string Controller = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ingress-nginx-controller, namespace: ingress-nginx}\n";
+    private const string Controller =
+        "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ingress-nginx-controller, namespace: ingress-nginx}\n";
 
     [Theory]
     [InlineData("", "'maxRequestBytes':1048576")]
@@ -15,7 +16,7 @@ public sealed class MigrateIngressTests
     [InlineData("proxy-read-timeout: 3600", "'idleTimeout':'3600s'")]
     [InlineData("proxy-send-timeout: '10'", "'idleTimeout':'60s'")]
     [InlineData("whitelist-source-range: '10.0.0.0/8, 192.0.2.1,'", "'allowedSources':['10.0.0.0/8','192.0.2.1']")]
-    [InlineData("auth-type: basic; auth-secret: prod/users; auth-realm: Staff", "'basicAuth':{'secretRef':{'name':'users'},'realm':'Staff'}")]
+    [InlineData("auth-type: basic; auth-secret: prod/users; auth-realm: Staff", "{'secretRef':{'name':'users'},'realm':'Staff'}")]
     [InlineData("upstream-vhost: 'app.internal:8080'", "{'name':'Host','value':'app.internal:8080'}")]
     [InlineData("rewrite-target: /new; x-forwarded-prefix: /old", "{'name':'X-Forwarded-Prefix','value':'/old'}")]
     [InlineData("app-root: /ui", "'replaceFullPath':'/ui'},'statusCode':302")]
@@ -24,7 +25,7 @@ public sealed class MigrateIngressTests
     [InlineData("from-to-www-redirect: true", "['www.shop.test'],'rules':[{'filters':[{'type':'RequestRedirect'")]
     [InlineData("server-alias: b.test", "'hostnames':['b.test']")]
     [InlineData("enable-cors: true", "'allowCredentials':false,'maxAge':1728000")]
-    [InlineData("enable-cors: true; cors-allow-origin: 'https://a.test, capacitor://localhost'", "'allowCredentials':true")]
+    [InlineData("enable-cors: true; cors-allow-origin: 'https://a.test, capacitor://localhost'", "['https://a.test'],'allowMethods'")]
     [InlineData("force-ssl-redirect: true", "'headers':[{'type':'Exact','name':'X-Forwarded-Proto','value':'http'}]")]
     [InlineData("ssl-passthrough: true; backend-protocol: HTTPS", "'kind':'TLSRoute'")]
     [InlineData("backend-protocol: GRPC", "'backendRefs':[{'name':'web','port':80}]")]
@@ -39,7 +40,7 @@ public sealed class MigrateIngressTests
 
     [Theory]
     [InlineData("affinity: cookie", "affinity is not converted: set LoadBalancer")]
-    [InlineData("proxy-read-timeout: 60s", "proxy-read-timeout is not converted: \"60s\" is not a number")]
+    [InlineData("proxy-read-timeout: 60s", "proxy-read-timeout is not converted: \"60s\" is not a whole number")]
     [InlineData("enable-modsecurity: false", "enable-modsecurity is not converted")]
     [InlineData("made-up: x", "made-up is not converted")]
     [InlineData("auth-secret: users", "auth-secret is not converted")]
@@ -64,6 +65,9 @@ public sealed class MigrateIngressTests
     [InlineData("auth-tls-secret: prod/ca")]
     [InlineData("denylist-source-range: 10.0.0.0/8")]
     [InlineData("whitelist-source-range: ','")]
+    [InlineData("allowlist-source-range: ''")]
+    [InlineData("denylist-source-range: ''")]
+    [InlineData("server-alias: '~^x.*'")]
     [InlineData("limit-rps: 5")]
     [InlineData("enable-modsecurity: true")]
     [InlineData("backend-protocol: HTTPS")]
@@ -126,9 +130,63 @@ public sealed class MigrateIngressTests
     }
 
     [Fact]
+    public async Task Ignore_ForOneIngress_LeavesTheOthersRefused()
+    {
+        var input = $"{Ingress("limit-rps: 1")}\n---\n{Ingress("limit-rps: 1", "/b", name: "prod/b")}";
+
+        var run = await MigrateAsync(input, "--ignore", "prod/b:limit-rps");
+
+        Assert.EndsWith("--ignore prod/shop:limit-rps", Assert.Single(run.Error.Split('\n'), line => line.Contains("error: ")));
+    }
+
+    [Fact]
+    public async Task ImplementationSpecific_IsAPrefix_AndSoADuplicateOfOne()
+    {
+        var older = Ingress("whitelist-source-range: 10.0.0.0/8", "/admin", name: "prod/z").Replace("Prefix", "ImplementationSpecific");
+
+        var run = await MigrateAsync($"{older}\n---\n{Ingress("", "/admin")}");
+
+        Assert.Contains("{'type':'PathPrefix','value':'/admin'}", Compact(run));
+        Assert.Contains("Ingress prod/shop: the path /admin is left out", run.Error);
+    }
+
+    [Fact]
+    public async Task Host_WithoutTls_GetsTheCertificateOfItsWildcard()
+    {
+        var wildcard = Ingress("", spec: Tls, name: "prod/any").Replace("shop.test", "'*.test'");
+
+        var output = Compact(await MigrateAsync($"{Ingress("")}\n---\n{wildcard}"));
+
+        Assert.Contains("'hostname':'shop.test','tls':{'certificateRefs':[{'name':'site'}]}", output);
+        Assert.Contains("'name':'shop-to-https'", output);
+    }
+
+    [Fact]
+    public async Task ListOfTheApiServer_IsRead_AndATargetPortFindsItsPort()
+    {
+        const string Input = """
+            {"apiVersion": "networking.k8s.io/v1", "kind": "IngressList",
+             "items": [{"metadata": {"name": "a"}, "spec": {"defaultBackend": {"service": {"name": "web", "port": {"number": 8080}}}}}]}
+            ---
+            {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": {"ports": [{"port": 80, "targetPort": 8080}]}}
+            """;
+
+        Assert.Contains("'backendRefs':[{'name':'web','port':80}]", Compact(await MigrateAsync(Input)));
+    }
+
+    [Fact]
+    public async Task Ingress_InTwoVersions_IsRefused()
+    {
+        var run = await MigrateAsync($"{Ingress("whitelist-source-range: 10.0.0.0/8")}\n---\n{Ingress("")}");
+
+        Assert.Equal((65, "konsulctl: the input has two different versions of the Ingress prod/shop\n"), (run.Code, run.Error));
+    }
+
+    [Fact]
     public async Task Canary_KeepsTheAllowlistOfItsIngress()
     {
-        var canary = Ingress("canary: true; canary-weight: 10; canary-by-header: x-new; limit-rps: 1", name: "prod/new").Replace("web", "next");
+        var canary = Ingress("canary: true; canary-weight: 10; canary-by-header: x-new; limit-rps: 1", name: "prod/new")
+            .Replace("web", "next");
 
         var run = await MigrateAsync($"{Ingress("whitelist-source-range: 10.0.0.0/8")}\n---\n{canary}");
 
@@ -137,7 +195,8 @@ public sealed class MigrateIngressTests
         Assert.All(rules, rule => Assert.Equal("shop", $"{rule!["filters"]![0]!["extensionRef"]!["name"]}"));
         Assert.Contains("limit-rps is not converted: ingress-nginx ignores it", run.Error);
 
-        static string BackendsOf(JsonNode? rule) => string.Join(' ', rule!["backendRefs"]!.AsArray().Select(b => $"{b!["name"]}:{b["weight"]}"));
+        static string BackendsOf(JsonNode? rule) =>
+            string.Join(' ', rule!["backendRefs"]!.AsArray().Select(b => $"{b!["name"]}:{b["weight"]}"));
     }
 
     [Fact]

@@ -39,6 +39,24 @@ public sealed class ShadowedRuleTests
         Assert.Equal(warns, (await ValidateAsync(Gateway(open))).Contains("is tried first"));
     }
 
+    [Fact]
+    public async Task Rule_WithAnotherKindOfCheck_ShadowsToo()
+    {
+        var staff = Route("staff", $"path: {Regex}'/.*'}}", Office.Replace("office", "staff"));
+        const string Filter =
+            "apiVersion: konsul.io/v1alpha1\nkind: RouteFilter\nmetadata: {name: staff}\nspec: {basicAuth: {secretRef: {name: a}}}";
+
+        Assert.Contains("but the less restricted rule for /.* is tried first", await ValidateAsync(Gateway($"{staff}\n---\n{Filter}")));
+    }
+
+    [Fact]
+    public async Task Restriction_OfSomeMethods_LeavesTheOthersOpenOnPurpose()
+    {
+        var routes = Gateway(Route("open", "path: {value: /}", "")).Replace("path: {value: /admin}", "path: {value: /admin}, method: POST");
+
+        Assert.DoesNotContain("warning", await ValidateAsync(routes));
+    }
+
     [Theory]
     [InlineData("{PathRegex: '/.*'}", true)]
     [InlineData("{PathPrefix: /admin/, Header: [{Name: x-role, Exact: admin}]}", false)]

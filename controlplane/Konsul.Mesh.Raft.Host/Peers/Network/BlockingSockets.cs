@@ -46,10 +46,7 @@ internal static class BlockingSockets
 
         // getaddrinfo cannot be canceled, so another thread is left waiting for it.
         var lookup = DedicatedThread.RunAndContinueAsync(ThreadName, () => Dns.GetHostAddresses(host));
-        var addresses = DedicatedThread.Wait(lookup.WaitAsync(cancellationToken));
-        var families = addresses.Distinct().GroupBy(address => address.AddressFamily);
-        var alternating = families.SelectMany(family => family.Index()).OrderBy(address => address.Index).Select(address => address.Item);
-        return addresses.Length > 0 ? [.. alternating] : throw new SocketException((int)SocketError.NoData);
+        return HappyEyeballs.Alternate(DedicatedThread.Wait(lookup.WaitAsync(cancellationToken)));
     }
 
     private static Socket Open(IPEndPoint endpoint, Action<Socket> configure, CancellationToken cancellationToken)

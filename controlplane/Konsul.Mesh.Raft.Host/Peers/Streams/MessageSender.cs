@@ -59,7 +59,8 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
         {
             try
             {
-                using var session = Interlocked.Exchange(ref _successor, null) ?? Dial(stopping);
+                using var session = _successor ?? Dial(stopping);
+                _successor = null;
                 Use(session, stopping);
             }
             catch (Exception e) when (PeerErrors.IsConnectionEnd(e))

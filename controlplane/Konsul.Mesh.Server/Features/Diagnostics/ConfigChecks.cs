@@ -60,7 +60,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
 
     /// <summary>The controller writes an attached route, so its users know only the resource.</summary>
     private Finding ToFinding(ConfigEntry entry, SettingWarning warning) => Finding.Warning(
-        $"{warning}.", entry is AttachedRoute ? $"Correct {facts.ResourceOf(entry.Name)}." : "Correct or remove the setting.");
+        $"{warning}.", entry is AttachedRoute ? $"Change the rules of {facts.ResourceOf(entry.Name)}." : "Correct or remove the setting.");
 
     private static IEnumerable<string?> NamesIn(ConfigEntry entry) => entry switch
     {

@@ -70,8 +70,8 @@ spec:
                       type: object
                       required: [name]
                       properties:
-                        name: {type: string}
-                        key: {type: string, default: auth}
+                        name: {type: string, maxLength: 253}
+                        key: {type: string, maxLength: 253, default: auth}
                     realm:
                       description: The name of the protected area. The default is Restricted.
                       type: string

@@ -43,16 +43,11 @@ internal sealed class BasicAuthStage(PasswordVerifier verify, TimeProvider time)
         var fingerprint = users.FingerprintOf(credentials);
         if (!users.HasProven(user, fingerprint))
         {
-            var password = credentials[(colon + 1)..];
-            var check = _queue.TryEnqueue(request.Client ?? IPAddress.None, fingerprint, () => Prove(users, user, password, fingerprint));
-            if (check is null)
-                return TooManyChecks;
-
-            var loop = EventLoop.Current;
-            await ((Task)check.WaitAsync(request.Aborted)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var (password, client, loop) = (credentials[(colon + 1)..], request.Client ?? IPAddress.None, EventLoop.Current);
+            var isValid = await _queue.RunAsync(client, fingerprint, () => Prove(users, user, password, fingerprint), request.Aborted);
             await new LoopSwitch(loop);
-            if (!check.IsCompletedSuccessfully || !await check)
-                return Unauthorized(settings);
+            if (isValid != true)
+                return isValid is null ? TooManyChecks : Unauthorized(settings);
         }
 
         request.EditHeaders().Remove(Header);

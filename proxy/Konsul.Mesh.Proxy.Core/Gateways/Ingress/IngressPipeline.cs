@@ -147,7 +147,12 @@ internal sealed class IngressPipeline(
             return Refuse(request, service, refusedByRule);
         }
 
-        if (policy.BasicAuth is { } basicAuth && await _basicAuth.AuthenticateAsync(request, basicAuth) is { } unauthenticated)
+        if (policy.BasicAuth is not null && FindRedirectToHttps(request) is { } redirect)
+        {
+            // A browser would send its password in the clear before it learns of the redirect.
+            policy = policy with { Route = redirect };
+        }
+        else if (policy.BasicAuth is { } basicAuth && await _basicAuth.AuthenticateAsync(request, basicAuth) is { } unauthenticated)
         {
             return Refuse(request, service, unauthenticated);
         }
@@ -177,6 +182,11 @@ internal sealed class IngressPipeline(
 
         return clients is { AllowsUnverified: false } && verified is null ? Unverified : null;
     }
+
+    private static MatchedRoute? FindRedirectToHttps(ProxyRequest request) => request.ClientScheme != "https"
+        && request.Destination.Routes?.Admit(request, isFromOutside: true) is { Rule.Paths.Definition.Redirect.Scheme: "https" } route
+            ? route
+            : null;
 
     private static LocalReply? ApplyCors(ProxyRequest request) =>
         request.Destination.Routes is { HasCors: true } routes ? OutboundPipeline.ApplyCors(request, routes.Match(request)) : null;

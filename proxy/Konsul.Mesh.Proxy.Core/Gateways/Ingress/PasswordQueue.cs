@@ -22,34 +22,23 @@ internal sealed class PasswordQueue(TimeProvider time)
     private readonly SemaphoreSlim _core = new(1);
 
     /// <param name="key">Equal for checks with the same result. Those of one client run once, as for the requests of one page.</param>
-    /// <returns>Null if too many checks are waiting.</returns>
-    public Task<bool>? TryEnqueue(IPAddress address, byte[] key, Func<bool> check)
+    /// <param name="abandoned">A check that nobody waits for any more is dropped, unless it has started.</param>
+    /// <returns>Null if too many checks are waiting. A check that throws or is abandoned has failed.</returns>
+    public async Task<bool?> RunAsync(IPAddress address, byte[] key, Func<bool> check, CancellationToken abandoned)
     {
         var client = ClientOf(address);
-        var pending = new PendingCheck(key, check);
-        List<PendingCheck> queue = [pending];
-        lock (_clients)
-        {
-            if (_clients.TryGetValue(client, out var existing))
-                return TryJoin(existing, pending);
-            if (_clients.Count >= MaxClients)
-                return null;
-            _clients.Add(client, queue);
-        }
-
-        _ = Task.Run(() => DrainAsync(client, queue));
-        return pending.Result.Task;
-    }
-
-    private static Task<bool>? TryJoin(List<PendingCheck> queue, PendingCheck pending)
-    {
-        if (queue.Find(other => other.Key.AsSpan().SequenceEqual(pending.Key)) is { } same)
-            return same.Result.Task;
-        if (queue.Count >= MaxChecksPerClient)
+        if (TryEnqueue(client, key, check) is not { } pending)
             return null;
 
-        queue.Add(pending);
-        return pending.Result.Task;
+        var result = pending.Result.Task.WaitAsync(abandoned);
+        await ((Task)result).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_clients)
+        {
+            if (--pending.Waiters == 0 && !pending.HasStarted)
+                _clients[client].Remove(pending);
+        }
+
+        return result.IsCompletedSuccessfully && await result;
     }
 
     /// <summary>An IPv6 client can choose among the addresses of a /64.</summary>
@@ -60,9 +49,29 @@ internal sealed class PasswordQueue(TimeProvider time)
         _ => address,
     };
 
+    private PendingCheck? TryEnqueue(IPAddress client, byte[] key, Func<bool> check)
+    {
+        lock (_clients)
+        {
+            if (!_clients.TryGetValue(client, out var queue))
+            {
+                if (_clients.Count >= MaxClients)
+                    return null;
+                _clients.Add(client, queue = []);
+                _ = Task.Run(() => DrainAsync(client, queue));
+            }
+
+            var pending = queue.Find(other => other.Key.AsSpan().SequenceEqual(key));
+            if (pending is null && queue.Count < MaxChecksPerClient)
+                queue.Add(pending = new PendingCheck(key, check));
+            pending?.Waiters += 1;
+            return pending;
+        }
+    }
+
     private async Task DrainAsync(IPAddress client, List<PendingCheck> queue)
     {
-        while (HeadOrLeave(client, queue) is { } pending)
+        while (StartNext(client, queue) is { } pending)
         {
             await _core.WaitAsync();
             var started = time.GetTimestamp();
@@ -82,18 +91,31 @@ internal sealed class PasswordQueue(TimeProvider time)
     }
 
     /// <returns>Null if the queue is empty. The client is then forgotten.</returns>
-    private PendingCheck? HeadOrLeave(IPAddress client, List<PendingCheck> queue)
+    private PendingCheck? StartNext(IPAddress client, List<PendingCheck> queue)
     {
         lock (_clients)
         {
-            if (queue.Count == 0)
+            if (queue is not [var head, ..])
+            {
                 _clients.Remove(client);
-            return queue.FirstOrDefault();
+                return null;
+            }
+
+            head.HasStarted = true;
+            return head;
         }
     }
 
-    private sealed record PendingCheck(byte[] Key, Func<bool> Check)
+    private sealed class PendingCheck(byte[] key, Func<bool> check)
     {
+        public byte[] Key => key;
+
+        public Func<bool> Check => check;
+
+        public int Waiters { get; set; }
+
+        public bool HasStarted { get; set; }
+
         public TaskCompletionSource<bool> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

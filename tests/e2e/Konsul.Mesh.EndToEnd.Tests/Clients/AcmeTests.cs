@@ -38,7 +38,8 @@ public sealed class AcmeTests
         await RunAsync(issue);
         await WriteEntriesAsync(Blocks("yaml")[1]);
         var first = await ServedSerialAsync(previous: "");
-        Assert.Equal($"308 https://{Site}:{_httpsPort}/", await RunAsync(Curl("http", _httpPort, "%{http_code} %{redirect_url}") + " -o /dev/null"));
+        var redirect = await RunAsync(Curl("http", _httpPort, "%{http_code} %{redirect_url}") + " -o /dev/null");
+        Assert.Equal($"308 https://{Site}:{_httpsPort}/", redirect);
 
         // The redirect is in force now, and must not take the challenge.
         await RunAsync(renew);
@@ -112,10 +113,17 @@ public sealed class AcmeTests
         await File.WriteAllTextAsync(InFolder("pebble.json"), JsonSerializer.Serialize(new { pebble }));
 
         var dns = $"127.0.0.1:{FreePorts.Next()}";
-        string[] onlyDns = [$"-dns01={dns}", $"-management=127.0.0.1:{FreePorts.Next()}", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01="];
-        var steady = new Dictionary<string, string> { ["PEBBLE_VA_NOSLEEP"] = "1", ["PEBBLE_WFE_NONCEREJECT"] = "0", ["PEBBLE_AUTHZREUSE"] = "0" };
+        string[] onlyDns =
+            [$"-dns01={dns}", $"-management=127.0.0.1:{FreePorts.Next()}", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01="];
+        var steady = new Dictionary<string, string>
+        {
+            ["PEBBLE_VA_NOSLEEP"] = "1",
+            ["PEBBLE_WFE_NONCEREJECT"] = "0",
+            ["PEBBLE_AUTHZREUSE"] = "0",
+        };
+        string[] arguments = ["-config=pebble.json", $"-dnsserver={dns}"];
         _mesh.Keep(ProgramProcess.Start("dns", Programs.Find("pebble-challtestsrv")!, onlyDns));
-        _mesh.Keep(ProgramProcess.Start("pebble", Programs.Find("pebble")!, ["-config=pebble.json", $"-dnsserver={dns}"], steady, _mesh.Folder));
+        _mesh.Keep(ProgramProcess.Start("pebble", Programs.Find("pebble")!, arguments, steady, _mesh.Folder));
         await RunAsync(
             "curl -sSf --noproxy '*' --retry 60 --retry-delay 1 --retry-all-errors --cacert pebble-ca.pem -o root.pem "
             + $"https://localhost:{_caManagementPort}/roots/0");
@@ -124,7 +132,12 @@ public sealed class AcmeTests
     private async Task<string> RunAsync(string command)
     {
         var roots = InFolder("pebble-ca.pem");
-        var variables = new Dictionary<string, string> { ["LEGO_CA_CERTIFICATES"] = roots, ["REQUESTS_CA_BUNDLE"] = roots, ["no_proxy"] = "*" };
+        var variables = new Dictionary<string, string>
+        {
+            ["LEGO_CA_CERTIFICATES"] = roots,
+            ["REQUESTS_CA_BUNDLE"] = roots,
+            ["no_proxy"] = "*",
+        };
         await using var shell = ProgramProcess.Start("sh", "/bin/sh", ["-c", command], variables, _mesh.Folder);
         Assert.True(await shell.WaitForExitAsync() == 0, shell.Output);
         return shell.StandardOutput;

@@ -71,6 +71,37 @@ public sealed class BasicAuthTests(Apps apps) : EdgeMesh(apps), IDisposable
     }
 
     [Fact]
+    public async Task File_IsStillReloaded_AfterItsListenerWasGoneForAWhile()
+    {
+        await ServeAsync($"alice:{Hash}");
+        foreach (var listener in (string[])["other", "l"])
+        {
+            Mesh.Write(new EntryText($"attached-listeners g {Parent}, Listeners: [{{Name: {listener}, Port: $port}}]", Mesh.Expand));
+            await Mesh.PushAsync();
+        }
+
+        await WriteUsersAsync($"bob:{Hash}", until: (As("bob"), 200));
+
+        Assert.Equal(401, await StatusAsync("/private", As("alice")));
+    }
+
+    [Fact]
+    public async Task PlaintextRequest_IsRedirectedToHttps_BeforeItIsAskedForAPassword()
+    {
+        await StartAsync(Route("Rules: [{Route.Redirect: {Scheme: https, StatusCode: 308}, Edge.BasicAuth.UserFile: $usersFile}]"));
+
+        Assert.Equal(308, await StatusAsync());
+    }
+
+    [Fact]
+    public async Task EscapedCharacter_DoesNotGetPastTheRule()
+    {
+        await ServeAsync($"alice:{Hash}", prefix: "/@admin");
+
+        Assert.Equal((401, 400), (await StatusAsync("/@admin"), await StatusAsync("/%40admin")));
+    }
+
+    [Fact]
     public async Task Page_WithManyRequests_HashesItsPasswordOnce()
     {
         await ServeAsync($"alice:{Hash}");
@@ -100,21 +131,29 @@ public sealed class BasicAuthTests(Apps apps) : EdgeMesh(apps), IDisposable
     }
 
     [Fact]
-    public async Task Queue_GivesANewClientItsTurn_WhileAnotherPauses()
+    public async Task Queue_GivesANewClientItsTurn_WhileAnotherPauses_AndDropsAbandonedChecks()
     {
         await ServeAsync("");
         var time = new ManualTimeProvider();
         var queue = new PasswordQueue(time);
-        var checks = Enumerable.Range(0, 3).Select(guess => queue.TryEnqueue(new([192, 0, 2, 1]), [(byte)guess], TakeASecond)!).ToList();
+        using var hangUp = new CancellationTokenSource();
+        var checks = Enumerable.Range(0, 4).Select(guess => Guess((byte)guess, guess == 2 ? hangUp.Token : default)).ToList();
         await checks[0];
 
-        Assert.True(await queue.TryEnqueue(new([192, 0, 2, 2]), [0], () => true)!);
+        Assert.True(await queue.RunAsync(new([192, 0, 2, 2]), [0], () => true, default));
         Assert.False(checks[1].IsCompleted);
 
-        await time.AdvanceUntilAsync("the first client is served again", TimeSpan.FromSeconds(1), () => checks[2].IsCompleted);
+        await hangUp.CancelAsync();
+        await checks[2];
+        await time.AdvanceUntilAsync("the first client is served again", TimeSpan.FromSeconds(1), () => checks[3].IsCompleted);
+        Assert.Equal(["0", "1", "3"], _hashed);
 
-        bool TakeASecond()
+        Task<bool?> Guess(byte key, CancellationToken abandoned) =>
+            queue.RunAsync(new([192, 0, 2, 1]), [key], () => TakeASecond(key), abandoned);
+
+        bool TakeASecond(byte key)
         {
+            _hashed.Enqueue($"{key}");
             time.Advance(TimeSpan.FromSeconds(1));
             return false;
         }
@@ -163,7 +202,8 @@ public sealed class BasicAuthTests(Apps apps) : EdgeMesh(apps), IDisposable
     private Task WriteUsersAsync(string users, (string Header, int Status) until)
     {
         File.WriteAllText(_folder.File("users"), users);
-        return Eventually.HoldsAsync($"the status is {until.Status}", async () => await StatusAsync("/private", until.Header) == until.Status);
+        return Eventually.HoldsAsync(
+            $"the status is {until.Status}", async () => await StatusAsync("/private", until.Header) == until.Status);
     }
 
     private Task ServeAsync(string? users, string fields = "", ProxyEngineOptions? options = null, string prefix = "/private")

@@ -60,26 +60,30 @@ internal sealed class GeneratedHost
     {
         var isRegex = Entries.Exists(entry => entry.UsesRegex || entry.Rewrites);
         var blocks =
-            from location in Entries.SelectMany(LocationsOf).OrderByDescending(l => l.Path.Length).ThenByDescending(l => l.Path, StringComparer.Ordinal)
+            from location in Entries.SelectMany(LocationsOf)
+                .OrderByDescending(l => l.Path.Length).ThenByDescending(l => l.Path, StringComparer.Ordinal)
             let header = isRegex ? $"~* \"^{location.Path}\"" : $"{(location.IsExact ? "=" : "")} \"{location.Path}\""
-            let rewrite = location.Entry.Rewrites ? $"rewrite \"(?i){location.Path}\" \"{location.Entry.Target!.Replace("${1}", "$1")}\" break;" : ""
+            let target = location.Entry.Target?.Replace("${1}", "$1")
+            let rewrite = location.Entry.Rewrites ? $"rewrite \"(?i){location.Path}\" \"{target}\" break;" : ""
             select $"location {header} {{ {rewrite} proxy_set_header X-Service {location.Entry.Service}; proxy_pass http://{echo}; }}";
         return $"server {{ listen {listen}; server_name {Name}; {string.Join('\n', blocks)} }}";
     }
 
     private IEnumerable<(string Path, bool IsExact, Entry Entry)> LocationsOf(Entry entry)
     {
-        if (entry.Path == "/" || entry.Type != "Prefix" || entry.Rewrites || entry.UsesRegex)
+        if (entry.Path == "/" || entry.Type == "Exact" || entry.Rewrites || entry.UsesRegex)
             return [(entry.Path, entry.Type == "Exact", entry)];
 
         var directory = (entry.Path.EndsWith('/') ? entry.Path : entry.Path + "/", false, entry);
-        return Entries.Exists(other => other.Type == "Exact" && other.Path == entry.Path) ? [directory] : [directory, (entry.Path, true, entry)];
+        var hasExact = Entries.Exists(other => other.Type == "Exact" && other.Path == entry.Path);
+        return hasExact ? [directory] : [directory, (entry.Path, true, entry)];
     }
 
     public sealed record Entry(string Service, string Path, string Type, string? Target, bool UsesRegex)
     {
         public bool Rewrites => Target is not null && Target != Path;
 
-        public object ToPath() => new { path = Path, pathType = Type, backend = new { service = new { name = Service, port = new { number = 80 } } } };
+        public object ToPath() =>
+            new { path = Path, pathType = Type, backend = new { service = new { name = Service, port = new { number = 80 } } } };
     }
 }

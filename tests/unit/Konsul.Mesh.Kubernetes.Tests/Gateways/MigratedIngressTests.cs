@@ -26,7 +26,8 @@ public sealed class MigratedIngressTests : GatewayFixture
         var hosts = Enumerable.Range(0, 40).Select(number => new GeneratedHost(number, random)).ToList();
         using var folder = new TemporaryFolder();
         var listen = $"127.0.0.1:{FreePorts.Next()}";
-        await using var control = ProgramProcess.Start("nginx", nginx, ["-p", folder.Path, "-e", "stderr", "-c", Configure(folder, listen, hosts)]);
+        var config = Configure(folder, listen, hosts);
+        await using var control = ProgramProcess.Start("nginx", nginx, ["-p", folder.Path, "-e", "stderr", "-c", config]);
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false });
 
         await MigrateAsync(hosts, random);
@@ -116,8 +117,9 @@ public sealed class MigratedIngressTests : GatewayFixture
         var resources = JsonNode.Parse(output.ToArray())!["items"]!.AsArray().Where(item => item!["spec"] is not null).ToArray();
         random.Shuffle(resources);
         var applied = resources.Select(item => Mesh.Apply(
-            $"{item!["kind"]}", $"{item["metadata"]!["name"]}", item["spec"]!.ToJsonString(), $"{item["metadata"]!["namespace"]}")).ToList();
+            $"{item!["kind"]}", $"{item["metadata"]!["name"]}", item["spec"]!.ToJsonString(), $"{item["metadata"]!["namespace"]}"));
+        var routes = applied.Where(resource => resource.Kind == "HTTPRoute").ToList();
         await Mesh.SettleAsync();
-        Assert.All(applied.Where(r => r.Kind == "HTTPRoute"), route => Assert.Equal("True", ResourceHarness.Condition(route, "ResolvedRefs")));
+        Assert.All(routes, route => Assert.Equal("True", ResourceHarness.Condition(route, "ResolvedRefs")));
     }
 }

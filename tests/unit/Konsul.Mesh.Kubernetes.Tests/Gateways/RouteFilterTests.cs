@@ -133,13 +133,31 @@ public sealed class RouteFilterTests : GatewayFixture
         Mesh.Objects.Items.Clear();
         await Mesh.SettleAsync();
         Assert.Equal((500, 0), (FirstRule.Route!.Response!.StatusCode, State.Files.All.Count));
-
-        void SetUsers(string text) => Mesh.Objects.Items.Add(new V1Secret
-        {
-            Metadata = new() { NamespaceProperty = "prod", Name = "users" },
-            Data = new Dictionary<string, byte[]> { ["auth"] = Encoding.UTF8.GetBytes(text) },
-        });
     }
+
+    [Fact]
+    public async Task BasicAuth_OfOneNamespace_HasAQuota()
+    {
+        var users = string.Concat(Enumerable.Range(0, 2000).Select(user => $"u{user}:{{SHA}}5en6G6MezRroT3XKqkdPOmY/BfQ=\n"));
+        foreach (var name in (string[])["a", "b"])
+        {
+            SetUsers(users, name);
+            Mesh.Apply("RouteFilter", name, $"{{basicAuth: {{secretRef: {{name: {name}}}}}}}");
+        }
+
+        var rules = "a a b".Split(' ').Select(name => $"{{filters: [{Named(name)}], {ToApi}}}");
+        var route = Route("r", $"rules: [{string.Join(", ", rules)}]");
+        await Mesh.SettleAsync();
+
+        Assert.Equal([null, null, 500], Routes.Single().Rules.Select(rule => rule.Route!.Response?.StatusCode));
+        Assert.Contains("Secret prod/b does not fit in the 128 KiB", ResourceHarness.Condition(route, "ResolvedRefs"));
+    }
+
+    private void SetUsers(string text, string name = "users") => Mesh.Objects.Items.Add(new V1Secret
+    {
+        Metadata = new() { NamespaceProperty = "prod", Name = name },
+        Data = new Dictionary<string, byte[]> { ["auth"] = Encoding.UTF8.GetBytes(text) },
+    });
 
     private static string Named(string filter) =>
         $"{{type: ExtensionRef, extensionRef: {{group: konsul.io, kind: RouteFilter, name: {filter}}}}}";

@@ -7,15 +7,6 @@ namespace Konsul.Mesh.Cli.Commands.Migrate.Ingress;
 internal sealed class FilterAnnotations
 {
     private const string KeepsTarget = "$request_uri";
-    private const int DefaultCorsMaxAge = 1_728_000;
-
-    private static readonly string[] DefaultCorsMethods = ["GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"];
-
-    private static readonly string[] DefaultCorsHeaders =
-    [
-        "DNT", "Keep-Alive", "User-Agent", "X-Requested-With", "If-Modified-Since", "Cache-Control", "Content-Type", "Range",
-        "Authorization",
-    ];
 
     private readonly NginxSettings _annotations;
 
@@ -23,7 +14,7 @@ internal sealed class FilterAnnotations
     {
         _annotations = annotations;
         Redirect = ReadRedirect("temporal-redirect", 302) ?? ReadRedirect("permanent-redirect", 301);
-        Cors = annotations.Flag("enable-cors") == true ? ReadCors() : null;
+        Cors = annotations.Flag("enable-cors") == true ? new CorsAnnotations(annotations).Read() : null;
         Host = ReadHeaderValue("upstream-vhost");
         ForwardedPrefix = annotations.Text("rewrite-target") is null ? null : ReadHeaderValue("x-forwarded-prefix");
         ResponseHeaders = ReadCustomHeaders(input, ns);
@@ -77,26 +68,8 @@ internal sealed class FilterAnnotations
             status = defaultStatus;
         }
 
-        return Filters.Redirect(status, url!.Scheme, url.IdnHost, url.IsDefaultPort ? null : url.Port, keepsTarget ? null : url.AbsolutePath);
-    }
-
-    private JsonObject ReadCors()
-    {
-        var origins = ListOr("cors-allow-origin", ["*"]);
-        var allowsCredentials = _annotations.Flag("cors-allow-credentials") ?? true;
-        return Filters.Cors(new()
-        {
-            ["allowOrigins"] = Filters.Strings(origins.Contains("*") ? ["*"] : origins),
-            ["allowMethods"] = Filters.Strings(ListOr("cors-allow-methods", DefaultCorsMethods).Select(m => m.ToUpperInvariant()).Distinct()),
-            ["allowHeaders"] = Filters.Strings(ListOr("cors-allow-headers", DefaultCorsHeaders)),
-            ["exposeHeaders"] = ListOr("cors-expose-headers", []) is [_, ..] exposed ? Filters.Strings(exposed) : null,
-
-            // nginx responds with a literal *, with which browsers send no credentials. A Gateway would name the origin instead.
-            ["allowCredentials"] = allowsCredentials && !origins.Contains("*"),
-            ["maxAge"] = Math.Max(1, _annotations.Number("cors-max-age") ?? DefaultCorsMaxAge),
-        });
-
-        string[] ListOr(string name, string[] defaults) => _annotations.List(name) is [_, ..] items ? [.. items.Distinct()] : defaults;
+        int? port = url!.IsDefaultPort ? null : url.Port;
+        return Filters.Redirect(status, url.Scheme, url.IdnHost, port, keepsTarget ? null : url.AbsolutePath);
     }
 
     /// <summary>These are often security headers.</summary>

@@ -45,5 +45,5 @@ internal static class Filters
     private static JsonObject FullPath(string path) => new() { ["type"] = "ReplaceFullPath", ["replaceFullPath"] = path };
 
     private static JsonObject Set(IReadOnlyDictionary<string, string> headers) =>
-        new() { ["set"] = new JsonArray([.. headers.Select(header => new JsonObject { ["name"] = header.Key, ["value"] = header.Value })]) };
+        new() { ["set"] = new JsonArray([.. headers.Select(h => new JsonObject { ["name"] = h.Key, ["value"] = h.Value })]) };
 }

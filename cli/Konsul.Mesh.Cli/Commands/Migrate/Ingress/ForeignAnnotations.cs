@@ -18,7 +18,7 @@ internal static class ForeignAnnotations
             var name = key[(key.IndexOf('/') + 1)..];
             var isOld = key.StartsWith(OldPrefix, StringComparison.Ordinal) && !annotations.ContainsKey(SourceIngress.Prefix + name);
             if (isOld && (ConvertibleProtections.Contains(name) || UnconvertedSettings.ProtectionOf(name) is not null))
-                report.Refuse(subject, name, $"it has the prefix {OldPrefix}; if your controller reads that, change it to {SourceIngress.Prefix}");
+                report.Refuse(subject, name, $"it has the prefix {OldPrefix}; if that is in use, change it to {SourceIngress.Prefix}");
             else if (key.StartsWith("cert-manager.io/", StringComparison.Ordinal) || key == "kubernetes.io/tls-acme")
                 report.Warn(subject, $"{key} is not converted: renewals end with the Ingress, so write a Certificate for its Secret");
             else

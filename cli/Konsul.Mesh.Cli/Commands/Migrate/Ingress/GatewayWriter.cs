@@ -98,7 +98,12 @@ internal sealed class GatewayWriter(ObjectName gateway, IReadOnlyList<NginxServe
 
     private static JsonObject AllowedRoutes(IEnumerable<string> namespaces)
     {
-        var byName = new JsonObject { ["key"] = "kubernetes.io/metadata.name", ["operator"] = "In", ["values"] = Filters.Strings(namespaces) };
+        var byName = new JsonObject
+        {
+            ["key"] = "kubernetes.io/metadata.name",
+            ["operator"] = "In",
+            ["values"] = Filters.Strings(namespaces),
+        };
         var selector = new JsonObject { ["matchExpressions"] = new JsonArray(byName) };
         return new() { ["namespaces"] = new JsonObject { ["from"] = "Selector", ["selector"] = selector } };
     }
@@ -111,7 +116,8 @@ internal sealed class GatewayWriter(ObjectName gateway, IReadOnlyList<NginxServe
         {
             foreach (var granted in inNamespace.Chunk(MaxGranted))
             {
-                var from = kinds.Select(k => new JsonObject { ["group"] = RouteParser.Group, ["kind"] = k, ["namespace"] = gateway.Namespace });
+                var from = kinds.Select(
+                    kind => new JsonObject { ["group"] = RouteParser.Group, ["kind"] = kind, ["namespace"] = gateway.Namespace });
                 var to = granted.Select(secret => new JsonObject { ["group"] = "", ["kind"] = "Secret", ["name"] = secret.Name });
                 var spec = new JsonObject { ["from"] = new JsonArray([.. from]), ["to"] = new JsonArray([.. to]) };
                 output.Add($"{RouteParser.Group}/v1beta1", "ReferenceGrant", new(inNamespace.Key, $"{gateway.Name}-certificates"), spec);

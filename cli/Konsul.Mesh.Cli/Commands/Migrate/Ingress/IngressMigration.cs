@@ -21,7 +21,7 @@ internal static class IngressMigration
                 .Select(item => new SourceIngress(item.Name, item.Json, input, config, report)).ToList();
             var servers = new NginxServers(options.DefaultCertificate, report).Of(ingresses);
             if (servers.Count == 0)
-                throw new CliException(CliExit.BadFile, $"the input has no Ingress of the class {options.IngressClass} that is not a canary");
+                throw new CliException(CliExit.BadFile, WhyNoServers(input, ingresses, options.IngressClass));
 
             var output = new OutputResources(report);
             var gateway = new GatewayWriter(GatewayOf(options, ingresses, input), servers, output);
@@ -38,6 +38,11 @@ internal static class IngressMigration
         }
     }
 
+    private static string WhyNoServers(InputObjects input, List<SourceIngress> selected, string wanted) =>
+        selected.Count > 0 ? "the input has only canaries; add the Ingresses that they belong to"
+        : input.OfKind("Ingress").Any() ? $"the input has no Ingress of the class {wanted}; name their class with --ingress-class"
+        : "the input has no Ingress";
+
     private static ObjectName GatewayOf(MigrationOptions options, List<SourceIngress> ingresses, InputObjects input)
     {
         var shared = ingresses.Select(ingress => ingress.Name.Namespace).Distinct().ToList() is [var only] ? only : input.DefaultNamespace;
@@ -51,7 +56,7 @@ internal static class IngressMigration
         if (data is null && named is not null)
             throw new CliException(CliExit.BadFile, $"the input lacks the ConfigMap {name}, which --configmap names");
         if (data is null)
-            report.Warn($"ConfigMap {name}", "it is not in the input, so an allowlist or authentication that it sets for all is left out");
+            report.Warn($"ConfigMap {name}", "it is not in the input, and may restrict every Ingress; add it, or use --configmap");
         return new ControllerConfig(new NginxSettings($"ConfigMap {name}", data ?? [], report));
     }
 
@@ -64,8 +69,6 @@ internal static class IngressMigration
         foreach (var (name, json) in byAge)
         {
             var written = json.TextAt("spec", "ingressClassName") ?? json.TextAt("metadata", "annotations", "kubernetes.io/ingress.class");
-            if (name.Name.Length == 0)
-                throw new SpecException("Ingress: metadata.name", "is required");
             if (string.IsNullOrEmpty(written))
                 report.Warn($"Ingress {name}", "it has no class; remove it from the input if ingress-nginx does not serve it");
             else if (written != wanted)

@@ -4,7 +4,7 @@ internal enum LocationKind
 {
     Exact,
 
-    /// <summary>Compared character by character, so /a matches /ab.</summary>
+    /// <summary>Unless it becomes a regex, its path ends with a slash.</summary>
     Prefix,
 
     /// <summary>The exact path /a together with the prefix /a/.</summary>

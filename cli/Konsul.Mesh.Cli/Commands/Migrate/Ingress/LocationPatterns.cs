@@ -5,14 +5,10 @@ using Konsul.Mesh.Model.Text.Patterns;
 
 namespace Konsul.Mesh.Cli.Commands.Migrate.Ingress;
 
-/// <summary>Translates nginx's paths, which are decoded and match a start, to those of a Gateway, which are escaped and match whole.</summary>
+/// <summary>Translates nginx's paths, which are decoded and match a start, to a Gateway's, which are escaped and match whole.</summary>
 internal static partial class LocationPatterns
 {
     public static string Escape(string path) => NotInPaths().Replace(path, match => Uri.EscapeDataString(match.Value));
-
-    /// <summary>Whether no type of path but a regex can express it.</summary>
-    public static bool NeedsRegex(NginxLocation location) =>
-        location is { Kind: LocationKind.Regex } or { Kind: LocationKind.Prefix, Path: not [.., '/'] };
 
     /// <returns>Null if it can be converted.</returns>
     public static string? WhyUnconvertible(NginxLocation location) => location.Kind switch
@@ -25,17 +21,15 @@ internal static partial class LocationPatterns
         _ => null,
     };
 
-    /// <param name="asRegex">A Gateway tries every regex before every prefix, so if a host has one regex, its prefixes must be too.</param>
-    public static JsonObject MatchOf(NginxLocation location, bool asRegex)
+    public static JsonObject MatchOf(NginxLocation location)
     {
         var (path, literal) = (location.Path, Escape(location.Path));
         var (type, value) = location.Kind switch
         {
             LocationKind.Exact => ("Exact", literal),
             LocationKind.Regex => ("RegularExpression", HasAlternatives(path) ? $"(?i).*(?:^{path}).*" : $"(?i){ToEnd(path)}"),
-            LocationKind.Subtree when asRegex => ("RegularExpression", $"{Regex.Escape(literal[..^1])}(/.*)?"),
             LocationKind.Subtree => ("PathPrefix", literal[..^1]),
-            _ => asRegex ? ("RegularExpression", $"{Regex.Escape(literal)}.*") : ("PathPrefix", literal),
+            _ => ("PathPrefix", literal),
         };
         return new() { ["type"] = type, ["value"] = value };
     }

@@ -29,7 +29,7 @@ internal static class MigrateIngressCommand
     private static readonly Option<string[]> Ignore = new("--ignore")
     {
         Description = "Leave out an annotation or ConfigMap key that protects something and cannot be converted (repeatable)",
-        HelpName = "NAME",
+        HelpName = "[NAMESPACE/NAME:]SETTING",
     };
 
     public static Command Create(CliEnvironment environment) =>
@@ -58,7 +58,7 @@ internal static class MigrateIngressCommand
 
         // Without output, a pipe into kubectl applies nothing.
         if (report.HasErrors)
-            return Task.FromResult(new CommandResult { Code = CliExit.Failed, Message = "Nothing was converted, because of these errors." });
+            return Task.FromResult(new CommandResult { Code = CliExit.Failed, Message = "Nothing was converted." });
 
         var list = new JsonObject { ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = new JsonArray([.. resources]) };
         var isJson = run.Settings.Format is OutputFormat.Json;

@@ -5,8 +5,8 @@ namespace Konsul.Mesh.Cli.Commands.Migrate.Ingress;
 /// <summary>Derives the locations that ingress-nginx writes for the paths of one host.</summary>
 /// <remarks>
 /// Ordinarily an exact location wins, and then the longest prefix. But if one path of the host needs a regex, all become regexes, whichever
-/// Ingress they are in and whatever their type. They are then tried from the longest text to the shortest, and in reverse alphabetical order
-/// among those of one length.
+/// Ingress they are in and whatever their type. They are then tried from the longest text to the shortest, and in reverse alphabetical
+/// order among those of one length.
 /// </remarks>
 internal static class NginxLocations
 {
@@ -14,7 +14,7 @@ internal static class NginxLocations
     /// <returns>In the order in which they are tried, apart from the exact ones.</returns>
     public static List<NginxLocation> Of(IReadOnlyList<IngressPath> paths, IngressReport report)
     {
-        var exactPaths = paths.Where(path => path.Type == "Exact").Select(path => path.Path).ToHashSet();
+        var exactPaths = paths.Where(path => path.IsExact).Select(path => path.Path).ToHashSet();
         var written = paths.Select(path => LocationOf(path, exactPaths));
         var usesRegex = paths.Any(path => path.NeedsRegex);
         var locations = (usesRegex ? written.SelectMany(AsRegexes) : written)
@@ -30,8 +30,8 @@ internal static class NginxLocations
 
     private static NginxLocation LocationOf(IngressPath path, HashSet<string> exactPaths) => path switch
     {
-        { Type: "Exact" } => new(LocationKind.Exact, path.Path, path),
-        { Type: not "Prefix" } or { NeedsRegex: true } or { Path: [.., '/'] } => new(LocationKind.Prefix, path.Path, path),
+        { IsExact: true } => new(LocationKind.Exact, path.Path, path),
+        { NeedsRegex: true } or { Path: [.., '/'] } => new(LocationKind.Prefix, path.Path, path),
         _ => new(exactPaths.Contains(path.Path) ? LocationKind.Prefix : LocationKind.Subtree, $"{path.Path}/", path),
     };
 

@@ -7,11 +7,11 @@ internal sealed class NginxServers(ObjectName? defaultCertificate, IngressReport
 {
     private const string Www = "www.";
 
-    /// <param name="all">Oldest first.</param>
-    public List<NginxServer> Of(IReadOnlyList<SourceIngress> all)
+    /// <param name="sources">Oldest first.</param>
+    public List<NginxServer> Of(IReadOnlyList<SourceIngress> sources)
     {
-        var ingresses = all.Where(ingress => ingress.Canary is null).ToList();
-        var canaries = all.Except(ingresses).SelectMany(ingress => ingress.Paths).ToLookup(path => path.Host);
+        var ingresses = sources.Where(ingress => ingress.Canary is null).ToList();
+        var canaries = sources.Except(ingresses).SelectMany(ingress => ingress.Paths).ToLookup(path => path.Host);
         var byHost = ingresses.SelectMany(ingress => ingress.Hosts.DefaultIfEmpty(""), (ingress, host) => (ingress, host))
             .GroupBy(pair => pair.host, pair => pair.ingress);
         var servers = byHost.Select(named => ServerOf(named.Key, [.. named]) with { Canaries = [.. canaries[named.Key]] }).ToList();
@@ -21,7 +21,15 @@ internal sealed class NginxServers(ObjectName? defaultCertificate, IngressReport
                 report.Warn($"{canary.Ingress}", $"the path {DisplayText.Of(canary.Path)} is left out, because no other Ingress has it");
         }
 
-        return [.. servers.Concat(servers.SelectMany(OtherNamesOf)).DistinctBy(server => server.Host)];
+        var all = servers.Concat(servers.SelectMany(OtherNamesOf)).DistinctBy(server => server.Host).ToList();
+        return all.ConvertAll(server => WithWildcardCertificate(server, all));
+    }
+
+    /// <summary>A host without a certificate gets that of the wildcard one level above, and then redirects to HTTPS.</summary>
+    private static NginxServer WithWildcardCertificate(NginxServer server, List<NginxServer> all)
+    {
+        var wildcard = all.Find(other => other is { HasTls: true, Certificate: not null } && Covers(other.Host, server.Host));
+        return server.HasTls || wildcard is null ? server : server with { HasTls = true, Certificate = wildcard.Certificate };
     }
 
     private static bool Covers(string listed, string host) =>
@@ -36,10 +44,12 @@ internal sealed class NginxServers(ObjectName? defaultCertificate, IngressReport
     {
         var paths = ingresses.SelectMany(ingress => ingress.Paths).Where(path => path.Host == host).ToList();
         var owner = host.Length == 0 ? ingresses.Find(ingress => ingress.Hosts.Count == 0) : ingresses[0];
-        if (owner?.DefaultPath is { } fallback && !paths.Exists(path => path is { Path: "/", Type: not "Exact" }))
+        if (owner?.DefaultPath is { } fallback && !paths.Exists(path => path is { Path: "/", IsExact: false }))
             paths.Add(fallback with { Host = host });
         foreach (var unused in ingresses.Where(ingress => ingress != owner && ingress.DefaultPath is not null))
-            report.Warn($"{unused}", $"its defaultBackend is left out for the host \"{host}\", as in ingress-nginx");
+            report.Warn($"{unused}", $"its defaultBackend is left out for {(host.Length > 0 ? host : "other hosts")}, as in ingress-nginx");
+        if (host.Length == 0 && defaultCertificate is null && ingresses.Find(ingress => ingress.Tls.Count > 0) is { } hostless)
+            report.Warn($"{hostless}", "rules without a host are served over HTTPS only with --default-ssl-certificate");
         if (host.StartsWith('*'))
             report.Warn($"{ingresses[0]}", $"on a Gateway, {host} also matches names with more labels");
 
@@ -53,11 +63,12 @@ internal sealed class NginxServers(ObjectName? defaultCertificate, IngressReport
         };
     }
 
-    /// <summary>For a host that its Ingress does not list, ingress-nginx looks into the certificates, which the input need not have.</summary>
+    /// <summary>For a host that is not listed, ingress-nginx looks into the certificates, which the input need not have.</summary>
     private ObjectName? CertificateOf(SourceIngress ingress, string host)
     {
         var listed = SecretOf(ingress, host);
-        var secret = listed ?? (defaultCertificate is null ? ingress.Tls.Select(tls => tls.Secret).FirstOrDefault(s => s.Length > 0) : null);
+        var first = ingress.Tls.Select(tls => tls.Secret).FirstOrDefault(name => name.Length > 0);
+        var secret = listed ?? (defaultCertificate is null ? first : null);
         var certificate = secret is { Length: > 0 } ? new ObjectName(ingress.Name.Namespace, secret) : defaultCertificate;
         if (certificate is null)
             report.Fail($"{ingress}", $"{host} has TLS without a Secret; name the controller's with --default-ssl-certificate");
@@ -73,7 +84,7 @@ internal sealed class NginxServers(ObjectName? defaultCertificate, IngressReport
 
         // Without --enable-ssl-passthrough, ingress-nginx ignores the annotation and does enforce the restriction.
         if (ingresses.Find(ingress => ingress.RestrictsAccess) is { } restricted)
-            report.Fail($"{restricted}", $"an allowlist or a password cannot apply to {host}, which has ssl-passthrough; remove one of them");
+            report.Fail($"{restricted}", $"an allowlist or a password cannot apply to {host}, which has ssl-passthrough");
 
         var root = paths.Find(path => path.Path == "/");
         if (root is null || host.Length == 0)
@@ -88,17 +99,24 @@ internal sealed class NginxServers(ObjectName? defaultCertificate, IngressReport
         var aliased = server.Ingresses.FirstOrDefault(ingress => ingress.Aliases.Count > 0);
         foreach (var alias in aliased?.Aliases ?? [])
         {
-            if (HostPatterns.IsValid(alias) && server.Passthrough is null)
-                yield return server with { Host = alias };
+            if (server.Passthrough is not null)
+                aliased!.Annotations.Skip("server-alias", "the host has ssl-passthrough");
+            else if (!HostPatterns.IsValid(alias))
+                aliased!.Annotations.Refuse("server-alias", $"{DisplayText.Of(alias)} is no host name, so a wider host would serve it");
             else
-                aliased!.Annotations.Skip("server-alias", $"{DisplayText.Of(alias)} is not a host name, or the host has ssl-passthrough");
+                yield return server with { Host = alias };
         }
 
         if (server.Host is [not '*', ..] && server.Ingresses.FirstOrDefault(ingress => ingress.RedirectsWww) is { } redirecting)
         {
             var other = server.Host.StartsWith(Www, StringComparison.Ordinal) ? server.Host[Www.Length..] : Www + server.Host;
             var certificate = SecretOf(redirecting, other) is { Length: > 0 } secret ? redirecting.Name with { Name = secret } : null;
-            yield return new NginxServer(other, [redirecting], []) { RedirectsTo = server.Host, Certificate = certificate };
+            yield return new NginxServer(other, [redirecting], [])
+            {
+                RedirectsTo = server.Host,
+                Certificate = certificate,
+                HasTls = certificate is not null,
+            };
         }
     }
 }

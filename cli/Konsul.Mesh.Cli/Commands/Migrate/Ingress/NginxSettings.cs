@@ -19,8 +19,19 @@ internal sealed class NginxSettings(string subject, IReadOnlyDictionary<string, 
         return values.GetValueOrDefault(name)?.Trim() is { Length: > 0 } text ? text : null;
     }
 
+    /// <summary>ingress-nginx refuses every request of an Ingress if one of its restrictions is present but has no value.</summary>
+    public void RefuseIfEmpty(string name)
+    {
+        if (values.TryGetValue(name, out var text) && text.AsSpan().Trim(", \t\r\n").IsEmpty)
+        {
+            _read.Add(name);
+            Refuse(name, "it is empty, so ingress-nginx refuses every request");
+        }
+    }
+
     /// <summary>The items between commas; none if it is not set.</summary>
-    public string[] List(string name) => Text(name)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+    public string[] List(string name) =>
+        Text(name)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     /// <summary>As Go reads a boolean.</summary>
     public bool? Flag(string name) => Text(name) switch
@@ -35,7 +46,7 @@ internal sealed class NginxSettings(string subject, IReadOnlyDictionary<string, 
     {
         null => null,
         var text when int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) => number,
-        var text => Invalid<int>(name, text, "a number without a unit"),
+        var text => Invalid<int>(name, text, "a whole number from 0, without a unit"),
     };
 
     /// <summary>In bytes, from nginx's notation with k, m or g.</summary>

@@ -14,6 +14,13 @@ internal sealed class PolicyAnnotations(NginxSettings annotations, ControllerCon
     /// <returns>The spec of a RouteFilter.</returns>
     public JsonObject Read()
     {
+        foreach (var name in (string[])["allowlist-source-range", "denylist-source-range", "auth-type", "auth-url"])
+            annotations.RefuseIfEmpty(name);
+
+        // Under its older name, an allowlist may be empty, but not a list of nothing.
+        if (annotations.Text("whitelist-source-range") is not null)
+            annotations.RefuseIfEmpty("whitelist-source-range");
+
         var policy = new JsonObject
         {
             ["allowedSources"] = ReadAllowlist(),
@@ -34,12 +41,6 @@ internal sealed class PolicyAnnotations(NginxSettings annotations, ControllerCon
 
         // An invalid range fails the check of the RouteFilter.
         var ranges = current.Length > 0 ? current : older.Length > 0 ? older : defaults.AllowedSources;
-        foreach (var name in (string[])["allowlist-source-range", "whitelist-source-range"])
-        {
-            if (annotations.Text(name) is not null && annotations.List(name).Length == 0)
-                annotations.Refuse(name, "it has no address, so ingress-nginx refuses every request");
-        }
-
         return ranges.Length == 0 ? null : Filters.Strings(ranges);
     }
 
@@ -75,11 +76,11 @@ internal sealed class PolicyAnnotations(NginxSettings annotations, ControllerCon
 
         var seconds = Math.Max(read ?? DefaultNginxTimeout, send ?? read ?? 0);
         var name = seconds == read ? "proxy-read-timeout" : "proxy-send-timeout";
-        var limit = (int)RouteFilterParser.MaxIdleTimeout.TotalSeconds;
-        if (seconds > limit)
-            annotations.Warn(name, $"it is lowered to the most that a Gateway allows, {limit} s");
-        if (seconds > DefaultSidecarTimeout)
-            annotations.Warn(name, $"if the backend has sidecars, annotate its pods with {Annotations.RequestIdleTimeout}: {seconds}s");
-        return $"{Math.Clamp(seconds, 1, limit)}s";
+        var allowed = Math.Clamp(seconds, 1, (int)RouteFilterParser.MaxIdleTimeout.TotalSeconds);
+        if (allowed < seconds)
+            annotations.Warn(name, $"it is lowered to the most that a Gateway allows, {allowed} s");
+        if (allowed > DefaultSidecarTimeout)
+            annotations.Warn(name, $"if the backend has sidecars, annotate its pods with {Annotations.RequestIdleTimeout}: {allowed}s");
+        return $"{allowed}s";
     }
 }

@@ -38,7 +38,7 @@ internal sealed class RouteWriter(
             var served = locations.Select(location => rules.Serve(location, redirectsForwardedHttp: redirects && tls is null));
             Add(server, locations.Key, "", isOnlyHttps ? [tls] : [http, tls], served);
             if (isOnlyHttps && !redirectsAll)
-                Add(server, locations.Key, "-to-https", [http], locations.Select(location => (List<JsonObject>)[rules.RedirectToHttps(location)]));
+                Add(server, locations.Key, "-to-https", [http], locations.Select(rules.RedirectToHttps));
         }
     }
 

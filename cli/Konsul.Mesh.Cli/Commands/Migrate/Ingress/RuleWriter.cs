@@ -7,12 +7,13 @@ namespace Konsul.Mesh.Cli.Commands.Migrate.Ingress;
 /// <summary>Writes the rules that do on a Gateway what one location does in nginx.</summary>
 /// <param name="policyOf">Gives the name of an Ingress's RouteFilter.</param>
 internal sealed class RuleWriter(
-    NginxServer server, string? hsts, Func<SourceIngress, string> policyOf, InputObjects input, OutputResources output, IngressReport report)
+    NginxServer server, string? hsts, Func<SourceIngress, string> policyOf, InputObjects input, OutputResources output,
+    IngressReport report)
 {
     private const int PriorityStep = 10;
 
-    private readonly bool _usesRegexes = server.Locations.Any(LocationPatterns.NeedsRegex);
-    private readonly Dictionary<NginxLocation, int> _positions = server.Locations.Index().ToDictionary(pair => pair.Item, pair => pair.Index);
+    private readonly Dictionary<NginxLocation, int> _positions =
+        server.Locations.Index().ToDictionary(pair => pair.Item, pair => pair.Index);
 
     /// <summary>The rules that serve the location, in the order in which they must be tried.</summary>
     /// <param name="redirectsForwardedHttp">For a host whose TLS ends at a load balancer in front.</param>
@@ -35,7 +36,11 @@ internal sealed class RuleWriter(
         var filters = ForwardingFilters(location);
         List<JsonObject> rules = [];
         if (redirectsForwardedHttp)
-            rules.Add(Rule(location, [Filters.ToHttps(), Ranking(location)], header: Canary.HeaderMatch("X-Forwarded-Proto", "Exact", "http")));
+        {
+            var isPlaintext = Canary.HeaderMatch("X-Forwarded-Proto", "Exact", "http");
+            rules.Add(Rule(location, [Filters.ToHttps(), Ranking(location)], header: isPlaintext));
+        }
+
         if (CanaryOf(path) is not { Ingress.Canary: { } canary } alternative)
             return [.. rules, Rule(location, filters, new JsonArray(path.Backend.ToJson()))];
 
@@ -44,13 +49,13 @@ internal sealed class RuleWriter(
         return [.. rules, Rule(location, filters, canary.Split(path.Backend, alternative.Backend))];
     }
 
-    public JsonObject RedirectToHttps(NginxLocation location) => Rule(location, [Filters.ToHttps(), Ranking(location)]);
+    public List<JsonObject> RedirectToHttps(NginxLocation location) => [Rule(location, [Filters.ToHttps(), Ranking(location)])];
 
     private JsonObject Rule(NginxLocation location, JsonObject?[] filters, JsonArray? backends = null, JsonObject? header = null)
     {
         var match = new JsonObject
         {
-            ["path"] = LocationPatterns.MatchOf(location, _usesRegexes),
+            ["path"] = LocationPatterns.MatchOf(location),
             ["headers"] = header is null ? null : new JsonArray(header.DeepClone()),
         };
         return new JsonObject
@@ -110,7 +115,7 @@ internal sealed class RuleWriter(
     /// <returns>The filter that names it; null for a location that is no regex.</returns>
     private JsonObject? Ranking(NginxLocation location, JsonObject? rewrite = null)
     {
-        if (!_usesRegexes || location.Kind == LocationKind.Exact)
+        if (location.Kind != LocationKind.Regex)
             return null;
 
         // The gaps leave room for rules that are added by hand.
@@ -122,7 +127,8 @@ internal sealed class RuleWriter(
 
     private IngressPath? CanaryOf(IngressPath path)
     {
-        var canaries = server.Canaries.Where(other => (other.Path, other.Type) == (path.Path, path.Type) && other.Backend != path.Backend);
+        var canaries = server.Canaries
+            .Where(other => (other.Path, other.IsExact) == (path.Path, path.IsExact) && other.Backend != path.Backend);
         foreach (var further in canaries.Skip(1))
             report.Warn($"{further.Ingress}", $"the path {DisplayText.Of(path.Path)} is left out, because it has an older canary");
 

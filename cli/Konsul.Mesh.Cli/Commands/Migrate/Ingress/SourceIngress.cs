@@ -36,15 +36,15 @@ internal sealed class SourceIngress
         RedirectsWww = settings.Flag("from-to-www-redirect") == true;
         BackendProtocol = settings.Text("backend-protocol")?.ToUpperInvariant() ?? "HTTP";
         AppRoot = settings.Text("app-root");
-        Aliases = settings.List("server-alias");
+        Aliases = [.. settings.List("server-alias").Select(alias => alias.ToLowerInvariant())];
 
         var (target, usesRegex) = (settings.Text("rewrite-target"), settings.Flag("use-regex") == true);
         Hosts = [.. _spec["rules"].Items.Select(HostOf).Distinct()];
         Paths = [.. _spec["rules"].Items.SelectMany(ReadPaths).Select(Rewritten)];
         var fallback = _spec["defaultBackend"].IsSet ? ReadBackend(_spec["defaultBackend"]) : null;
-        var root = fallback is null ? null : new IngressPath(this, "", "/", "Prefix", fallback);
+        var root = fallback is null ? null : new IngressPath(this, "", "/", IsExact: false, fallback);
         DefaultPath = root is not null && Hosts.Count > 0 ? Rewritten(root) : root;
-        Tls = [.. _spec["tls"].Items.Select(tls => (tls["hosts"].Items.Select(host => host.Required).ToArray(), tls["secretName"].Text ?? ""))];
+        Tls = [.. _spec["tls"].Items.Select(ReadTls)];
 
         IngressPath Rewritten(IngressPath path) => target is null || target == path.Path
             ? path with { NeedsRegex = usesRegex }
@@ -95,8 +95,12 @@ internal sealed class SourceIngress
     private static string HostOf(SpecNode rule) => rule.Only("host", "http")["host"].Text switch
     {
         null or "" => "",
-        var host => HostPatterns.IsValid(host) ? host : throw rule["host"].Error("must be a host name in lower case"),
+        var host when HostPatterns.IsValid(host) => host,
+        var host => throw rule["host"].Error($"\"{DisplayText.Of(host)}\" is not a host name in lower case"),
     };
+
+    private static (string[] Hosts, string Secret) ReadTls(SpecNode tls) =>
+        ([.. tls["hosts"].Items.Select(host => host.Required)], tls["secretName"].Text ?? "");
 
     private IEnumerable<IngressPath> ReadPaths(SpecNode rule) =>
         from item in rule["http"].Only("paths")["paths"].Items
@@ -104,7 +108,8 @@ internal sealed class SourceIngress
         let path = written[0] == '/' ? written : throw item["path"].Error("must start with a slash")
         let backend = ReadBackend(item["backend"])
         where backend is not null
-        select new IngressPath(this, HostOf(rule), path, item["pathType"].OneOf("ImplementationSpecific", "Exact", "Prefix"), backend);
+        let type = item["pathType"].OneOf("Prefix", "Exact", "ImplementationSpecific")
+        select new IngressPath(this, HostOf(rule), path, IsExact: type == "Exact", backend);
 
     /// <returns>Null for one that ingress-nginx skips.</returns>
     private Backend? ReadBackend(SpecNode backend)
@@ -120,7 +125,8 @@ internal sealed class SourceIngress
             _report.Warn($"{this}", $"a Gateway responds with 500 for the Service {service}, because it is of the type ExternalName");
 
         var port = backend["service"]["port"];
-        var number = port["number"].Number(1, ushort.MaxValue) ?? _input.PortNumber(service, port["name"].Required);
+        var written = port["number"].Number(1, ushort.MaxValue);
+        var number = _input.PortNumber(service, written is null ? port["name"].Required : $"{written}") ?? written;
         if (number is null)
             _report.Fail($"{this}", $"a route needs the number of the port {port["name"].Text}; add the Service {service} to the input");
         return new Backend(service.Name, number ?? 1);

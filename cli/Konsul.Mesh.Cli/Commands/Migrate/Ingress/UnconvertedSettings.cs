@@ -31,16 +31,18 @@ internal static class UnconvertedSettings
         "affinity" or "affinity-mode" or "affinity-canary-behavior" or "upstream-hash-by" or "load-balance" =>
             "set LoadBalancer in a ServiceResolver for the backend",
         _ when name.StartsWith("session-cookie-", StringComparison.Ordinal) => "set LoadBalancer in a ServiceResolver for the backend",
-        _ when name.StartsWith("proxy-next-upstream", StringComparison.Ordinal) => "a Gateway retries what is safe, and a rule can set more",
+        _ when name.StartsWith("proxy-next-upstream", StringComparison.Ordinal) => "a Gateway has its own rules for retries",
         _ when name.StartsWith("proxy-ssl-", StringComparison.Ordinal) => "the backend's BackendTLSPolicy decides this",
         _ when name.StartsWith("mirror-", StringComparison.Ordinal) => "add a RequestMirror filter, whose target is a Service",
         _ when name.StartsWith("cors-", StringComparison.Ordinal) => "enable-cors is not true",
         _ when name.StartsWith("canary-", StringComparison.Ordinal) => "ingress-nginx does not use it on this Ingress either",
         _ when name.StartsWith("auth-", StringComparison.Ordinal) => "it belongs to a kind of authentication that is off or not converted",
+        "permanent-redirect" or "permanent-redirect-code" or "temporal-redirect-code" =>
+            "ingress-nginx does not use it either, because temporal-redirect comes first or its redirect is not set",
         "x-forwarded-prefix" => "ingress-nginx sends it only with a rewrite-target",
         "preserve-trailing-slash" => "a Gateway's redirects always keep the path",
         "proxy-connect-timeout" => "set ConnectTimeout in a ServiceResolver for the backend",
         "service-upstream" => "a Gateway always balances over the pods itself",
-        _ => "a Gateway has no equivalent",
+        _ => "a Gateway has no equivalent, or the name is misspelled",
     };
 }

@@ -59,11 +59,14 @@ internal sealed class LimitFindings(MeshFacts facts, string service, ServiceProt
     {
         var (shared, perInstance) = facts.Resolver.RateLimits(service);
         var isPathOpen = request?.Query is { IsExact: false, Target: "" };
-        return shared.Where(Applies).Concat(perInstance.Where(Applies).Take(isPathOpen ? perInstance.Count : 1));
+
+        // The first that matches the path as it is written ends the list, and other readings can add those before it.
+        var skipped = perInstance.TakeWhile(limit => isPathOpen || !Applies(limit, inAnyReading: false)).Count();
+        return shared.Concat(perInstance.Take(skipped + 1)).Where(limit => Applies(limit, inAnyReading: true));
 
         // Where the protocol is detected, a call without a path may be a TCP connection.
-        bool Applies(RateLimitRule limit) => UnitOf(limit) == "requests"
-            ? request is not null && (limit.Match is not { } match || request.MayMatch(match.AsRouteMatch()))
+        bool Applies(RateLimitRule limit, bool inAnyReading) => UnitOf(limit) == "requests"
+            ? request is not null && (limit.Match is not { } match || request.MayMatch(match.AsRouteMatch(), inAnyReading))
             : request is null || (isPathOpen && protocol == ServiceProtocol.Auto);
     }
 }

@@ -97,7 +97,8 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
     }
 
     /// <summary>Ignores the conditions on what the query leaves open.</summary>
-    public bool MayMatch(ServiceRouteHttpMatch match)
+    /// <param name="inAnyReading">As a rate limit matches a path.</param>
+    public bool MayMatch(ServiceRouteHttpMatch match, bool inAnyReading = false)
     {
         if (!Query.IsExact)
         {
@@ -105,7 +106,8 @@ internal sealed record SimulatedRequest(CallQuery Query, ChainHttpRequest Http)
             match = Query.Target.Length > 0 ? match : new ServiceRouteHttpMatch { Methods = match.Methods };
         }
 
-        return new RouteMatcher(match).MatchesAnyReading(Http);
+        var matcher = new RouteMatcher(match);
+        return inAnyReading ? matcher.MatchesAnyReading(Http) : matcher.Matches(Http);
     }
 
     /// <summary>The request as an ingress gateway's listener receives it.</summary>
