@@ -90,7 +90,12 @@ public sealed class GatewayResourceTests
         await cluster.ApplyAsync("""
             apiVersion: apiextensions.k8s.io/v1
             kind: CustomResourceDefinition
-            metadata: {name: tcproutes.gateway.networking.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}}
+            metadata:
+              name: tcproutes.gateway.networking.k8s.io
+              annotations:
+                api-approved.kubernetes.io: unapproved
+                gateway.networking.k8s.io/bundle-version: v1.6.0
+                gateway.networking.k8s.io/channel: standard
             spec:
               group: gateway.networking.k8s.io
               scope: Namespaced
