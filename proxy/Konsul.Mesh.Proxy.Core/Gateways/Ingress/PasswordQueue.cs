@@ -22,7 +22,7 @@ internal sealed class PasswordQueue(TimeProvider time)
     private readonly SemaphoreSlim _core = new(1);
 
     /// <param name="key">Equal for checks with the same result. Those of one client run once, as for the requests of one page.</param>
-    /// <param name="abandoned">A check that nobody waits for any more is dropped, unless it has started.</param>
+    /// <param name="abandoned">Canceled when the request ends. A check that has not started is dropped with its last request.</param>
     /// <returns>Null if too many checks are waiting. A check that throws or is abandoned has failed.</returns>
     public async Task<bool?> RunAsync(IPAddress address, byte[] key, Func<bool> check, CancellationToken abandoned)
     {
