@@ -73,6 +73,10 @@ internal sealed class BasicAuthStage(PasswordVerifier verify, TimeProvider time)
     /// <summary>An unknown user is checked against another's hash, so that the time does not reveal which users exist.</summary>
     private bool Prove(UserList users, string user, byte[] password, byte[] fingerprint)
     {
+        // An equal check may have ended just before this one was queued.
+        if (users.HasProven(user, fingerprint))
+            return true;
+
         var hashes = users.File.Hashes;
         var isKnown = hashes.TryGetValue(user, out var own);
         var isValid = (own ?? hashes.Values.FirstOrDefault()) is { } hash && verify(password, hash) && isKnown;
