@@ -12,7 +12,13 @@ namespace Konsul.Mesh.Proxy.Core.Identity;
 internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read, Func<T, string?>? validate = null) : IFileSecret
     where T : class
 {
+    /// <summary>Refreshes are a second apart, so this many in a row mean more than a slow read.</summary>
+    internal const int SkipsUntilStalled = 10;
+
     private byte[] _seen = [];
+
+    /// <summary>The refresh in progress, and those that were skipped meanwhile.</summary>
+    private int _refreshes;
     private volatile string _lastError = "";
     private volatile T? _current;
 
@@ -47,9 +53,20 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read, Func
         return true;
     }
 
-    /// <summary>Reloads changed files. Each error is logged once.</summary>
+    /// <summary>Reloads changed files, unless an earlier call is still reading them. Each error is logged once.</summary>
     public void Refresh(ILogger log)
     {
+        if (Interlocked.Increment(ref _refreshes) - 1 is var skips and > 0)
+        {
+            if (skips == SkipsUntilStalled)
+            {
+                _lastError = "Reading it does not finish; its disk may be frozen.";
+                log.LogWarning("Reading {Path} does not finish; its disk may be frozen.", paths[0]);
+            }
+
+            return;
+        }
+
         try
         {
             if (Load())
@@ -67,6 +84,10 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read, Func
             }
 
             _lastError = e.Message;
+        }
+        finally
+        {
+            Volatile.Write(ref _refreshes, 0);
         }
     }
 }

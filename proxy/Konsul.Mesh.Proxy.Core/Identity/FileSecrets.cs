@@ -53,15 +53,16 @@ internal sealed class FileSecrets(TimeProvider time, ILogger log)
         }
     }
 
+    /// <summary>It reads without the lock, so a file on a frozen disk holds up neither a snapshot nor the next call.</summary>
     public void Refresh()
     {
+        IFileSecret[] secrets;
         lock (_known)
         {
-            foreach (var secret in _known.Values)
-            {
-                secret.Refresh(log);
-            }
+            secrets = [.. _known.Values];
         }
+
+        Array.ForEach(secrets, secret => secret.Refresh(log));
     }
 
     /// <summary>Evicts unused secrets. They are reloaded if requested again.</summary>
