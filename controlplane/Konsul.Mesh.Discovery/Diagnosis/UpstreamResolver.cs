@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery.Directories;
 using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Authorization;
@@ -58,7 +59,7 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
 
         if (Destinations.Contains(view, destination))
             return DestinationsOf(spec.Service).Any(r => r.Service == destination) ? PathOf(UpstreamPath.Captured, chain) : null;
-        if (isUnlisted && proxy.IsInProcess())
+        if (isUnlisted && proxy.IsInProcess() && (spec.IsPod || !AbsentServices.IsDeclared(view, destination)))
             return null;
         var isMeshed = chain.Clusters.Any(c => !c.IsIn(options.Datacenter) || _cache.Facts(view, c.Service).IsMeshed);
         var isExcluded = spec.IsPod && chain is { Table: null, Clusters: [var only] }

@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Discovery.Directories;
 /// The directory entries that a server's streams share. Each is translated once and watches its own inputs. When they change it, it is
 /// dropped and its service is appended to the <see cref="Log"/>. Thread-safe.
 /// </summary>
-internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteServices remote)
+internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteServices remote, TimeProvider time)
 {
     /// <summary>Held to add and drop entries, but never by the thread that applies commands.</summary>
     private readonly Lock _lock = new();
@@ -26,6 +26,8 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
     private ulong? _caughtUpTo;
 
     public ChangeLog Log { get; } = new();
+
+    public AbsentServices Absent { get; } = new(time);
 
     public ShardPool Shards { get; } = new();
 
@@ -63,8 +65,9 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
     {
         foreach (var (kind, service) in change.Topics)
         {
-            if (kind is TopicKind.Connect or TopicKind.Chain or PeeringTopics.ImportKind
-                && !IsMember(change.Before, service) && IsMember(change.After, service))
+            var isMembership = kind is TopicKind.Connect or TopicKind.Chain or PeeringTopics.ImportKind;
+            var isDeclaration = kind is TopicKind.IntentionsFor or TopicKind.Chain or TopicKind.Service;
+            if ((isMembership && NoteMembership(change, service)) || (isDeclaration && IsNewlyDeclared(change, service)))
                 _joined.Enqueue(service);
         }
 
@@ -107,6 +110,9 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
             if (Interlocked.Exchange(ref _isRestored, 0) == 1)
                 Clear();
 
+            foreach (var service in Absent.Expire())
+                store.Touch(Topic.Connect(service));
+
             List<DirectoryChange> changes = [];
             while (_joined.TryDequeue(out var service))
                 changes.Add(new DirectoryChange(service, MayEnterScope: true));
@@ -132,6 +138,22 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
     private static bool IsMember(StateView view, string service) =>
         (VirtualServices.Contains(view, service) && QualifiedName.Check(service) is null) || view.Peerings.Import(service) is not null;
 
+    private static bool IsNewlyDeclared(StateChange change, string service) =>
+        AbsentServices.IsDeclared(change.After, service) && !AbsentServices.IsDeclared(change.Before, service);
+
+    /// <returns>Whether the service has joined the mesh, or has left it and is now absent.</returns>
+    private bool NoteMembership(StateChange change, string service)
+    {
+        var hasLostLastProxy = change.Before.Catalog.IsMeshService(service) && !change.After.Catalog.IsMeshService(service);
+        if (hasLostLastProxy)
+            Absent.RecordDeparture(service);
+
+        return hasLostLastProxy || (!IsMember(change.Before, service) && IsMember(change.After, service));
+    }
+
+    private bool IsListed(StateView view, string service, bool listsAbsent) =>
+        IsMember(view, service) || (listsAbsent && Absent.Contains(view, service));
+
     private SharedEntry? Find(string service, Func<DirectoryCaller> current)
     {
         foreach (var variant in _entries.GetValueOrDefault((service, current().ProfileHash), []))
@@ -150,7 +172,7 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
         while (true)
         {
             var (caller, remoteView, topics) = (current(), remote.View, new HashSet<Topic>());
-            if (caller.View.Ca is null || !IsMember(caller.View, service))
+            if (caller.View.Ca is null || !IsListed(caller.View, service, caller.Spec.ListsAbsent))
             {
                 watched?.Watch.Dispose();
                 return null;
@@ -179,7 +201,7 @@ internal sealed class EntryCache(StateStore store, ResourceCache cache, IRemoteS
         variant.Watch.Dispose();
         variant.Watch = Arm(variant.Topics);
         var view = store.View;
-        return view.Ca is null || !IsMember(view, variant.Service)
+        return view.Ca is null || !IsListed(view, variant.Service, variant.Shared.ListsAbsent)
             || !variant.Shared.IsUnchangedIn(view, cache, remote.View, variant.Topics);
     }
 

@@ -53,6 +53,8 @@ internal sealed class SharedEntry
         topics.Remove(Topic.Intentions);
         topics.UnionWith(_checks.Where(c => c.Check.Kind == VisibilityCheck.Kinds.MayCall).Select(c => Topic.IntentionsFor(c.Check.Name)));
         topics.UnionWith(chain.Entries.Topics.Concat(_targets.SelectMany(t => EndpointsTranslator.Topics(t.Service))));
+        if (spec.ListsAbsent)
+            topics.UnionWith(AbsentServices.TopicsOf(service));
         if (!view.Catalog.AssignsVirtualAddresses)
             topics.Add(Topic.Services);
 
@@ -63,6 +65,9 @@ internal sealed class SharedEntry
 
     /// <summary>Null if the service is outside of the callers' <see cref="CaptureScope"/>.</summary>
     public DirectoryEntry? Entry { get; }
+
+    /// <inheritdoc cref="OutboundSpec.ListsAbsent"/>
+    public bool ListsAbsent => _spec.ListsAbsent;
 
     public IReadOnlySet<RemoteService> Remote { get; } = ImmutableHashSet<RemoteService>.Empty;
 

@@ -87,7 +87,7 @@ internal sealed class DirectoryTracker : IDisposable
         var (notable, reads) = (changed is null ? _notable.Clear() : _notable, Memoize(access));
         DirectoryCaller? caller = null;
         var current = Current;
-        var changes = (changed ?? AllServices()).Where(service => service != excluded).Select(Evaluate);
+        var changes = (changed ?? AllServices(spec)).Where(service => service != excluded).Select(Evaluate);
         Directory = (changed is null ? ServiceDirectory.Empty : Directory).With(changes, _context.Entries.Shards);
         Follow(notable);
         return changed is null || changed.Any(WasReconfigured);
@@ -121,9 +121,17 @@ internal sealed class DirectoryTracker : IDisposable
         return access is null ? null : access with { Namespace = ns => (last.Name == ns ? last : last = (ns, access.Namespace(ns))).Reads };
     }
 
-    private IEnumerable<string> AllServices() => _context.Cache.MeshServices(_context.Store.View)
-        .Where(services => Namespaces?.Contains(services.Key) != false).SelectMany(services => services)
-        .Concat(_context.Store.View.Peerings.ImportedNames);
+    private IEnumerable<string> AllServices(OutboundSpec spec)
+    {
+        var view = _context.Store.View;
+        var members = _context.Cache.MeshServices(view).Where(services => IsSearched(services.Key)).SelectMany(services => services)
+            .Concat(view.Peerings.ImportedNames);
+        return spec.ListsAbsent
+            ? members.Union(_context.Entries.Absent.Candidates(view).Where(service => IsSearched(QualifiedName.NamespaceOf(service))))
+            : members;
+
+        bool IsSearched(string ns) => Namespaces?.Contains(ns) != false;
+    }
 
     private void Follow(ImmutableDictionary<string, SharedEntry> notable)
     {

@@ -14,7 +14,7 @@ internal sealed record StreamContext(
 {
     public ServiceChanges Services { get; } = new();
 
-    public EntryCache Entries { get; } = new(Store, Cache, Remote);
+    public EntryCache Entries { get; } = new(Store, Cache, Remote, Time);
 
     public PushQueue Pushes { get; } = new(Math.Max(2, Environment.ProcessorCount));
 }

@@ -29,6 +29,12 @@ internal sealed record OutboundSpec(
     /// </summary>
     public bool IsInProcess { get; init; }
 
+    /// <summary>
+    /// Whether its directory has the services that have no instance now. In a pod, DNS gives the address of the Kubernetes Service,
+    /// which must keep working when that leaves the mesh.
+    /// </summary>
+    public bool ListsAbsent => IsInProcess && !IsPod;
+
     public static OutboundSpec Of(ProxyRegistration proxy, bool isPod, bool captures, DiscoveryOptions options)
     {
         var settings = ProxyConfigValues.Upstreams(proxy).ToList();

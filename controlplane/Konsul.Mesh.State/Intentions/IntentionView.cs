@@ -46,7 +46,10 @@ public sealed class IntentionView
     }
 
     /// <summary>Every destination that has intentions, in order.</summary>
-    internal IEnumerable<string> Destinations => _tables.Intentions.Select(e => e.Key.First).Distinct();
+    public IEnumerable<string> Destinations => _tables.Intentions.Select(e => e.Key.First).Distinct();
+
+    /// <summary>Whether an intention has exactly this destination.</summary>
+    public bool Names(string destination) => To(destination).Any();
 
     /// <summary>Those of exactly this destination, by source.</summary>
     internal IEnumerable<Intention> To(string destination) =>

@@ -132,7 +132,7 @@ public sealed class DirectoryTests : IAsyncDisposable
     public async Task Change_OfACheckOutput_IsNotLogged()
     {
         var (mesh, cache, cursor) = (_mesh.Mesh, new ResourceCache(), 0L);
-        var entries = new EntryCache(mesh.Store, cache, _mesh.Remote);
+        var entries = new EntryCache(mesh.Store, cache, _mesh.Remote, TimeProvider.System);
         string[] services = ["a", "b"];
         Array.ForEach(services, service => mesh.Register(service, 80));
         mesh.Intend("*", "*", IntentionAction.Allow);
