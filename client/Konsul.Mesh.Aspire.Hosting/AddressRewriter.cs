@@ -14,6 +14,9 @@ namespace Konsul.Mesh.Aspire.Hosting;
 /// <param name="upstreams">The caller's upstream ports; null when publishing.</param>
 internal sealed partial class AddressRewriter(MeshMember caller, CallGraph graph, Upstreams? upstreams)
 {
+    /// <summary>The resources whose connection strings are being rewritten. Aspire may evaluate several replicas at once.</summary>
+    private static readonly ThreadLocal<HashSet<IResourceWithConnectionString>> Open = new(() => []);
+
     public void Install()
     {
         caller.Resource.Annotations.Add(new EnvironmentCallbackAnnotation(variables =>
@@ -41,11 +44,30 @@ internal sealed partial class AddressRewriter(MeshMember caller, CallGraph graph
             EndpointReferenceExpression part => Replace(part.Endpoint, part.Property, isDiscovery),
             ReferenceExpression { IsConditional: true } choice => RewriteBranches(choice),
             ReferenceExpression expression => RewriteParts(expression),
-            ConnectionStringReference reference => RewriteIfChanged(reference.Resource.ConnectionStringExpression),
-            IResourceWithConnectionString resource => RewriteIfChanged(resource.ConnectionStringExpression),
+            ConnectionStringReference reference => RewriteConnectionString(reference.Resource),
+            IResourceWithConnectionString resource => RewriteConnectionString(resource),
             _ => null,
         };
         return rewritten ?? value;
+    }
+
+    /// <summary>A connection string that comes from the configuration is an expression that consists of its own resource.</summary>
+    private ReferenceExpression? RewriteConnectionString(IResourceWithConnectionString resource)
+    {
+        var open = Open.Value!;
+        if (!open.Add(resource))
+        {
+            return null;
+        }
+
+        try
+        {
+            return RewriteIfChanged(resource.ConnectionStringExpression);
+        }
+        finally
+        {
+            open.Remove(resource);
+        }
     }
 
     private ReferenceExpression? RewriteIfChanged(ReferenceExpression expression)

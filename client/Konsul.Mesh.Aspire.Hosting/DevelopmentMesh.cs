@@ -1,10 +1,8 @@
-using System.Net.Http.Json;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Konsul.Mesh.Aspire.Hosting;
@@ -41,6 +39,7 @@ internal sealed class DevelopmentMesh(IResourceBuilder<KonsulResource> server)
             "--dns-enabled=false");
 
         builder.Services.AddHealthChecks();
+        builder.Services.ConfigureHttpClientDefaults(http => http.AddHttpMessageHandler(() => new ClosedEndpointAdvice(konsul)));
         builder.Services.AddKeyedSingleton<DataDirectory>(konsul);
         var mesh = new DevelopmentMesh(server);
         builder.Eventing.Subscribe<BeforeStartEvent>(mesh.ConfigureAsync);
@@ -90,21 +89,10 @@ internal sealed class DevelopmentMesh(IResourceBuilder<KonsulResource> server)
     private async Task WriteIntentionsAsync(ResourceReadyEvent ready, CancellationToken cancellation)
     {
         var log = ready.Services.GetRequiredService<ResourceLoggerService>().GetLogger(server.Resource);
+        var writer = new IntentionWriter(server.Resource.Http.Url, log);
         foreach (var intentions in _intentions)
         {
-            var url = $"{server.Resource.Http.Url}/v1/config";
-            using var response = await HttpCheck.Client.PutAsJsonAsync(url, intentions.ToConfigEntry(), cancellation);
-            if (!response.IsSuccessStatusCode)
-            {
-                var reason = await response.Content.ReadAsStringAsync(cancellation);
-                log.LogError("The server refused the intentions of {Service}: {Reason}", intentions.Destination, reason);
-                throw new DistributedApplicationException($"The server refused the intentions of '{intentions.Destination}': {reason}");
-            }
-
-            foreach (var caller in intentions.Callers)
-            {
-                log.LogInformation("Allowed {Caller} to call {Service}.", caller, intentions.Destination);
-            }
+            await writer.WriteAsync(intentions, cancellation);
         }
 
         server.Resource.HasIntentions = true;

@@ -24,6 +24,10 @@ public sealed class LibraryTests(LibraryTests.Mesh mesh) : IClassFixture<Library
     }
 
     [Fact]
+    public async Task ConnectionString_FromTheConfiguration_ArrivesUnchanged() =>
+        Assert.Equal("Host=db.test", await _app.GetAsync("web", "/variable/ConnectionStrings__db"));
+
+    [Fact]
     public async Task Executable_CallsAProject()
     {
         var address = await _app.GetAsync("script", "/variable/API_HTTP");
@@ -86,6 +90,17 @@ public sealed class LibraryTests(LibraryTests.Mesh mesh) : IClassFixture<Library
     }
 
     [Fact]
+    public async Task HttpCommand_OnAClosedEndpoint_NamesTheRemedy()
+    {
+        await _app.WaitAsync("sick", state => state.State == KnownResourceStates.Running);
+
+        var result = await _app.App.ResourceCommands.ExecuteCommandAsync("sick", "reset", TestContext.Current.CancellationToken);
+
+        Assert.False(result.Success);
+        Assert.Contains("'sick' accepts calls only from its mesh. To call it from the app host, add WithExternal", result.Message);
+    }
+
+    [Fact]
     public async Task HttpHealthCheck_OfAClosedEndpoint_ReportsWhatTheAppAnswers()
     {
         var state = await _app.WaitAsync("sick", state => state.HealthReports.Count(report => report.Status == HealthStatus.Healthy) == 2);
@@ -115,13 +130,19 @@ public sealed class LibraryTests(LibraryTests.Mesh mesh) : IClassFixture<Library
             var greeting = App.Builder.AddConnectionString("greeting", ReferenceExpression.Create($"{greeter.GetEndpoint("tcp")}"));
             var api = App.AddRelay("api").WithKonsul(konsul).WithReplicas(2).WithHttpHealthCheck("/health").WithReference(greeting);
             var script = App.AddPython("script", "http").WithHttpEndpoint(env: "PORT").WithKonsul(konsul).WithReference(api);
+            App.Builder.Configuration["ConnectionStrings:db"] = "Host=db.test";
             App.AddRelay("web")
                 .WithKonsul(konsul)
+                .WithReference(App.Builder.AddConnectionString("db"))
                 .WithExternalHttpEndpoints()
                 .WithReference(api)
                 .WithReference(script.GetEndpoint("http"))
                 .WaitFor(api);
-            App.AddRelay("sick").WithKonsul(konsul).WithHttpHealthCheck("/status/503").WithHttpHealthCheck("/status/401", 401);
+            App.AddRelay("sick")
+                .WithKonsul(konsul)
+                .WithHttpHealthCheck("/status/503")
+                .WithHttpHealthCheck("/status/401", 401)
+                .WithHttpCommand("/reset", "Reset", commandName: "reset");
             App.AddRelay("plain").WithKonsul(konsul).WithEnvironment("WITHOUT_LIBRARY", "true");
             await App.StartAsync("greeter", "script", "web");
         }
