@@ -29,6 +29,7 @@ public static class KonsulCallerExtensions
     public static ClaimsPrincipal? GetMeshCaller(this HttpContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
-        return PeerConnection.CallerOf(context) is { } caller ? CallerClaims.ToPrincipal(caller) : null;
+        CallerUse.Of(context).WasRead = true;
+        return PeerConnection.CallerOf(context) is { } caller ? CallerClaims.ToPrincipal(caller, new(CallerClaims.Scheme)) : null;
     }
 }

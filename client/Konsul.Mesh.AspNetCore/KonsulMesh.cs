@@ -1,5 +1,3 @@
-using System.Diagnostics.Metrics;
-using System.Globalization;
 using Konsul.Mesh.AspNetCore.Configuration;
 using Konsul.Mesh.AspNetCore.Inbound;
 using Konsul.Mesh.AspNetCore.Membership;
@@ -10,7 +8,6 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -18,178 +15,166 @@ using Microsoft.Extensions.Options;
 namespace Konsul.Mesh.AspNetCore;
 
 /// <summary>
-/// Ties the member to the host's life. It starts before every hosted service, or earlier if a client is used first, and stops after all
-/// of them. Its clock is always the system's, because certificates expire by it.
+/// Ties the member to the host's life. It starts before every hosted service, or earlier if a client or an upstream port is used first,
+/// and stops after all of them.
 /// </summary>
 internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncDisposable, IDisposable
 {
-    private const string MeterName = "Konsul.Mesh";
-
-    private readonly string _processSuffix = Guid.NewGuid().ToString("N", CultureInfo.InvariantCulture)[..8];
+    private readonly SharedMember _shared;
+    private readonly AppSettings _settings;
+    private readonly MeshSwitch _switch;
     private readonly IServiceProvider _services;
     private readonly ILogger _log;
-    private readonly Lazy<Task<InProcessMember>> _member;
-    private readonly List<IDisposable?> _watchers = [];
-    private readonly Lock _reloading = new();
-    private int _isDisposed;
+    private readonly Lock _lock = new();
 
-    public KonsulMesh(IServiceProvider services, ILogger<KonsulMesh> log)
+    /// <summary>Null until the host starts, and while the mesh is off.</summary>
+    private MemberRun? _ofHost;
+    private bool _hasOpenedUpstreams;
+    private bool _isDisposed;
+
+    public KonsulMesh(SharedMember shared, AppSettings settings, MeshSwitch mesh, IServiceProvider services, ILoggerFactory loggers)
     {
+        _shared = shared;
+        _settings = settings;
+        _switch = mesh;
         _services = services;
-        _log = log;
-        _member = new Lazy<Task<InProcessMember>>(() => Detach(StartMemberAsync));
-        Connector = new MeshConnector(JoinAsync, TimeProvider.System);
+        _log = loggers.CreateLogger<KonsulMesh>();
+        var connector = new MeshConnector(() => shared.Dialer, JoinAsync, TimeProvider.System);
+        Handlers = new MeshHandlers(connector, loggers.CreateLogger<MeshHandlers>());
     }
 
-    public MeshConnector Connector { get; }
+    public MeshHandlers Handlers { get; }
 
-    /// <summary>Null unless it has started.</summary>
-    private InProcessMember? Started => _member is { IsValueCreated: true, Value.IsCompletedSuccessfully: true }
-        ? _member.Value.GetAwaiter().GetResult()
-        : null;
+    private InProcessMember? Member => _ofHost?.Member;
 
-    public Task WaitUntilJoinedAsync(CancellationToken cancellationToken = default) => JoinAsync().WaitAsync(cancellationToken);
+    public Task WaitUntilJoinedAsync(CancellationToken cancellationToken = default) =>
+        _switch.IsOn ? JoinAsync().WaitAsync(cancellationToken) : Task.CompletedTask;
 
     public HttpMessageHandler CreateHandler(SocketsHttpHandler? handler = null)
     {
         handler ??= new SocketsHttpHandler { EnableMultipleHttp2Connections = true };
-        Connector.Attach(handler);
-        return new MeshRequestHandler(Connector) { InnerHandler = handler };
+        return _switch.IsOn ? Handlers.Wrap(handler) : handler;
     }
 
-    public Task StartingAsync(CancellationToken cancellationToken) => _member.Value;
+    /// <summary>Opens the upstream ports. Only a client on one of them makes the app join before it starts.</summary>
+    public void OnHostBuilt()
+    {
+        if (!_switch.IsOn || _shared.HasStarted || Interlocked.Exchange(ref _hasOpenedUpstreams, true))
+        {
+            return;
+        }
+
+        try
+        {
+            if (_settings.UpstreamPortsOf(_settings.Read(_settings.Early)) is [_, ..] ports)
+            {
+                _shared.Upstreams.Open(ports);
+                _shared.Upstreams.OnFirstClient(() => TryStart(replaces: false));
+            }
+        }
+        catch (StartupException e)
+        {
+            // The start tries again, and then fails with the reason.
+            _log.LogDebug("Cannot open the upstream ports yet: {Reason}", Redactor.Redact(e.Message));
+        }
+    }
+
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        if (!_switch.IsOn)
+        {
+            RefuseIfInPod();
+            _log.LogInformation("Not joining the mesh, because {Reason}.", _switch.WhyOff);
+            return Task.CompletedTask;
+        }
+
+        _ofHost = Start(replaces: true);
+        return _ofHost.Starting;
+    }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
-        WarnOfOtherPorts();
-        return Detach(() =>
+        if (Member is not { } member)
         {
-            Started!.OnAppStarted();
-            return Task.FromResult(true);
-        });
+            return Task.CompletedTask;
+        }
+
+        var obstacle = CheckServer();
+
+        // The health checks run for the life of the app, so they must not inherit the context of its start.
+        using (ExecutionContext.SuppressFlow())
+        {
+            return Task.Run(() => member.OnAppStarted(obstacle), CancellationToken.None);
+        }
     }
 
-    public Task StoppingAsync(CancellationToken cancellationToken) => Started?.WithdrawAsync(cancellationToken) ?? Task.CompletedTask;
+    public Task StoppingAsync(CancellationToken cancellationToken) => Member?.WithdrawAsync(cancellationToken) ?? Task.CompletedTask;
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppedAsync(CancellationToken cancellationToken) => Started?.LeaveAsync(cancellationToken) ?? Task.CompletedTask;
+    public Task StoppedAsync(CancellationToken cancellationToken) => Member?.LeaveAsync(cancellationToken) ?? Task.CompletedTask;
 
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _isDisposed, 1) != 0 || !_member.IsValueCreated)
+        lock (_lock)
         {
-            return;
+            _isDisposed = true;
         }
 
-        await ((Task)_member.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _watchers.ForEach(watcher => watcher?.Dispose());
-        await (Started?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_hasOpenedUpstreams)
+        {
+            _shared.Upstreams.Dispose();
+        }
+
+        return _shared.ReleaseAsync(_settings);
     }
 
     /// <summary>A container that is disposed synchronously refuses a service that lacks this method.</summary>
     public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
 
-    /// <summary>The member's loops run for the life of the app, so they must not inherit the context of whoever started them.</summary>
-    private static Task<T> Detach<T>(Func<Task<T>> start)
+    /// <summary>Such a pod counts as meshed, while its app would serve its ports without intentions.</summary>
+    private void RefuseIfInPod()
     {
-        using (ExecutionContext.SuppressFlow())
+        var options = _settings.Early;
+        if (options.Enabled == false && options.Settings.TryGetValue("Pod", out var pod) && !string.IsNullOrEmpty(pod))
         {
-            return Task.Run(start);
+            var reason = $"{_switch.WhyOff}, but the pod is in the mesh; remove that setting or the annotation konsul.io/library";
+            throw new OptionsValidationException(Options.DefaultName, typeof(KonsulMeshOptions), [reason]);
         }
     }
 
-    private static string Describe(StartupException e) => Redactor.Redact(SettingNames.Translate(e.Message));
+    private MemberRun Start(bool replaces) => TryStart(replaces) ?? throw new ObjectDisposedException(nameof(IKonsulMesh));
+
+    /// <returns>Null if the container is disposed.</returns>
+    private MemberRun? TryStart(bool replaces)
+    {
+        lock (_lock)
+        {
+            return _isDisposed ? null : _shared.Start(_settings, _services, replaces);
+        }
+    }
 
     private async Task<InProcessDialer> JoinAsync()
     {
-        var member = await _member.Value.ConfigureAwait(false);
-        return await member.JoinedAsync().ConfigureAwait(false);
-    }
-
-    /// <exception cref="OptionsValidationException">A setting is invalid, or names an address that cannot be bound.</exception>
-    private async Task<InProcessMember> StartMemberAsync()
-    {
-        InProcessMember? member = null;
-        try
+        while (true)
         {
-            var options = _services.GetRequiredService<IOptionsMonitor<KonsulMeshOptions>>();
-            var settings = ReadSettings(options.CurrentValue);
-            var app = _services.GetRequiredService<MemoryTransport>();
-            var loggers = new TranslatingLoggers(_services.GetRequiredService<ILoggerFactory>());
-            var meter = _services.GetRequiredService<IMeterFactory>().Create(MeterName);
-            member = new InProcessMember(settings, app, _services.GetService<HealthCheckService>(), loggers, meter, TimeProvider.System);
-            await member.StartAsync();
-            WatchSettings(member, options, settings);
-            _ = StopAppOnFaultAsync(member);
-            return member;
-        }
-        catch (StartupException e)
-        {
-            await (member?.DisposeAsync() ?? ValueTask.CompletedTask);
-            throw new OptionsValidationException(Options.DefaultName, typeof(KonsulMeshOptions), [Describe(e)]);
-        }
-    }
-
-    private MeshSettings ReadSettings(KonsulMeshOptions options) =>
-        MeshSettings.Read(options.Settings, _services.GetRequiredService<IHostEnvironment>().ApplicationName, _processSuffix);
-
-    private void WatchSettings(InProcessMember member, IOptionsMonitor<KonsulMeshOptions> options, MeshSettings settings)
-    {
-        _watchers.Add(options.OnChange(_ => Reload(hasFileChanged: false)));
-        foreach (var path in new[] { settings.Sidecar.TokenFile, settings.Sidecar.ServerRootsFile }.OfType<string>())
-        {
-            _watchers.Add(new FileWatcher(path, () => Reload(hasFileChanged: true), TimeProvider.System));
-        }
-
-        // The app's configuration reports every change, and usually several times.
-        void Reload(bool hasFileChanged)
-        {
-            try
+            // Another member follows one that is disposed before it has joined.
+            if (await Start(replaces: false).JoinedAsync().ConfigureAwait(false) is { } dialer)
             {
-                lock (_reloading)
-                {
-                    var next = ReadSettings(options.CurrentValue);
-                    if (hasFileChanged || next.Values.DifferingFrom(settings.Values).Any())
-                    {
-                        member.Reload(next);
-                        settings = next;
-                    }
-                }
-            }
-            catch (StartupException e)
-            {
-                _log.LogError("Keeping the previous mesh settings: {Reason}", Describe(e));
+                return dialer;
             }
         }
     }
 
-    /// <summary>Such a member would go on enforcing old intentions until its certificate expired.</summary>
-    private async Task StopAppOnFaultAsync(InProcessMember member)
-    {
-        try
-        {
-            await member.Running;
-        }
-        catch (Exception e)
-        {
-            _log.LogCritical(e, "The mesh has failed, so the app is stopping.");
-            _services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-        }
-    }
-
-    private void WarnOfOtherPorts()
+    /// <summary>Warns of what the app's server does outside the mesh.</summary>
+    /// <returns>Why the mesh cannot call it; null if it can, or if the app has no server.</returns>
+    private string? CheckServer()
     {
         if (_services.GetService<IServer>() is not { } server)
         {
-            return;
-        }
-
-        if (!_services.GetRequiredService<MemoryTransport>().IsBound)
-        {
-            _log.LogWarning("The mesh cannot call this app, because its server is {Server} and not Kestrel.", server.GetType().Name);
+            return null;
         }
 
         var addresses = server.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
@@ -197,5 +182,13 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
         {
             _log.LogWarning("The app also listens on {Address}, where the mesh neither authenticates nor authorizes calls.", address);
         }
+
+        if (_services.GetRequiredService<MemoryTransport>().IsBound)
+        {
+            return null;
+        }
+
+        _log.LogWarning("The mesh cannot call this app, because its server is {Server} and not Kestrel.", server.GetType().Name);
+        return $"The app's server is {server.GetType().Name}, which the mesh cannot call.";
     }
 }

@@ -1,3 +1,7 @@
+using Konsul.Mesh.AspNetCore.Configuration;
+using Konsul.Mesh.Model.Text;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
 namespace Konsul.Mesh.AspNetCore;
 
 /// <summary>
@@ -8,6 +12,16 @@ public sealed class KonsulMeshOptions
 {
     /// <summary>The configuration section.</summary>
     public const string SectionName = "Konsul:Mesh";
+
+    /// <summary>
+    /// Whether the app joins the mesh. Without it, the app listens and calls as if it had no library. By default it joins, except under a
+    /// test server, <c>WebApplicationFactory</c> or the generator of OpenAPI documents.
+    /// </summary>
+    public bool? Enabled
+    {
+        get => bool.TryParse(Get(nameof(Enabled)), out var isEnabled) ? isEnabled : null;
+        set => Settings[nameof(Enabled)] = value?.ToString();
+    }
 
     /// <summary>The name of the service, as <c>NAME</c> or <c>NAMESPACE/NAME</c>. The default is the name of the application.</summary>
     public string? Service
@@ -21,6 +35,13 @@ public sealed class KonsulMeshOptions
     {
         get => Get(nameof(Server));
         set => Settings[nameof(Server)] = value;
+    }
+
+    /// <summary><see cref="Server"/> as a list.</summary>
+    public IReadOnlyList<string> Servers
+    {
+        get => SettingValues.ToList(Server);
+        set => SetList(nameof(Server), value);
     }
 
     /// <summary>The ACL token.</summary>
@@ -65,8 +86,54 @@ public sealed class KonsulMeshOptions
         set => Settings[nameof(Upstream)] = value;
     }
 
+    /// <summary><see cref="Upstream"/> as a list.</summary>
+    public IReadOnlyList<string> Upstreams
+    {
+        get => SettingValues.ToList(Upstream);
+        set => SetList(nameof(Upstream), value);
+    }
+
+    /// <summary>Only health checks with one of these tags decide whether the app gets calls. By default all do.</summary>
+    public IReadOnlyList<string> HealthCheckTags
+    {
+        get => SettingValues.ToList(Get(nameof(HealthCheckTags)));
+        set => SetList(nameof(HealthCheckTags), value);
+    }
+
+    /// <summary>Only the health checks that it selects decide whether the app gets calls. It applies beside the tags.</summary>
+    public Func<HealthCheckRegistration, bool>? HealthCheckPredicate { get; set; }
+
+    /// <summary>The time between two runs of the app's health checks. The default is 10 s.</summary>
+    public TimeSpan? CheckInterval
+    {
+        get => SettingValues.ToDuration(Get(nameof(CheckInterval)));
+        set => SetDuration(nameof(CheckInterval), value);
+    }
+
+    /// <summary>The limit for one run of the app's health checks. The default is 5 s.</summary>
+    public TimeSpan? CheckTimeout
+    {
+        get => SettingValues.ToDuration(Get(nameof(CheckTimeout)));
+        set => SetDuration(nameof(CheckTimeout), value);
+    }
+
+    /// <summary>How long calls in flight may take when the app stops.</summary>
+    public TimeSpan? DrainTimeout
+    {
+        get => SettingValues.ToDuration(Get(nameof(DrainTimeout)));
+        set => SetDuration(nameof(DrainTimeout), value);
+    }
+
     /// <summary>Every setting by name, including those that have no property, such as <c>Redis</c>. Null leaves one unset.</summary>
     public IDictionary<string, string?> Settings { get; } = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
 
     private string? Get(string name) => Settings.TryGetValue(name, out var value) ? value : null;
+
+    private void SetList(string name, IReadOnlyList<string> values)
+    {
+        ArgumentNullException.ThrowIfNull(values);
+        Settings[name] = string.Join(',', values);
+    }
+
+    private void SetDuration(string name, TimeSpan? value) => Settings[name] = value is { } time ? DurationText.Format(time) : null;
 }

@@ -84,6 +84,7 @@ public static class Annotations
     /// <summary>The label of a Gateway's pods and other objects: the name that they share.</summary>
     public const string Gateway = "konsul.io/gateway";
 
+    public const string AppSourceAddress = "konsul.io/app-source-addr";
     public const string RequestIdleTimeout = "konsul.io/request-idle-timeout";
     public const string ProxyLogLevel = "konsul.io/proxy-log-level";
     public const string ProxyCpuRequest = "konsul.io/proxy-cpu-request";

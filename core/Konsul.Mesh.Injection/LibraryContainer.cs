@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Injection;
 
@@ -24,6 +25,8 @@ internal static class LibraryContainer
     {
         var container = pod.ObjectsAt("spec", "containers").First(c => c.TextAt("name") == settings.Library!.Container);
         LibraryVariables.Add(container, settings.ServiceName, config, warnings);
+        var upstreams = UpstreamAnnotation.Parse(pod.Annotation(Annotations.Upstreams), Names.DefaultNamespace);
+        LibraryVariables.AddUpstreamPorts(container, upstreams);
         foreach (var mount in SidecarContainers.MemberMounts())
         {
             var path = mount.TextAt("mountPath")!;

@@ -19,7 +19,7 @@ internal sealed record LibrarySettings(string Container, IReadOnlyList<int> Excl
     [
         Annotations.ExcludeOutboundPorts, Annotations.ExcludeOutboundCidrs, Annotations.ExcludeUids, Annotations.UnlistedPorts,
         Annotations.ProxyLogLevel, Annotations.ProxyCpuRequest, Annotations.ProxyCpuLimit, Annotations.ProxyMemoryRequest,
-        Annotations.ProxyMemoryLimit, Annotations.RequestIdleTimeout,
+        Annotations.ProxyMemoryLimit, Annotations.RequestIdleTimeout, Annotations.AppSourceAddress,
     ];
 
     /// <returns>Null if the pod does not ask for the library.</returns>

@@ -23,6 +23,9 @@ internal static class LibraryVariables
     private const string RedisUser = $"{Prefix}RedisUser";
     private const string RedisPassword = $"{Prefix}RedisPassword";
 
+    /// <summary>Outside the mesh's section, where the library of 0.3.0 would refuse it.</summary>
+    private const string UpstreamPorts = "Konsul__Pod__UpstreamPorts";
+
     // The app may have a POD_NAME of its own, with any meaning.
     private const string PodName = "KONSUL_POD_NAME";
     private const string PodNamespace = "KONSUL_POD_NAMESPACE";
@@ -34,7 +37,7 @@ internal static class LibraryVariables
     private static readonly HashSet<string> Reserved = new(StringComparer.OrdinalIgnoreCase)
     {
         PodName, PodNamespace, SidecarFor, Pod, Server, CaCert, LoginMethod, LoginBearerTokenFile, HealthAddress, CacheDirectory,
-        AppProbes, Redis, RedisTls, RedisUser, RedisPassword,
+        AppProbes, Redis, RedisTls, RedisUser, RedisPassword, UpstreamPorts,
     };
 
     public static JsonObject? Find(JsonObject? container, string name) =>
@@ -58,6 +61,13 @@ internal static class LibraryVariables
         // These are options of a process of the mesh's own, and the library refuses some of them.
         foreach (var name in config.Env.Keys.Order(StringComparer.Ordinal))
             warnings.Add($"{DisplayText.Of(name)} of the injector's env applies only to sidecars; configure the library with {Prefix}*");
+    }
+
+    /// <summary>Lets the library listen on the local ports before it has joined, so that a migration can connect at once.</summary>
+    public static void AddUpstreamPorts(JsonObject container, IEnumerable<AnnotatedUpstream> upstreams)
+    {
+        if (string.Join(',', upstreams.Select(upstream => upstream.LocalBindPort)) is { Length: > 0 } ports)
+            container.EnsureArray("env").Add((JsonNode)EnvironmentVariable.Of(UpstreamPorts, ports));
     }
 
     public static void Remove(JsonObject container) => container.RemoveItems("env", IsReserved);

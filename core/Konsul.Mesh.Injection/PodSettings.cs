@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Text;
@@ -27,7 +29,7 @@ internal sealed record PodSettings(
         Annotations.MutualTlsMode, Annotations.PreStopSeconds, Annotations.ProxyLogLevel, Annotations.ProxyCpuRequest,
         Annotations.ProxyCpuLimit, Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit, Annotations.Secrets,
         Annotations.HookToken, Annotations.Proxyless, Annotations.SpiffeSocket, Annotations.Library, Annotations.LibraryContainer,
-        Annotations.CaptureForbiddenBy, Annotations.RequestIdleTimeout, .. SecretVolume.Settings,
+        Annotations.CaptureForbiddenBy, Annotations.RequestIdleTimeout, Annotations.AppSourceAddress, .. SecretVolume.Settings,
     ];
 
     /// <summary>The sidecar's user ID.</summary>
@@ -40,6 +42,9 @@ internal sealed record PodSettings(
 
     /// <summary>As written; null for the sidecar's default.</summary>
     public required string? RequestIdleTimeout { get; init; }
+
+    /// <summary>Null for the sidecar's default.</summary>
+    public required IPAddress? AppSourceAddress { get; init; }
 
     public bool IsProxyless => Workload.HasXds;
 
@@ -82,6 +87,7 @@ internal sealed record PodSettings(
             Library = library,
             CaptureForbiddenBy = capture.ForbiddenBy,
             RequestIdleTimeout = workload.HasXds ? null : ReadIdleTimeout(pod),
+            AppSourceAddress = workload.HasXds ? null : ReadAppSource(pod),
         };
     }
 
@@ -91,6 +97,16 @@ internal sealed record PodSettings(
         return text is null || (GoDuration.TryParse(text, out var timeout) && timeout.TotalSeconds >= 1 && timeout.TotalHours <= 24)
             ? text
             : throw AnnotationValues.Invalid(Annotations.RequestIdleTimeout, text, "must be a duration between 1s and 24h");
+    }
+
+    private static IPAddress? ReadAppSource(JsonObject pod)
+    {
+        if (pod.Annotation(Annotations.AppSourceAddress) is not { } text)
+            return null;
+        return IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork
+            && IPAddress.IsLoopback(address)
+            ? address
+            : throw AnnotationValues.Invalid(Annotations.AppSourceAddress, text, "must be an IPv4 loopback address such as 127.0.0.6");
     }
 
     /// <summary>Refuses the annotations without which the app would fail or be exposed, and warns of the other inert ones.</summary>
@@ -103,7 +119,7 @@ internal sealed record PodSettings(
         foreach (var port in AnnotationValues.List(pod.Annotation(Annotations.ExcludeInboundPorts)))
             _ = PodSpec.AppPort(pod, Annotations.ExcludeInboundPorts, port);
 
-        var inert = CaptureAnnotations.Append(Annotations.HookToken).Append(Annotations.RequestIdleTimeout)
+        var inert = CaptureAnnotations.Concat([Annotations.HookToken, Annotations.RequestIdleTimeout, Annotations.AppSourceAddress])
             .Where(key => key != Annotations.ExcludeInboundPorts && pod.Annotation(key) is not null).ToList();
         if (AnnotationValues.IsOn(pod, Annotations.TransparentProxy))
             inert.Add(Annotations.TransparentProxy);

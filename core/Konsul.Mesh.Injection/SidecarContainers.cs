@@ -41,6 +41,7 @@ internal static class SidecarContainers
             .. CommonArguments(config),
             $"--log-level={settings.LogLevel}",
             $"--log-format={config.LogFormat}",
+            .. settings.AppSourceAddress is { } source ? [$"--app-source-addr={source}"] : Array.Empty<string>(),
             .. settings.RequestIdleTimeout is { } timeout ? [$"--request-idle-timeout={timeout}"] : Array.Empty<string>(),
             .. settings.Secrets?.Arguments ?? [],
             .. settings.Workload.Arguments(),

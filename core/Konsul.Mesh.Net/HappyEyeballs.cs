@@ -48,7 +48,7 @@ public static class HappyEyeballs
         // getaddrinfo ignores cancellation once it runs, hence WaitAsync.
         var addresses = IPAddress.TryParse(host, out var literal)
             ? [literal]
-            : await Dns.GetHostAddressesAsync(host, cancellation).WaitAsync(cancellation);
+            : await OwnLookups.ResolveAsync(host, cancellation).WaitAsync(cancellation);
         return [.. Alternate(addresses).Select(address => new IPEndPoint(address, port))];
     }
 

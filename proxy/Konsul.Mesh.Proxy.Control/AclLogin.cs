@@ -76,7 +76,8 @@ internal sealed class AclLogin(LoginOptions options, ServerPool servers, ServerA
         {
             var result = TokenReader.TryRead(options.BearerTokenFile, out var bearer, out var unreadable)
                 ? await api.LoginAsync(options.Method, bearer, cancellation)
-                : new ApiResult(HttpStatusCode.BadRequest, $"--login-bearer-token-file {options.BearerTokenFile}: {unreadable}");
+                : new ApiResult(
+                    HttpStatusCode.BadRequest, $"{servers.Spelling["login-bearer-token-file"]} {options.BearerTokenFile}: {unreadable}");
             if (result.IsSuccess && ReadToken(result.Body) is var (secret, lifetime))
             {
                 log.LogInformation("Logged in with auth method {Method}.", options.Method);

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Proxy.Control;
 
@@ -12,18 +13,20 @@ internal static class CredentialOptions
         (values.TextOrNull("login-method"), values.TextOrNull("login-bearer-token-file")) switch
         {
             (null, null) => null,
-            (null, _) or (_, null) => throw Usage("options --login-method and --login-bearer-token-file must be set together"),
+            (null, _) or (_, null) => throw new StartupException(
+                ExitCode.Usage, $"{values.Spelling.Subject("login-method", "login-bearer-token-file")} must be set together"),
             _ when (values.TextOrNull("token") ?? values.TextOrNull("token-file")) is not null =>
-                throw Usage("option --login-method cannot be combined with --token or --token-file"),
+                throw values.Invalid(
+                    "login-method", $"cannot be combined with {values.Spelling["token"]} or {values.Spelling["token-file"]}"),
             ({ } method, { } file) => new LoginOptions(method, file),
         };
 
-    public static string ReadToken(string path) =>
+    public static string ReadToken(string path, OptionSpelling spelling) =>
         TokenReader.TryRead(path, out var token, out var reason)
             ? token
-            : throw new StartupException(ExitCode.BadFile, $"--token-file {path}: {reason}");
+            : throw new StartupException(ExitCode.BadFile, $"{spelling["token-file"]} {path}: {reason}");
 
-    public static TrustBundle ReadRoots(string path)
+    public static TrustBundle ReadRoots(string path, OptionSpelling spelling)
     {
         try
         {
@@ -31,9 +34,7 @@ internal static class CredentialOptions
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or InvalidDataException)
         {
-            throw new StartupException(ExitCode.BadFile, $"--ca-cert {path}: {e.Message.TrimEnd('.')}", e);
+            throw new StartupException(ExitCode.BadFile, $"{spelling["ca-cert"]} {path}: {e.Message.TrimEnd('.')}", e);
         }
     }
-
-    private static StartupException Usage(string message) => new(ExitCode.Usage, message);
 }

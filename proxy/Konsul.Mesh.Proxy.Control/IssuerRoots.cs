@@ -16,7 +16,14 @@ internal sealed class IssuerRoots
 {
     private readonly string _path;
 
-    private IssuerRoots(string path) => _path = path;
+    /// <summary>The option, as the user writes it.</summary>
+    private readonly string _name;
+
+    private IssuerRoots(string path, string name)
+    {
+        _path = path;
+        _name = name;
+    }
 
     public static OptionSpec Option { get; } = OptionSpec.Text(
         "issuer-root", "Root certificates of the CA that issues the mesh's intermediate; they verify the servers across its renewals") with
@@ -33,7 +40,7 @@ internal sealed class IssuerRoots
             return null;
         }
 
-        var roots = new IssuerRoots(path);
+        var roots = new IssuerRoots(path, values.Spelling[Option.Name]);
         return roots.TryRead(out _) is { } error ? throw new StartupException(ExitCode.BadFile, error) : roots;
     }
 
@@ -50,7 +57,7 @@ internal sealed class IssuerRoots
         var result = SvidVerifier.For(new TrustBundle(domain, roots)).Verify(leaf, intermediates, now, SvidUsage.Server);
         if (!result.Accepted)
         {
-            return $"The server's certificate is not valid under --issuer-root. {result.Reason}";
+            return $"The server's certificate is not valid under {_name}. {result.Reason}";
         }
 
         return result.Id.IsServer ? null : $"The peer identity {result.Id} is not a server identity.";
@@ -64,11 +71,11 @@ internal sealed class IssuerRoots
             var certificates = new X509Certificate2Collection();
             certificates.ImportPem(File.ReadAllText(_path));
             roots = [.. certificates.Select(certificate => (ReadOnlyMemory<byte>)certificate.RawData)];
-            return roots.IsEmpty ? $"--issuer-root {_path}: the file contains no certificate" : null;
+            return roots.IsEmpty ? $"{_name} {_path}: the file contains no certificate" : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            return $"--issuer-root {_path}: {e.Message.TrimEnd('.')}";
+            return $"{_name} {_path}: {e.Message.TrimEnd('.')}";
         }
     }
 }

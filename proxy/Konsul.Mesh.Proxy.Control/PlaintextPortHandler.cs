@@ -3,11 +3,9 @@ using System.Security.Authentication;
 namespace Konsul.Mesh.Proxy.Control;
 
 /// <summary>Puts the cause of a failed request in its message, such as a port that does not speak TLS.</summary>
-internal sealed class PlaintextPortHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
+/// <param name="serverOption">The option that names the servers.</param>
+internal sealed class PlaintextPortHandler(HttpMessageHandler inner, Func<string> serverOption) : DelegatingHandler(inner)
 {
-    private const string Message =
-        "the port does not speak TLS: --server must name the gRPC port (8503 by default), not the HTTP port (8500)";
-
     /// <summary>Set once the server has presented a certificate, after which a failed handshake has another cause.</summary>
     public bool SpeaksTls { get; set; }
 
@@ -19,7 +17,9 @@ internal sealed class PlaintextPortHandler(HttpMessageHandler inner) : Delegatin
         }
         catch (HttpRequestException e) when (!SpeaksTls && e.InnerException is AuthenticationException { InnerException: null })
         {
-            throw new HttpRequestException(HttpRequestError.SecureConnectionError, Message);
+            throw new HttpRequestException(
+                HttpRequestError.SecureConnectionError,
+                $"the port does not speak TLS: {serverOption()} must name the gRPC port (8503 by default), not the HTTP port (8500)");
         }
         catch (HttpRequestException e) when (e.GetBaseException().Message is var cause
             && !e.Message.Contains(cause, StringComparison.Ordinal))

@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Konsul.Mesh.ApiClient;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Wire.Directories;
 
@@ -41,11 +42,12 @@ internal sealed class ServerLink : IDisposable
     /// <param name="connectTimeout">By default <see cref="ConnectTimeout"/>.</param>
     public ServerLink(
         string address, RemoteCertificateValidationCallback validate, TimeProvider time,
-        Func<X509Certificate2?>? leaf = null, TimeSpan? connectTimeout = null, Action<SslClientAuthenticationOptions>? configureTls = null)
+        Func<X509Certificate2?>? leaf = null, TimeSpan? connectTimeout = null,
+        Action<SslClientAuthenticationOptions>? configureTls = null)
     {
         (Address, Activity) = (address, new LinkActivity(time));
         var handler = GrpcHttpHandler.Create();
-        var outer = new PlaintextPortHandler(handler);
+        var outer = new PlaintextPortHandler(handler, () => Spelling["server"]);
         handler.ConnectTimeout = connectTimeout ?? ConnectTimeout;
         handler.ConnectCallback = (context, cancellation) =>
             SocketPath is null ? ConnectAsync(context.DnsEndPoint, time, cancellation) : ConnectAsync(SocketPath, cancellation);
@@ -70,8 +72,12 @@ internal sealed class ServerLink : IDisposable
                 RevocationMode = X509RevocationMode.NoCheck,
                 DisableCertificateDownloads = true,
             },
-            LocalCertificateSelectionCallback = leaf is null ? null : (_, _, _, _, _) => leaf()!,
         };
+        if (leaf is not null)
+        {
+            handler.SslOptions.Presenting(leaf);
+        }
+
         configureTls?.Invoke(handler.SslOptions);
         _http = new HttpMessageInvoker(outer);
         _channel = GrpcChannel.ForAddress(
@@ -83,6 +89,8 @@ internal sealed class ServerLink : IDisposable
 
     /// <summary>A Unix socket that leads to the server. It is dialed instead of <see cref="Address"/>.</summary>
     public string? SocketPath { get; init; }
+
+    public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
 
     public CallInvoker Invoker { get; }
 

@@ -9,6 +9,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Text;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Control;
@@ -48,6 +49,8 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     /// <summary>Null unless --issuer-root is set.</summary>
     public IssuerRoots? IssuerRoots { get; init; }
+
+    public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
 
     public IReadOnlyList<string> Addresses { get; } = [.. servers.Select(s => s.ToString())];
 
@@ -208,6 +211,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         new(address, Validate, time, ValidLeaf, Timeouts.Scale(ServerLink.ConnectTimeout) + (Keepalive.ReconnectSpread / 4), ConfigureTls)
         {
             SocketPath = SocketPath,
+            Spelling = Spelling,
         };
 
     public void Dispose() => RemoveAll(link => link.Dispose());
@@ -263,7 +267,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     private async Task<string?> PinRootsOfAsync(string address, CancellationToken cancellation)
     {
-        var offered = await UnverifiedRoots.FetchAsync(address, SocketPath, time, cancellation);
+        var offered = await UnverifiedRoots.FetchAsync(address, SocketPath, Spelling, time, cancellation);
         var domain = offered.Bundle.TrustDomain;
         using var chain = new X509Chain();
         chain.ChainPolicy.ExtraStore.AddRange(offered.Presented);
@@ -282,18 +286,22 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         trust.Pin(offered.Bundle);
         if (IssuerRoots is not null)
         {
-            log.LogInformation("Trusting the CA roots of {Server} (trust domain {Domain}), verified by --issuer-root.", address, domain);
+            log.LogInformation(
+                "Trusting the CA roots of {Server} (trust domain {Domain}), verified by {Option}.",
+                address, domain, Spelling["issuer-root"]);
             return null;
         }
 
         var level = IsLoopback(address) ? LogLevel.Information : LogLevel.Warning;
-        log.Log(level, "Trusting the CA roots of {Server} (trust domain {Domain}) on first use; set --ca-cert to verify them.", address,
-            domain);
+        log.Log(
+            level, "Trusting the CA roots of {Server} (trust domain {Domain}) on first use; set {Option} to verify them.",
+            address, domain, Spelling["ca-cert"]);
         return null;
     }
 
     private static bool IsLoopback(string address) => HostPort.TryParse(address, out var parsed) && parsed.IsLoopback;
 
     /// <summary>A server may reject the handshake over an expired leaf, and it could then never be renewed.</summary>
-    private X509Certificate2? ValidLeaf() => _identity?.Current is { } own && own.NotAfter > time.GetUtcNow() ? own.Leaf : null;
+    private X509Certificate2? ValidLeaf() =>
+        _identity?.Current is { } own && own.NotAfter > time.GetUtcNow() ? own.Handshake.TargetCertificate : null;
 }

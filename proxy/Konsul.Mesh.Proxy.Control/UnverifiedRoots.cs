@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Core;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Wire.V1;
 using TrustBundle = Konsul.Mesh.Model.Identity.TrustBundle;
 
@@ -25,7 +26,7 @@ internal sealed record UnverifiedRoots(
     /// <exception cref="RpcException">The call failed.</exception>
     /// <exception cref="InvalidDataException">The response is unusable.</exception>
     public static async Task<UnverifiedRoots> FetchAsync(
-        string address, string? socketPath, TimeProvider time, CancellationToken cancellation)
+        string address, string? socketPath, OptionSpelling spelling, TimeProvider time, CancellationToken cancellation)
     {
         X509Certificate2? leaf = null;
         X509Certificate2Collection presented = [];
@@ -41,7 +42,7 @@ internal sealed record UnverifiedRoots(
             presented = [.. chain?.ChainPolicy.ExtraStore ?? []];
             return true;
         }, time)
-        { SocketPath = socketPath };
+        { SocketPath = socketPath, Spelling = spelling };
         var deadline = (time.GetUtcNow() + ServerLink.ConnectTimeout).UtcDateTime;
         using var call = new Certificates.CertificatesClient(link.Invoker)
             .GetTrustBundleAsync(new TrustBundleRequest(), headers: null, deadline, cancellation);

@@ -20,9 +20,6 @@ internal sealed class OptionReload(OptionValues initial, ServerPool servers, Ser
     /// <summary>Null until the engine exists.</summary>
     public ProxyEngine? Engine { get; set; }
 
-    /// <summary>An option's name as the user writes it.</summary>
-    public Func<string, string> Spell { get; init; } = name => $"--{name}";
-
     public IEnumerable<SettingError> Errors =>
         _late.Select(name => new SettingError(SettingError.Restart, $"the changed option {Spell(name)}", "It is read only at startup."));
 
@@ -57,4 +54,6 @@ internal sealed class OptionReload(OptionValues initial, ServerPool servers, Ser
             log.LogWarning("Changed options that require a restart: {Options}", string.Join(", ", late.Select(Spell)));
         }
     }
+
+    private string Spell(string option) => initial.Spelling[option];
 }

@@ -4,25 +4,21 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Sidecar.Health;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
-using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Sidecar;
 
 /// <summary>The entry point of konsul-proxy.</summary>
 internal static class SidecarProgram
 {
-    /// <param name="buffers">The one budget of the process.</param>
-    /// <param name="memory">Measures the process and collects its garbage.</param>
-    public static Task<int> RunAsync(
-        ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory, PasswordVerifier verifyPassword) =>
+    /// <param name="complete">Adds what the program supplies to the engine, such as the one buffer budget of the process.</param>
+    public static Task<int> RunAsync(ProcessEnvironment environment, Func<ProxyEngineOptions, ProxyEngineOptions> complete) =>
         ProgramRunner.RunAsync(
             ProxySchema.Create(),
             environment,
             values => values.Verb == WaitOptions.Verb ? null : SidecarOptions.From(values),
             (context, options) => options is null
                 ? WaitCommand.RunAsync(WaitOptions.From(context.Values), context.Time)
-                : ServeAsync(
-                    context, options, options.Limits with { Buffers = buffers, ProcessMemory = memory, VerifyPassword = verifyPassword }),
+                : ServeAsync(context, options, complete(options.Limits)),
             instanceId: options => options is null ? null : InstanceIdOf(options));
 
     /// <summary>
@@ -44,6 +40,11 @@ internal static class SidecarProgram
         if (options.Engine.AcmeWebroot is { Length: > 0 } webroot && !Directory.Exists(webroot))
         {
             throw SidecarOptions.Usage($"option --acme-webroot: {webroot} is not a directory that the gateway can reach");
+        }
+
+        if (limits.AppSource is { } source)
+        {
+            AppSourceOption.RequireBindable(source);
         }
 
         await using var sidecar = new SidecarHost(context, options with { InstanceId = context.Logging.InstanceId!, Limits = limits });

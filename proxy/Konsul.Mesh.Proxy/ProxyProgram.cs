@@ -1,4 +1,5 @@
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Otlp;
 using Konsul.Mesh.Passwords;
 using Konsul.Mesh.Proxy.NodeAgent;
 using Konsul.Mesh.Proxy.Sidecar;
@@ -11,5 +12,11 @@ internal static class ProxyProgram
     public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory) =>
         AgentProgram.IsWanted(environment)
             ? AgentProgram.RunAsync(environment)
-            : SidecarProgram.RunAsync(environment, buffers, memory, PasswordHashes.Verify);
+            : SidecarProgram.RunAsync(environment, engine => engine with
+            {
+                Buffers = buffers,
+                ProcessMemory = memory,
+                VerifyPassword = PasswordHashes.Verify,
+                StartSpanExporter = SpanExporter.Start,
+            });
 }

@@ -68,12 +68,12 @@ internal sealed class AgentOptions
             : throw keys.Error("recursors", $"recursors: \"{text}\" is not an IP address"))];
 
         TokenFile = values.TextOrNull("token-file");
-        var fromFile = TokenFile is null || values.IsSet("token") ? null : CredentialOptions.ReadToken(TokenFile);
+        var fromFile = TokenFile is null || values.IsSet("token") ? null : CredentialOptions.ReadToken(TokenFile, values.Spelling);
         DefaultToken = Either("default-token", "acl.tokens.default");
         Token = new[] { fromFile, Either("token", "acl.tokens.agent"), keys.NonEmpty("acl_agent_token"), DefaultToken }
             .FirstOrDefault(token => token is not null);
         Login = CredentialOptions.ReadLogin(values);
-        ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path) : null;
+        ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path, values.Spelling) : null;
         IssuerRoots = IssuerRoots.From(values);
 
         Directory = keys.NonEmpty("data_dir") is { } data && !values.IsSet("cache-dir")

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net.Security;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Identity;
@@ -10,6 +11,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Konsul.Mesh.Bench.Control;
 
 /// <summary>The simulated sidecars of a mesh.</summary>
+[SuppressMessage("ApiDesign", "RS0030", Justification = "The benchmarks run on Linux, whose TLS can use a key in memory.")]
 internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
 {
     private const int StartingAtOnce = 32;

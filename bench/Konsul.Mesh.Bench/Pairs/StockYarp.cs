@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
@@ -15,6 +16,7 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Konsul.Mesh.Bench.Pairs;
 
 /// <summary>One side of a pair as YARP's own documentation has it: what the mesh would be without a transport, a link and an HTTP client of its own.</summary>
+[SuppressMessage("ApiDesign", "RS0030", Justification = "The benchmarks run on Linux, whose TLS can use a key in memory.")]
 internal static class StockYarp
 {
     public const string Command = "stock-yarp";

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -11,6 +12,7 @@ namespace Konsul.Mesh.Bench.Verification;
 internal sealed record InboundObservation(string Tls, string Protocol, string Scheme, HttpStatusCode Status, byte[] Body);
 
 /// <summary>Asks the mTLS listener directly, as the other proxy would, and reports what was negotiated.</summary>
+[SuppressMessage("ApiDesign", "RS0030", Justification = "The benchmarks run on Linux, whose TLS can use a key in memory.")]
 internal static class InboundProbe
 {
     /// <summary>Asks as any client would, with <c>https</c>; a listener that resets that is asked again with <c>http</c>, which some sidecars send.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -11,6 +12,7 @@ namespace Konsul.Mesh.Bench.Verification;
 internal sealed record OutboundObservation(string Tls, string Protocol, string? ClientSubject);
 
 /// <summary>Stands in for the inbound proxy once: demands a client certificate, notes what the outbound proxy negotiates, and hangs up.</summary>
+[SuppressMessage("ApiDesign", "RS0030", Justification = "The benchmarks run on Linux, whose TLS can use a key in memory.")]
 internal sealed class OutboundProbe : IAsyncDisposable
 {
     private readonly X509Certificate2 _certificate;

@@ -27,41 +27,44 @@ public static class CaImport
     /// <param name="password">Decrypts the key; empty for none.</param>
     /// <param name="now">The whole chain must be valid at this time.</param>
     /// <param name="isRenewed">An external issuer renews the CA. It must then be an intermediate, and may expire at any time.</param>
+    /// <param name="names">By default those of the API.</param>
     /// <exception cref="FormatException">The input is unusable. The message never quotes the key or the password.</exception>
     public static SealedRoot Read(
         Guid clusterId, string certificatesPem, string keyPem, string password, ReadOnlySpan<byte> keyEncryptionKey, DateTimeOffset now,
-        bool isRenewed = false)
+        bool isRenewed = false, ImportNames? names = null)
     {
+        names ??= ImportNames.Api;
         if (certificatesPem.Length > MaxPemLength || keyPem.Length > MaxPemLength)
         {
-            throw new FormatException($"RootCert and PrivateKey are limited to {MaxPemLength} characters each.");
+            throw new FormatException($"{names.Certificate} and {names.Key} are limited to {MaxPemLength} characters each.");
         }
 
-        var (certificateBlocks, keyBlocks) = (PemBlock.ReadAll(certificatesPem, "RootCert"), PemBlock.ReadAll(keyPem, "PrivateKey"));
-        var certificates = ReadCertificates(certificateBlocks.Concat(keyBlocks), now);
+        var certificateBlocks = PemBlock.ReadAll(certificatesPem, names.Certificate);
+        var keyBlocks = PemBlock.ReadAll(keyPem, names.Key);
+        var certificates = ReadCertificates(certificateBlocks.Concat(keyBlocks), now, names);
         var pkcs8 = Array.Empty<byte>();
         try
         {
-            pkcs8 = PrivateKeyReader.ReadPkcs8(keyBlocks, password);
-            CheckKeySpec(pkcs8);
-            var (ca, key) = Match(certificates, pkcs8);
+            pkcs8 = PrivateKeyReader.ReadPkcs8(keyBlocks, password, names);
+            CheckKeySpec(pkcs8, names);
+            var (ca, key) = Match(certificates, pkcs8, names);
             using (key)
             {
                 if (!IssuerChain.IsSelfSigned(ca))
                 {
                     var minValidity = isRenewed ? TimeSpan.Zero : CaRequirements.DefaultMinValidity;
-                    return ImportIntermediate(clusterId, ca, certificates, key, keyEncryptionKey, now, minValidity);
+                    return ImportIntermediate(clusterId, ca, certificates, key, keyEncryptionKey, now, minValidity, names);
                 }
 
                 return isRenewed
-                    ? throw IssuerChain.Invalid(ca, "is self-signed; it must be an intermediate CA that your root has signed")
-                    : ImportRoot(clusterId, ca, key, keyEncryptionKey, now);
+                    ? throw IssuerChain.Invalid(names, ca, "is self-signed; it must be an intermediate CA that your root has signed")
+                    : ImportRoot(clusterId, ca, key, keyEncryptionKey, now, names);
             }
         }
         catch (Exception e) when (e is CryptographicException or GeneralSecurityException)
         {
             // Extensions are decoded on first use.
-            throw new FormatException($"RootCert contains a malformed certificate: {e.Message}");
+            throw new FormatException($"{names.Certificate} contains a malformed certificate: {e.Message}");
         }
         finally
         {
@@ -77,21 +80,22 @@ public static class CaImport
             && a.Chain.Zip(b.Chain).All(pair => pair.First.Span.SequenceEqual(pair.Second.Span))
             && RootDescription.FromDer(a.Certificate.Span).NotAfter == RootDescription.FromDer(b.Certificate.Span).NotAfter;
 
-    private static SealedRoot ImportRoot(Guid clusterId, X509Certificate2 ca, SigningKey key, ReadOnlySpan<byte> kek, DateTimeOffset now) =>
+    private static SealedRoot ImportRoot(
+        Guid clusterId, X509Certificate2 ca, SigningKey key, ReadOnlySpan<byte> kek, DateTimeOffset now, ImportNames names) =>
         CaRequirements.CheckRoot(ca, TrustDomain.ForCluster(clusterId), now) is { } error
-            ? throw IssuerChain.Invalid(ca, error)
+            ? throw IssuerChain.Invalid(names, ca, error)
             : SealedRoot.Seal(clusterId, ca.RawData, key, [], kek);
 
     private static SealedRoot ImportIntermediate(
         Guid clusterId, X509Certificate2 ca, List<X509Certificate2> certificates, SigningKey key, ReadOnlySpan<byte> kek,
-        DateTimeOffset now, TimeSpan minValidity)
+        DateTimeOffset now, TimeSpan minValidity, ImportNames names)
     {
         if (CaRequirements.CheckSigner(ca, now, minValidity) is { } error)
         {
-            throw IssuerChain.Invalid(ca, error);
+            throw IssuerChain.Invalid(names, ca, error);
         }
 
-        var path = IssuerChain.Build(ca, certificates, now, minValidity);
+        var path = IssuerChain.Build(ca, certificates, now, minValidity, names);
         var (subject, domain) = (CaSubject.Of(ca), TrustDomain.ForCluster(clusterId));
 
         // Leaves never outlive the anchor, so they never outlive any certificate of the path.
@@ -103,13 +107,13 @@ public static class CaImport
         using var sampleKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var sampleId = SpiffeId.ForService(domain, Names.DefaultNamespace, "dc1", "sample");
         var sample = authority.Sign(sampleKey, sampleId, LeafPolicy.Default, now).Certificate
-            ?? throw IssuerChain.Invalid(ca, "is about to expire");
-        IssuerChain.CheckLeaf(sample, path, now);
+            ?? throw IssuerChain.Invalid(names, ca, "is about to expire");
+        IssuerChain.CheckLeaf(sample, path, now, names);
         return root;
     }
 
     /// <summary>Valid certificates first, then those that expire last: a file may hold both a certificate and its renewal.</summary>
-    private static List<X509Certificate2> ReadCertificates(IEnumerable<PemBlock> blocks, DateTimeOffset now)
+    private static List<X509Certificate2> ReadCertificates(IEnumerable<PemBlock> blocks, DateTimeOffset now, ImportNames names)
     {
         List<X509Certificate2> certificates;
         try
@@ -125,13 +129,14 @@ public static class CaImport
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // BouncyCastle reports bad input with many unrelated exception types.
-            throw new FormatException("RootCert contains a PEM block that is not a valid X.509 certificate.");
+            throw new FormatException($"{names.Certificate} contains a PEM block that is not a valid X.509 certificate.");
         }
 
-        return certificates.Count > 0 ? certificates : throw new FormatException("RootCert is not a certificate in PEM format.");
+        return certificates.Count > 0 ? certificates : throw new FormatException(
+            $"{names.Certificate} is not a certificate in PEM format.");
     }
 
-    private static void CheckKeySpec(byte[] pkcs8)
+    private static void CheckKeySpec(byte[] pkcs8, ImportNames names)
     {
         var key = PrivateKeyFactory.CreateKey(pkcs8);
         var problem = key switch
@@ -144,11 +149,12 @@ public static class CaImport
         };
         if (problem is not null)
         {
-            throw new FormatException($"PrivateKey is {problem}; use {KeySpec.Supported}.");
+            throw new FormatException($"{names.Key} is {problem}; use {KeySpec.Supported}.");
         }
     }
 
-    private static (X509Certificate2 Certificate, SigningKey Key) Match(List<X509Certificate2> certificates, byte[] pkcs8)
+    private static (X509Certificate2 Certificate, SigningKey Key) Match(
+        List<X509Certificate2> certificates, byte[] pkcs8, ImportNames names)
     {
         foreach (var certificate in certificates)
         {
@@ -162,6 +168,6 @@ public static class CaImport
             }
         }
 
-        throw new FormatException("PrivateKey is not the key of any certificate in RootCert.");
+        throw new FormatException($"{names.Key} is not the key of any certificate in {names.Certificate}.");
     }
 }

@@ -19,31 +19,32 @@ internal static class IssuerChain
     /// <summary>The path from the CA to a self-signed root. Where several certificates fit, the first candidate wins.</summary>
     /// <exception cref="FormatException">There is no such path, or one of its certificates is unusable.</exception>
     public static List<X509Certificate2> Build(
-        X509Certificate2 ca, IReadOnlyList<X509Certificate2> candidates, DateTimeOffset now, TimeSpan minValidity)
+        X509Certificate2 ca, IReadOnlyList<X509Certificate2> candidates, DateTimeOffset now, TimeSpan minValidity, ImportNames names)
     {
         List<X509Certificate2> path = [ca];
         while (path[^1] is var last && !IsSelfSigned(last))
         {
             if (path.Count == MaxLength)
             {
-                throw new FormatException($"RootCert: the chain is longer than {MaxLength} certificates.");
+                throw new FormatException($"{names.Certificate}: the chain is longer than {MaxLength} certificates.");
             }
 
             // TLS libraries refuse to present a chain with such a signature, which would fail every handshake.
             if (Parse(last).SigAlgName.Replace("-", "", StringComparison.Ordinal) is var algorithm
                 && (algorithm.StartsWith("SHA1", StringComparison.Ordinal) || algorithm.StartsWith("MD", StringComparison.Ordinal)))
             {
-                throw Invalid(last, $"has a weak signature ({algorithm}); SHA-256 or stronger is required");
+                throw Invalid(names, last, $"has a weak signature ({algorithm}); SHA-256 or stronger is required");
             }
 
             var issuer = candidates.Except(path).Where(c => IsIssuedBy(last, c))
                 .OrderBy(c => CaRequirements.CheckIssuer(c, now, minValidity) is not null).ThenByDescending(IsSelfSigned).FirstOrDefault()
                 ?? throw new FormatException(
-                    $"RootCert: the chain is incomplete: no certificate \"{last.Issuer}\" that signed \"{last.Subject}\" was given. "
+                    $"{names.Certificate}: the chain is incomplete: "
+                    + $"no certificate \"{last.Issuer}\" that signed \"{last.Subject}\" was given. "
                     + "Include every issuer up to and including the root.");
             if ((CaRequirements.CheckIssuer(issuer, now, minValidity) ?? CheckKeyStrength(issuer)) is { } error)
             {
-                throw Invalid(issuer, error);
+                throw Invalid(names, issuer, error);
             }
 
             path.Add(issuer);
@@ -56,7 +57,7 @@ internal static class IssuerChain
     /// Validates a sample leaf as a client that trusts only the organisation's root would, with all constraints of the path.
     /// </summary>
     /// <exception cref="FormatException">The path does not permit the mesh's leaves.</exception>
-    public static void CheckLeaf(IssuedCertificate sample, List<X509Certificate2> path, DateTimeOffset now)
+    public static void CheckLeaf(IssuedCertificate sample, List<X509Certificate2> path, DateTimeOffset now, ImportNames names)
     {
         using var leaf = X509CertificateLoader.LoadCertificate(sample.Leaf.Span);
         using var chain = new X509Chain();
@@ -72,12 +73,13 @@ internal static class IssuerChain
         if (!chain.Build(leaf))
         {
             var reasons = chain.ChainStatus.Select(status => Explain(status, sample.Id.TrustDomain)).Distinct();
-            throw new FormatException($"RootCert: leaves would not verify against \"{path[^1].Subject}\": {string.Join("; ", reasons)}.");
+            throw new FormatException(
+                $"{names.Certificate}: leaves would not verify against \"{path[^1].Subject}\": {string.Join("; ", reasons)}.");
         }
     }
 
-    public static FormatException Invalid(X509Certificate2 certificate, string error) =>
-        new($"RootCert: \"{certificate.Subject}\" {error}.");
+    public static FormatException Invalid(ImportNames names, X509Certificate2 certificate, string error) =>
+        new($"{names.Certificate}: \"{certificate.Subject}\" {error}.");
 
     private static string Explain(X509ChainStatus status, TrustDomain domain) => status.Status switch
     {

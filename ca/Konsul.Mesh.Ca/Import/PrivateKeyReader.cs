@@ -18,32 +18,32 @@ internal static class PrivateKeyReader
 
     /// <summary>The only key among the blocks, as unencrypted PKCS#8. The caller zeroes it after use.</summary>
     /// <exception cref="FormatException">There is no usable key.</exception>
-    public static byte[] ReadPkcs8(IEnumerable<PemBlock> blocks, string password)
+    public static byte[] ReadPkcs8(IEnumerable<PemBlock> blocks, string password, ImportNames names)
     {
         var block = blocks.Where(b => b.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal)).ToList() switch
         {
-            [] => throw new FormatException("PrivateKey is not a private key in PEM format."),
+            [] => throw new FormatException($"{names.Key} is not a private key in PEM format."),
             [var one] => one,
-            var all => throw new FormatException($"PrivateKey contains {all.Count} private keys; expected one."),
+            var all => throw new FormatException($"{names.Key} contains {all.Count} private keys; expected one."),
         };
         var encrypted = block.Label == EncryptedPkcs8 || block.Headers.Any(h => h.StartsWith("DEK-Info:", StringComparison.Ordinal));
         if (encrypted && password.Length == 0)
         {
-            throw new FormatException("PrivateKey is encrypted, but no password was given (PrivateKeyPassword).");
+            throw new FormatException($"{names.Key} is encrypted, but no password was given ({names.Password}).");
         }
 
         if (block.Label == EncryptedPkcs8)
         {
-            CheckKeyDerivation(block.Content);
+            CheckKeyDerivation(block.Content, names);
         }
 
         return Parse(block, password) switch
         {
-            null when encrypted => throw new FormatException("Cannot decrypt PrivateKey: wrong password, or an unsupported cipher."),
-            null => throw new FormatException($"PrivateKey is not a valid PKCS#8, PKCS#1 or SEC 1 key (its PEM label is {block.Label})."),
+            null when encrypted => throw new FormatException($"Cannot decrypt {names.Key}: wrong password, or an unsupported cipher."),
+            null => throw new FormatException($"{names.Key} is not a valid PKCS#8, PKCS#1 or SEC 1 key (its PEM label is {block.Label})."),
             var key and (RsaPrivateCrtKeyParameters or ECPrivateKeyParameters) =>
                 PrivateKeyInfoFactory.CreatePrivateKeyInfo(key).GetEncoded(),
-            _ => throw new FormatException($"PrivateKey has an unsupported algorithm; use {KeySpec.Supported}."),
+            _ => throw new FormatException($"{names.Key} has an unsupported algorithm; use {KeySpec.Supported}."),
         };
     }
 
@@ -68,7 +68,7 @@ internal static class PrivateKeyReader
         return null;
     }
 
-    private static void CheckKeyDerivation(byte[] encryptedKey)
+    private static void CheckKeyDerivation(byte[] encryptedKey, ImportNames names)
     {
         Asn1Encodable parameters;
         try
@@ -79,17 +79,17 @@ internal static class PrivateKeyReader
                 : null;
             parameters = kdf is null ? scheme.Parameters
                 : PkcsObjectIdentifiers.IdPbkdf2.Equals(kdf.Algorithm) ? kdf.Parameters
-                : throw new FormatException("PrivateKey uses an unsupported key derivation function; re-encrypt it with PBKDF2.");
+                : throw new FormatException($"{names.Key} uses an unsupported key derivation function; re-encrypt it with PBKDF2.");
         }
         catch (Exception e) when (e is not (FormatException or OutOfMemoryException))
         {
-            throw new FormatException("PrivateKey is not a valid encrypted PKCS#8 key.");
+            throw new FormatException($"{names.Key} is not a valid encrypted PKCS#8 key.");
         }
 
         // The parameters of PBKDF2, PBES1 and PKCS#12 all begin with the salt and the iteration count.
         if (parameters is Asn1Sequence and [_, DerInteger count, ..] && (!count.TryGetIntValueExact(out var n) || n > MaxKdfIterations))
         {
-            throw new FormatException($"PrivateKey is encrypted with more than {MaxKdfIterations} iterations; re-encrypt it with fewer.");
+            throw new FormatException($"{names.Key} is encrypted with more than {MaxKdfIterations} iterations; re-encrypt it with fewer.");
         }
     }
 

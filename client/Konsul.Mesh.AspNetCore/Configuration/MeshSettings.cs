@@ -1,5 +1,3 @@
-using System.Collections.Frozen;
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Konsul.Mesh.Hosting.Lifecycle;
@@ -19,28 +17,42 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
     /// <summary>The port of <c>http://NAME</c>. The app sees it as the local port of its calls.</summary>
     private const string NominalPort = "80";
 
+    private const string HealthCheckTagsOption = "health-check-tags";
+
     private static readonly string[] OfAdminPort = ["admin-allow-write-from", "allowed-hosts"];
+
+    /// <summary>The settings that a sidecar lacks.</summary>
+    private static readonly OptionSpec[] OfLibrary =
+    [
+        OptionSpec.Flag("enabled", "Whether the app joins the mesh", isOn: true),
+        OptionSpec.List(HealthCheckTagsOption, "Tags of the health checks that decide whether the app gets calls"),
+    ];
+
+    private static OptionSpelling Spelling => SettingNames.Spelling;
+
+    /// <summary>Empty for all checks.</summary>
+    public IReadOnlyList<string> HealthCheckTags => Values.List(HealthCheckTagsOption);
 
     /// <param name="settings">By configuration key.</param>
     /// <param name="applicationName">The default name of the service.</param>
     /// <param name="processSuffix">Tells this instance from others on its node, when nothing that outlasts the process does.</param>
-    /// <exception cref="StartupException">A setting is invalid. Flags in the message have yet to be translated.</exception>
+    /// <exception cref="StartupException">A setting is invalid.</exception>
     public static MeshSettings Read(IDictionary<string, string?> settings, string applicationName, string processSuffix)
     {
-        var schema = ProxySchema.Create();
+        var schema = ProxySchema.Create().Add(OfLibrary);
         var options = ToOptions(settings, schema);
         if (options.GetValueOrDefault("protocol")?.Equals("tcp", StringComparison.OrdinalIgnoreCase) == true)
         {
-            throw Usage("--protocol cannot be tcp, because the library serves only HTTP and gRPC");
+            throw Usage($"{Spelling["protocol"]} cannot be tcp, because the library serves only HTTP and gRPC");
         }
 
         if (!options.ContainsKey("admin-addr") && OfAdminPort.FirstOrDefault(options.ContainsKey) is { } stray)
         {
-            throw Usage($"--{stray} requires --admin-addr");
+            throw Usage($"{Spelling[stray]} requires {Spelling["admin-addr"]}");
         }
 
         // The sidecar accepts these two only with its own HTTP check.
-        var checks = Parse(schema, options);
+        var checks = schema.Read(SettingNames.Verb, options, Spelling);
         options.Remove("check-interval");
         options.Remove("check-timeout");
 
@@ -53,7 +65,7 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
         }
 
         options.TryAdd("event-loops", "0");
-        var values = Parse(schema, options);
+        var values = schema.Read(SettingNames.Verb, options, Spelling);
         var sidecar = SidecarOptions.From(values);
         return new MeshSettings(values, sidecar, CheckTime(checks, "check-interval"), CheckTime(checks, "check-timeout"));
     }
@@ -79,10 +91,12 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
 
             if (SettingNames.WhyNotApplicable(option.Name) is { } reason)
             {
-                throw Usage($"--{option.Name} does not apply to the library, because {reason}");
+                throw Usage($"{Spelling[option.Name]} does not apply to the library, because {reason}");
             }
 
-            options[option.Name] = option.Kind == OptionKind.Duration ? ToGoDuration(value) : value;
+            options[option.Name] = option.Kind == OptionKind.Duration && SettingValues.ToDuration(value) is { } duration
+                ? DurationText.Format(duration)
+                : value;
         }
 
         return options;
@@ -98,21 +112,8 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
 
         if (QualifiedName.Resolve(QualifiedName.NamespaceOf(ofPod), own) != QualifiedName.Resolve("", ofPod))
         {
-            throw Usage($"--service is \"{own}\", but the service of this pod is \"{ofPod}\"");
+            throw Usage($"{Spelling["service"]} is \"{own}\", but the service of this pod is \"{ofPod}\"");
         }
-    }
-
-    /// <summary>Accepts .NET's <c>00:00:30</c> beside <c>30s</c>.</summary>
-    private static string ToGoDuration(string text) =>
-        text.Contains(':', StringComparison.Ordinal) && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var duration)
-            ? DurationText.Format(duration)
-            : text;
-
-    /// <summary>Passes no variables: the app's configuration has its own rules for them, and OTEL_* is for its exporter.</summary>
-    private static OptionValues Parse(OptionSchema schema, Dictionary<string, string> options)
-    {
-        string[] arguments = [SettingNames.Verb, .. options.Select(option => $"--{option.Key}={option.Value}")];
-        return schema.Parse(new ProcessEnvironment(arguments, FrozenDictionary<string, string>.Empty, Stream.Null, Stream.Null)).Values!;
     }
 
     /// <summary><c>Shop.Api</c> becomes <c>shop-api</c>, which works as a host name.</summary>
@@ -130,7 +131,7 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
 
     private static TimeSpan CheckTime(OptionValues values, string name) => values.Duration(name) is { TotalSeconds: >= 1 and <= 3600 } time
         ? time
-        : throw Usage($"--{name} must be between 1s and 1h");
+        : throw values.Invalid(name, "must be between 1s and 1h");
 
     private static StartupException Usage(string sentence) => new(ExitCode.Usage, sentence);
 }

@@ -1,31 +1,24 @@
-using System.Text.RegularExpressions;
-using Konsul.Mesh.Proxy.Sidecar.Options;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.AspNetCore.Configuration;
 
 /// <summary>Converts the names of the sidecar's options to configuration keys, and knows those that a library cannot have.</summary>
-internal static partial class SettingNames
+internal static class SettingNames
 {
     public const string Verb = "sidecar";
 
-    private static readonly HashSet<string> Options = [.. ProxySchema.Create().OptionsOf(Verb).Select(option => option.Name)];
+    public static OptionSpelling Spelling { get; } = new(option => $"Konsul:Mesh:{KeyOf(option)}");
 
     /// <summary><c>token-file</c> becomes <c>TokenFile</c>.</summary>
     public static string KeyOf(string option) =>
         string.Concat(option.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
-
-    public static string PathOf(string option) => $"Konsul:Mesh:{KeyOf(option)}";
-
-    /// <summary>Rewrites a message about the sidecar's flags in terms of configuration keys. Other programs' flags stay.</summary>
-    public static string Translate(string message) =>
-        Flag().Replace(message, match => Options.Contains(match.Groups[1].Value) ? PathOf(match.Groups[1].Value) : match.Value);
 
     /// <returns>Null if the option applies to the library.</returns>
     public static string? WhyNotApplicable(string option) => option switch
     {
         "config" or "redis-from-env" => "the app's own configuration sources take its place",
         "log-level" or "log-format" => "the mesh logs through the app's ILogger, under the category Konsul",
-        "service-port" or "app-probe-host" => "calls reach the app in memory",
+        "service-port" or "app-probe-host" or "app-source-addr" => "calls reach the app in memory",
         "check-http" => "the app's own health checks are used",
         "agent-addr" => "the library has no agent API",
         "hot-restart" or "ports-file" or "max-memory-mib" or "pin-event-loops" => "it concerns the whole process, which is the app's",
@@ -35,7 +28,4 @@ internal static partial class SettingNames
         _ when option.StartsWith("trace-", StringComparison.Ordinal) => "the app's own tracing covers its calls",
         _ => null,
     };
-
-    [GeneratedRegex(@"(?:\boptions? )?(?<![\w""-])--([a-z]+(?:-[a-z]+)*)")]
-    private static partial Regex Flag();
 }

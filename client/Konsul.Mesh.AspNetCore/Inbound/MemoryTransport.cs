@@ -27,9 +27,17 @@ internal sealed class MemoryTransport : IConnectionListenerFactory, IConnectionL
     /// <summary>Names the callers of its connections.</summary>
     public PeerConnection Peers { get; } = new();
 
+    /// <summary>
+    /// Apps admit local callers to pages such as Hangfire's dashboard, so a caller must not look local. But <c>UseForwardedHeaders</c>
+    /// trusts only 127.0.0.0/8 by default, with options that the library cannot reach. This address is within that range once unmapped,
+    /// as that middleware does, while <see cref="IPAddress.IsLoopback"/> denies it and it equals no local address.
+    /// </summary>
+    public IPAddress CallerAddress { get; } = IPAddress.Parse("::ffff:127.0.0.6");
+
     public bool IsBound => _http1 is not null;
 
     /// <summary>Without TLS there is no ALPN, so each protocol needs an endpoint of its own.</summary>
+    /// <remarks>Call it before the app sets its endpoint defaults. Those are for sockets, and may expect TLS or a PROXY header.</remarks>
     public static void AddEndpoints(KestrelServerOptions kestrel)
     {
         kestrel.Listen(Http1, endpoint => endpoint.Protocols = HttpProtocols.Http1);
@@ -59,7 +67,11 @@ internal sealed class MemoryTransport : IConnectionListenerFactory, IConnectionL
     public bool TryAccept(MemorySocket connection, bool isHttp2, bool isFromPeers)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"mesh-{Interlocked.Increment(ref _lastId)}");
-        var accepted = new StreamConnection(connection, connection, id, shared: false, TimeProvider.System);
+        var accepted = new StreamConnection(connection, connection, id, shared: false, TimeProvider.System)
+        {
+            // It would otherwise be unmapped.
+            RemoteEndPoint = connection.RemoteEndPoint,
+        };
 
         // As on Kestrel's own sockets, the end of the input always means that the client has gone.
         accepted.BeginRequest(grace: TimeSpan.Zero);

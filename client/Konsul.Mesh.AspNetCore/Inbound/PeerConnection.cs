@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Microsoft.AspNetCore.Http;
@@ -16,9 +15,10 @@ internal sealed class PeerConnection
 
     private volatile KnownCallers? _known;
 
-    /// <returns>Null for a request that did not arrive over mTLS.</returns>
+    /// <returns>Null for a request that did not arrive over mTLS, unless a test has given it a caller.</returns>
     public static Caller? CallerOf(HttpContext context) =>
-        context.Features.Get<PeerConnection>()?.Find(context.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString());
+        context.Features.Get<PeerConnection>()?.Find(context.Request.Headers[HeaderRules.ForwardedClientCertificate].ToString())
+        ?? context.Features.Get<Caller>();
 
     /// <summary>The roots say which trust domain is this mesh's, and which are its peers'.</summary>
     public void Use(TrustBundle roots)
@@ -42,13 +42,7 @@ internal sealed class PeerConnection
         }
 
         var mesh = roots.Peers.Prepend(roots).FirstOrDefault(bundle => bundle.TrustDomain == id.TrustDomain);
-        if (mesh is null)
-        {
-            return null;
-        }
-
-        var fullName = PeeredName.Of($"{id.Namespace}{QualifiedName.Separator}{id.Service}", mesh.Peer);
-        return new Caller(id, id.Namespace == own.Namespace ? PeeredName.Of(id.Service, mesh.Peer) : fullName, fullName);
+        return mesh is null ? null : Caller.Of(id, mesh.Peer, own.Namespace);
     }
 
     private Caller? Find(string header)

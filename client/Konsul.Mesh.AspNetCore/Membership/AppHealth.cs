@@ -1,13 +1,12 @@
 using Konsul.Mesh.AspNetCore.Configuration;
 using Konsul.Mesh.Hosting.Admin;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Konsul.Mesh.AspNetCore.Membership;
 
 /// <summary>Runs the app's health checks once it has started. A degraded app still takes calls.</summary>
 /// <param name="checks">Null if the app has none.</param>
 /// <param name="changed">Called when <see cref="Problem"/> changes.</param>
-internal sealed class AppHealth(HealthCheckService? checks, MeshSettings settings, Readiness readiness, Action changed, TimeProvider time)
+internal sealed class AppHealth(ChosenChecks? checks, MeshSettings settings, Readiness readiness, Action changed, TimeProvider time)
 {
     /// <summary>An app that has recovered should get its calls back soon, whatever the interval.</summary>
     private static readonly TimeSpan UnhealthyInterval = TimeSpan.FromSeconds(1);
@@ -36,25 +35,29 @@ internal sealed class AppHealth(HealthCheckService? checks, MeshSettings setting
     }
 
     /// <summary>Names the failing checks but not their exceptions, because the catalog and the probe port show the text.</summary>
-    private async Task<string?> CheckAsync(HealthCheckService service, CancellationToken cancellation)
+    private async Task<string?> CheckAsync(ChosenChecks chosen, CancellationToken cancellation)
     {
         using var timeout = new CancellationTokenSource(settings.CheckTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        var names = chosen.ListNames();
+        var hasPassed = new bool[names.Count];
         try
         {
-            var report = await service.CheckHealthAsync(either.Token).WaitAsync(either.Token);
-            var failing = report.Entries.Where(entry => entry.Value.Status == HealthStatus.Unhealthy).Select(entry => entry.Key).ToList();
-            return failing.Count == 0 ? null : $"Unhealthy: {string.Join(", ", failing)}.";
+            var runs = names.Select(async (name, i) => hasPassed[i] = await chosen.PassesAsync(name, either.Token));
+            await Task.WhenAll(runs).WaitAsync(either.Token);
+            return hasPassed.Contains(false) ? $"Unhealthy: {NotPassed()}." : null;
         }
         catch (OperationCanceledException) when (either.IsCancellationRequested)
         {
-            return cancellation.IsCancellationRequested ? Problem : "The app's health checks timed out.";
+            return cancellation.IsCancellationRequested ? Problem : $"The app's health checks timed out: {NotPassed()}.";
         }
         catch (Exception e)
         {
             // A check whose dependencies cannot be created throws instead of failing.
             return $"The app's health checks threw {e.GetType().Name}.";
         }
+
+        string NotPassed() => string.Join(", ", names.Where((_, i) => !hasPassed[i]));
     }
 
     private void Report(string? problem)

@@ -8,7 +8,6 @@ using Konsul.Mesh.Proxy.Sidecar;
 using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.AspNetCore.Membership;
@@ -30,9 +29,10 @@ internal sealed class InProcessMember : IAsyncDisposable
     private readonly AppHealth _health;
     private readonly OptionReload _reload;
     private readonly PeerConnection _peers;
+    private volatile string? _obstacle;
 
     public InProcessMember(
-        MeshSettings settings, MemoryTransport app, HealthCheckService? checks, ILoggerFactory loggers, Meter meter, TimeProvider time)
+        MeshSettings settings, MemoryTransport app, ChosenChecks? checks, ILoggerFactory loggers, Meter meter, TimeProvider time)
     {
         var options = settings.Sidecar.InProcess(app);
         var instanceId = settings.Values.TextOrNull("instance-id") ?? options.Service?.Id ?? options.Node;
@@ -49,7 +49,6 @@ internal sealed class InProcessMember : IAsyncDisposable
         _reload = new OptionReload(settings.Values, servers.Pool, servers.Trust, _member.State, loggers.CreateLogger<InProcessMember>())
         {
             Engine = _plane.Engine,
-            Spell = SettingNames.PathOf,
         };
     }
 
@@ -58,14 +57,14 @@ internal sealed class InProcessMember : IAsyncDisposable
 
     /// <summary>Binds the configured ports, and begins to join without waiting for a server.</summary>
     /// <exception cref="StartupException">An address cannot be bound.</exception>
-    public async Task StartAsync()
+    public async Task StartAsync(UpstreamPorts upstreams)
     {
-        UpstreamPorts.RequireFree(_member.Options);
+        upstreams.HandTo(_plane.Engine);
         await _ports.StartAsync();
         await _plane.StartAsync();
         var hooks = new MemberHooks
         {
-            AppProblem = () => _health.Problem,
+            AppProblem = () => _obstacle ?? _health.Problem,
             FindSettingErrors = () => _reload.Errors,
             BeforeDrain = WaitForAppAsync,
         };
@@ -78,7 +77,12 @@ internal sealed class InProcessMember : IAsyncDisposable
         return _plane.Engine.InProcess;
     }
 
-    public void OnAppStarted() => _ = _health.RunAsync(_member.Stopping);
+    /// <param name="obstacle">Why the app can never take calls; null if it can.</param>
+    public void OnAppStarted(string? obstacle)
+    {
+        _obstacle = obstacle;
+        _ = _health.RunAsync(_member.Stopping);
+    }
 
     /// <exception cref="StartupException">The settings are inconsistent; nothing was changed.</exception>
     public void Reload(MeshSettings settings) => _reload.Apply(settings.Values);

@@ -27,7 +27,8 @@ internal sealed class OwnPorts : IAsyncDisposable
         var host = new AdminOptions(options.AdminAddress, metrics.Registry, readiness, drain, options.DrainTimeout, logs)
         {
             WriteFrom = options.AdminWriteFrom,
-            Browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host]),
+            Browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host]) { Spelling = options.Spelling },
+            Spelling = options.Spelling,
         };
         _health = new HealthEndpoint(host, options, state.WriteLivenessAsync, state.Serving, time)
         {

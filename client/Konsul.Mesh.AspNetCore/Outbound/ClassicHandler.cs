@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
@@ -7,6 +8,7 @@ namespace Konsul.Mesh.AspNetCore.Outbound;
 internal static class ClassicHandler
 {
     /// <returns>Null for a subclass, and for automatic client certificates, which only that handler can select.</returns>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "The certificates are the app's.")]
     public static SocketsHttpHandler? TryConvert(HttpClientHandler classic)
     {
         if (classic.GetType() != typeof(HttpClientHandler) || classic.ClientCertificateOptions != ClientCertificateOption.Manual)

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Outbound;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;
@@ -11,8 +11,9 @@ namespace Konsul.Mesh.AspNetCore.Outbound;
 /// Opens the connections of the app's HTTP clients. One to the mesh leads into the engine, in memory. It is recognized by the host name,
 /// or else by the address that DNS gives, which is how Kubernetes names work. Any other connection is an ordinary socket.
 /// </summary>
+/// <param name="joined">Null until the app has joined.</param>
 /// <param name="join">Starts to join the mesh if the host has not yet, and completes with the first configuration.</param>
-internal sealed class MeshConnector(Func<Task<InProcessDialer>> join, TimeProvider time)
+internal sealed class MeshConnector(Func<InProcessDialer?> joined, Func<Task<InProcessDialer>> join, TimeProvider time)
 {
     private const int MaxMeshedEndPoints = 4096;
 
@@ -20,40 +21,59 @@ internal sealed class MeshConnector(Func<Task<InProcessDialer>> join, TimeProvid
 
     /// <summary>Where the latest connection led to an engine that reads its requests.</summary>
     private readonly ConcurrentDictionary<(string Host, int Port), bool> _meshed = new();
-    private volatile InProcessDialer? _dialer;
+    private readonly Lazy<TlsStandIn> _tls = new(() => new TlsStandIn(time));
 
-    /// <summary>Makes <see cref="ProtocolOf"/> know a host. It completes synchronously except on the first use of a service.</summary>
+    /// <summary>Makes <see cref="IsService"/> know a host. It completes synchronously except on the first use of a service.</summary>
     /// <exception cref="HttpRequestException">The app has not joined the mesh.</exception>
     public async ValueTask LoadAsync(Uri target, CancellationToken cancellation)
     {
         if (!target.IsLoopback)
         {
-            var dialer = _dialer ?? await WaitForDialerAsync(cancellation).ConfigureAwait(false);
-            await dialer.LoadAsync(HostName.Of(target.IdnHost)).ConfigureAwait(false);
+            var dialer = joined() ?? await WaitForDialerAsync(cancellation).ConfigureAwait(false);
+            await dialer.LoadAsync(ServiceHosts.Of(target)).ConfigureAwait(false);
         }
     }
 
-    /// <returns>Null unless the host is the name of a loaded service.</returns>
-    public ServiceProtocol? ProtocolOf(Uri target) => target.IsLoopback ? null : _dialer?.ProtocolOf(HostName.Of(target.IdnHost));
+    /// <summary>Whether the host is the name of a loaded service.</summary>
+    public bool IsService(Uri target) => !target.IsLoopback && joined()?.ProtocolOf(ServiceHosts.Of(target)) is not null;
 
     /// <summary>Whether the engine will read a request to a target that the app has called before.</summary>
-    public bool ReadsRequestsTo(Uri target) => _meshed.ContainsKey((HostName.Of(target.IdnHost), target.Port));
+    public bool ReadsRequestsTo(Uri target) => _meshed.ContainsKey((ServiceHosts.Of(target), target.Port));
 
-    /// <summary>Makes a handler that has not sent a request yet use the mesh. It keeps all its other settings.</summary>
-    public void Attach(SocketsHttpHandler handler)
+    /// <param name="own">The app's own connect callback, if it has one.</param>
+    public async ValueTask<(Stream Stream, bool IsMeshed)> ConnectAsync(
+        SocketsHttpConnectionContext context, Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? own,
+        CancellationToken cancellation)
     {
-        if (handler.ConnectCallback?.Target is Attachment)
+        var (host, port) = (HostName.Of(context.DnsEndPoint.Host), context.DnsEndPoint.Port);
+        var isHttp = CarriesPlainHttp(context);
+        var isLoopback = host == "localhost" || (IPAddress.TryParse(host, out var literal) && IPAddress.IsLoopback(literal));
+        var dialer = isLoopback ? null : joined() ?? await WaitForDialerAsync(cancellation).ConfigureAwait(false);
+        if (dialer is not null && await dialer.ConnectAsync(host, port, isHttp).ConfigureAwait(false) is { } named)
         {
-            return;
+            var stream = Remember(host, port, named);
+            return (named.StandsInForTls ? await _tls.Value.WrapAsync(stream, cancellation).ConfigureAwait(false) : stream, true);
         }
 
-        handler.ConnectCallback = new Attachment(this, handler.ConnectCallback).ConnectAsync;
-        if (handler.UseProxy)
+        // The app's own callback may not use DNS at all, as for a Unix socket.
+        if (own is not null)
         {
-            var proxy = handler.Proxy ?? HttpClient.DefaultProxy;
-            var credentials = proxy.Credentials ?? (handler.Proxy is null ? handler.DefaultProxyCredentials : null);
-            handler.Proxy = new MeshBypass(proxy, target => ProtocolOf(target) is not null) { Credentials = credentials };
+            Forget(host, port);
+            return (await own(context, cancellation).ConfigureAwait(false), false);
         }
+
+        var addresses = await OwnLookups.ResolveAsync(context.DnsEndPoint.Host, cancellation).ConfigureAwait(false);
+        foreach (var address in dialer is null ? [] : addresses)
+        {
+            if (await dialer!.ConnectAsync(new IPEndPoint(address, port), isHttp).ConfigureAwait(false) is { } addressed)
+            {
+                return (Remember(host, port, addressed), true);
+            }
+        }
+
+        Forget(host, port);
+        var reporter = Array.TrueForAll(addresses, IPAddress.IsLoopback) ? null : dialer;
+        return (await ConnectSocketAsync(host, addresses, port, reporter, cancellation).ConfigureAwait(false), false);
     }
 
     /// <summary>False for TLS, and for a tunnel through a proxy.</summary>
@@ -64,17 +84,20 @@ internal sealed class MeshConnector(Func<Task<InProcessDialer>> join, TimeProvid
         return !isTunnel && request.RequestUri is { Scheme: "http" or "ws" } target && target.Port == context.DnsEndPoint.Port;
     }
 
-    private static async ValueTask<Stream> ConnectSocketAsync(IPAddress[] addresses, int port, CancellationToken cancellation)
+    /// <param name="reporter">Null for a connection within the machine, which a sidecar would not see either.</param>
+    private static async ValueTask<Stream> ConnectSocketAsync(
+        string host, IPAddress[] addresses, int port, InProcessDialer? reporter, CancellationToken cancellation)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
             await socket.ConnectAsync(addresses, port, cancellation).ConfigureAwait(false);
-            return new NetworkStream(socket, ownsSocket: true);
+            return reporter?.Report(socket, host) ?? new NetworkStream(socket, ownsSocket: true);
         }
         catch
         {
             socket.Dispose();
+            reporter?.ReportFailure(new IPEndPoint(addresses[0], port), host);
             throw;
         }
     }
@@ -84,47 +107,13 @@ internal sealed class MeshConnector(Func<Task<InProcessDialer>> join, TimeProvid
     {
         try
         {
-            return _dialer = await join().WaitAsync(JoinTimeout, time, cancellation).ConfigureAwait(false);
+            return await join().WaitAsync(JoinTimeout, time, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException e)
         {
             const string Message = "The app has not joined the mesh: no server has responded, and there is no cached configuration.";
             throw new HttpRequestException(HttpRequestError.ConnectionError, Message, e);
         }
-    }
-
-    private async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context, Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? own,
-        CancellationToken cancellation)
-    {
-        var endPoint = context.DnsEndPoint;
-        var host = HostName.Of(endPoint.Host);
-        var isHttp = CarriesPlainHttp(context);
-        var isLoopback = host == "localhost" || (IPAddress.TryParse(host, out var literal) && IPAddress.IsLoopback(literal));
-        var dialer = isLoopback ? null : _dialer ?? await WaitForDialerAsync(cancellation).ConfigureAwait(false);
-        if (dialer is not null && await dialer.ConnectAsync(host, endPoint.Port, isHttp).ConfigureAwait(false) is { } named)
-        {
-            return Remember(host, endPoint.Port, named);
-        }
-
-        // The app's own callback may not use DNS at all, as for a Unix socket.
-        if (own is not null)
-        {
-            Forget(host, endPoint.Port);
-            return await own(context, cancellation).ConfigureAwait(false);
-        }
-
-        var addresses = await Dns.GetHostAddressesAsync(endPoint.Host, cancellation).ConfigureAwait(false);
-        foreach (var address in dialer is null ? [] : addresses)
-        {
-            if (await dialer!.ConnectAsync(new IPEndPoint(address, endPoint.Port), isHttp).ConfigureAwait(false) is { } addressed)
-            {
-                return Remember(host, endPoint.Port, addressed);
-            }
-        }
-
-        Forget(host, endPoint.Port);
-        return await ConnectSocketAsync(addresses, endPoint.Port, cancellation).ConfigureAwait(false);
     }
 
     private Stream Remember(string host, int port, InProcessConnection connection)
@@ -147,11 +136,4 @@ internal sealed class MeshConnector(Func<Task<InProcessDialer>> join, TimeProvid
     }
 
     private void Forget(string host, int port) => _meshed.TryRemove((host, port), out _);
-
-    /// <summary>The connect callback of one handler.</summary>
-    private sealed class Attachment(MeshConnector connector, Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? own)
-    {
-        public ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation) =>
-            connector.ConnectAsync(context, own, cancellation);
-    }
 }

@@ -1,13 +1,18 @@
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Outbound;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
 /// <summary>The last handler before a client's connections. It prepares each attempt of a request that is meant for the mesh.</summary>
-internal sealed class MeshRequestHandler(MeshConnector connector) : DelegatingHandler
+internal sealed class MeshRequestHandler(MeshConnector connector, AttachedHandler below) : DelegatingHandler
 {
     /// <summary>gRPC's own retry policy makes a new request for each attempt, and says so in this header.</summary>
     private const string GrpcPreviousAttempts = "grpc-previous-rpc-attempts";
+
+    /// <summary>
+    /// Takes the calls to names that joined the mesh after the first pool had dialed them outside it. A pool cannot be told to retire a
+    /// connection, and closing one would lose its call in flight.
+    /// </summary>
+    private readonly Lazy<HttpMessageInvoker> _secondPool = new(() => new HttpMessageInvoker(below.CreateCopy()));
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -17,28 +22,34 @@ internal sealed class MeshRequestHandler(MeshConnector connector) : DelegatingHa
             return SendLaterAsync(loading, request, cancellationToken);
         }
 
-        Prepare(request);
-        return base.SendAsync(request, cancellationToken);
+        return SendLoadedAsync(request, cancellationToken);
     }
 
     protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         LoadAsync(request, cancellationToken).AsTask().GetAwaiter().GetResult();
         Prepare(request);
-        return base.Send(request, cancellationToken);
+        return NeedsSecondPool(request) ? _secondPool.Value.Send(request, cancellationToken) : base.Send(request, cancellationToken);
     }
 
-    /// <summary>
-    /// The mesh supplies the TLS of <c>https://NAME</c>. A port, or a service whose protocol is tcp, means that the app behind it speaks
-    /// TLS itself. Service discovery leaves <c>https+http</c> as it is when the app does not use it.
-    /// </summary>
-    private static string? PlainSchemeOf(Uri target, ServiceProtocol protocol) => target.Scheme switch
+    protected override void Dispose(bool disposing)
     {
-        "https+http" or "http+https" => Uri.UriSchemeHttp,
-        "https" when target.IsDefaultPort && protocol != ServiceProtocol.Tcp => Uri.UriSchemeHttp,
-        "wss" when target.IsDefaultPort && protocol != ServiceProtocol.Tcp => Uri.UriSchemeWs,
-        _ => null,
-    };
+        if (disposing && _secondPool.IsValueCreated)
+        {
+            _secondPool.Value.Dispose();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private bool NeedsSecondPool(HttpRequestMessage request) =>
+        request.RequestUri is { IsAbsoluteUri: true } target && below.MayBypassMesh(target);
+
+    private Task<HttpResponseMessage> SendLoadedAsync(HttpRequestMessage request, CancellationToken cancellation)
+    {
+        Prepare(request);
+        return NeedsSecondPool(request) ? _secondPool.Value.SendAsync(request, cancellation) : base.SendAsync(request, cancellation);
+    }
 
     private ValueTask LoadAsync(HttpRequestMessage request, CancellationToken cancellation) =>
         request.RequestUri is { IsAbsoluteUri: true } target ? connector.LoadAsync(target, cancellation) : default;
@@ -46,8 +57,7 @@ internal sealed class MeshRequestHandler(MeshConnector connector) : DelegatingHa
     private async Task<HttpResponseMessage> SendLaterAsync(ValueTask loading, HttpRequestMessage request, CancellationToken cancellation)
     {
         await loading.ConfigureAwait(false);
-        Prepare(request);
-        return await base.SendAsync(request, cancellation).ConfigureAwait(false);
+        return await SendLoadedAsync(request, cancellation).ConfigureAwait(false);
     }
 
     private void Prepare(HttpRequestMessage request)
@@ -57,10 +67,10 @@ internal sealed class MeshRequestHandler(MeshConnector connector) : DelegatingHa
             return;
         }
 
-        var protocol = target.Scheme == Uri.UriSchemeHttp ? null : connector.ProtocolOf(target);
-        if (protocol is not null && PlainSchemeOf(target, protocol.Value) is { } plain)
+        // Service discovery leaves these schemes as they are when the app does not use it.
+        if (target.Scheme is "https+http" or "http+https" && connector.IsService(target))
         {
-            target = request.RequestUri = new Uri(plain + target.AbsoluteUri[target.Scheme.Length..]);
+            target = request.RequestUri = new Uri(Uri.UriSchemeHttp + target.AbsoluteUri[target.Scheme.Length..]);
         }
 
         var isRepeat = AttemptCounter.CountAttempt(request) > 1 || request.Headers.NonValidated.Contains(GrpcPreviousAttempts);

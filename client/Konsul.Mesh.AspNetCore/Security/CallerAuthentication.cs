@@ -32,9 +32,16 @@ internal sealed class CallerAuthentication : IAuthenticationHandler
         return Task.CompletedTask;
     }
 
-    public Task<AuthenticateResult> AuthenticateAsync() => Task.FromResult(PeerConnection.CallerOf(_context) is { } caller
-        ? AuthenticateResult.Success(new AuthenticationTicket(CallerClaims.ToPrincipal(caller), CallerClaims.Scheme))
-        : AuthenticateResult.NoResult());
+    public Task<AuthenticateResult> AuthenticateAsync()
+    {
+        if (PeerConnection.CallerOf(_context) is not { } caller)
+        {
+            return Task.FromResult(AuthenticateResult.NoResult());
+        }
+
+        var user = CallerClaims.ToPrincipal(caller, CallerUse.Of(_context).CreateIdentity());
+        return Task.FromResult(AuthenticateResult.Success(new AuthenticationTicket(user, CallerClaims.Scheme)));
+    }
 
     public Task ChallengeAsync(AuthenticationProperties? properties) => RespondAsync(StatusCodes.Status401Unauthorized);
 

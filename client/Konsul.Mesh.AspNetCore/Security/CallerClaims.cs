@@ -15,9 +15,9 @@ internal static class CallerClaims
     public const string Datacenter = "konsul:datacenter";
 
     /// <summary>Creates a new one each time, because an app may add to its principal.</summary>
-    public static ClaimsPrincipal ToPrincipal(Caller caller)
+    /// <param name="identity">An empty one of this scheme.</param>
+    public static ClaimsPrincipal ToPrincipal(Caller caller, ClaimsIdentity identity)
     {
-        var identity = new ClaimsIdentity(Scheme);
         Add(ClaimTypes.Name, caller.Name);
         Add(ClaimTypes.NameIdentifier, caller.Id.ToString());
         Add(Datacenter, caller.Id.Datacenter!);

@@ -30,6 +30,8 @@ internal sealed class ServiceRequirement : AuthorizationHandler<ServiceRequireme
         _services = [.. services];
     }
 
+    public bool Admits(Caller caller) => _services.Contains(caller.Name) || _services.Contains(caller.FullName);
+
     /// <summary>ASP.NET Core logs it when a request fails the policy.</summary>
     public override string ToString() => $"The calling service must be one of {string.Join(", ", _services)}.";
 
@@ -47,6 +49,11 @@ internal sealed class ServiceRequirement : AuthorizationHandler<ServiceRequireme
     private static IEnumerable<string> CallerNames(AuthorizationHandlerContext context)
     {
         var request = context.Resource as HttpContext ?? (context.Resource as HubInvocationContext)?.Context.GetHttpContext();
+        if (context.Resource is HttpContext own)
+        {
+            CallerUse.Of(own).WasRead = true;
+        }
+
         if (request is not null && PeerConnection.CallerOf(request) is { } caller)
         {
             return [caller.Name, caller.FullName];

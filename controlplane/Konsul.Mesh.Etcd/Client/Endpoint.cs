@@ -65,8 +65,8 @@ internal sealed class Endpoint : IDisposable
 
         if (options.ClientCertificate is { } certificate)
         {
-            tls.ClientCertificates = [certificate];
-            tls.LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate;
+            var usable = TlsCertificate.CreateContext(certificate).TargetCertificate;
+            tls.Presenting(() => usable);
         }
 
         return handler;

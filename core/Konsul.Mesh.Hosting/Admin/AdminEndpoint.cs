@@ -62,7 +62,8 @@ public sealed class AdminEndpoint : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
         {
-            throw new StartupException(ExitCode.Unavailable, $"cannot listen on --admin-addr {_options.Address}: {e.Message}", e);
+            throw new StartupException(
+                ExitCode.Unavailable, $"cannot listen on {_options.Spelling["admin-addr"]} {_options.Address}: {e.Message}", e);
         }
 
         var address = ((IApplicationBuilder)_app).ServerFeatures.Get<IServerAddressesFeature>()!.Addresses.First();
@@ -137,7 +138,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
         var client = context.Connection.RemoteIpAddress;
         return isGet || _options.WriteFrom.IsEmpty || (client is not null && _options.WriteFrom.Any(network => network.Contains(client)))
             ? _options.Browsers.Refusal(context)
-            : $"POST {path} is not allowed from {client}; see the proxy's --admin-allow-write-from";
+            : $"POST {path} is not allowed from {client}; see the proxy's {_options.Spelling["admin-allow-write-from"]}";
     }
 
     private static async Task SetLogLevelAsync(HttpContext context, LoggingSetup logging)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;
 using Microsoft.Extensions.Logging;
@@ -19,4 +20,6 @@ public sealed record AdminOptions(
     public ImmutableArray<IPNetwork> WriteFrom { get; init; } = [];
 
     public BrowserGuard Browsers { get; init; } = new([]);
+
+    public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
 }

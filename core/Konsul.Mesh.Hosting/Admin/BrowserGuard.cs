@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Model.Text;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Hosting.Admin;
@@ -13,6 +14,8 @@ public sealed class BrowserGuard(IEnumerable<string> allowedHosts)
     private readonly HashSet<string> _hosts = new(
         [.. allowedHosts.Select(host => host.TrimEnd('.')), "", "localhost", Environment.MachineName], StringComparer.OrdinalIgnoreCase);
 
+    public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
+
     /// <summary>The text of a 403 response; null to serve the request.</summary>
     public string? Refusal(HttpContext context)
     {
@@ -24,7 +27,7 @@ public sealed class BrowserGuard(IEnumerable<string> allowedHosts)
 
         // Tools on other machines use DNS names that cannot be known here, so there the check applies to browsers only.
         return (IsLoopback(context) || IsBrowser(request)) && !IsAllowedHost(request)
-            ? "the Host header is not allowed; use an IP address or localhost, or add the name to --allowed-hosts"
+            ? $"the Host header is not allowed; use an IP address or localhost, or add the name to {Spelling["allowed-hosts"]}"
             : null;
     }
 

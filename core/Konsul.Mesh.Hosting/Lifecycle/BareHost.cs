@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
 using Konsul.Mesh.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -11,6 +13,8 @@ namespace Konsul.Mesh.Hosting.Lifecycle;
 /// <summary>Kestrel with nothing around it: no configuration files, no environment, no signal handling of its own, our logging.</summary>
 public static class BareHost
 {
+    private const string TelemetryName = "Konsul.Mesh.BareHost";
+
     /// <summary>Set the listeners with <c>builder.WebHost.ConfigureKestrel</c>.</summary>
     /// <param name="port">The transport of its only listener; null for Kestrel's own sockets.</param>
     public static WebApplicationBuilder CreateBuilder(ILoggerProvider logging, InheritableListener? port = null)
@@ -26,12 +30,21 @@ public static class BareHost
 
         // The usual lifetime would stop the server at SIGTERM, before anything could drain.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
+        RenameTelemetry(builder.Services);
         if (port is not null)
         {
             builder.Services.AddSingleton<IConnectionListenerFactory>(port);
         }
 
         return builder;
+    }
+
+    /// <summary>Under ASP.NET Core's names, an app in this process would report these requests as its own.</summary>
+    private static void RenameTelemetry(IServiceCollection services)
+    {
+        services.AddSingleton(_ => new ActivitySource(TelemetryName));
+        services.AddSingleton(_ => new DiagnosticListener(TelemetryName));
+        services.AddSingleton<IMeterFactory, OneMeter>();
     }
 
     /// <summary>An IPv4 client has the same address in logs and rules, whether the listener is on 0.0.0.0 or on [::].</summary>
@@ -47,5 +60,14 @@ public static class BareHost
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
+    private sealed class OneMeter : IMeterFactory
+    {
+        private readonly Meter _meter = new(TelemetryName);
+
+        public Meter Create(MeterOptions options) => _meter;
+
+        public void Dispose() => _meter.Dispose();
     }
 }

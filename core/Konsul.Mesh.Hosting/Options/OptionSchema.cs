@@ -1,3 +1,7 @@
+using System.Collections.Frozen;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.Text;
+
 namespace Konsul.Mesh.Hosting.Options;
 
 /// <summary>All options of one program, declared once; the flags, the environment, the file, the help text and the checks follow from
@@ -61,9 +65,32 @@ public sealed class OptionSchema(string program, string summary, string version)
         return this;
     }
 
-    /// <exception cref="Lifecycle.StartupException">Usage (64) or an unreadable file (65); its message is the one line to
+    /// <exception cref="StartupException">Usage (64) or an unreadable file (65); its message is the one line to
     /// print.</exception>
     public OptionParseResult Parse(ProcessEnvironment environment) => new OptionParser(this, environment).Parse();
+
+    /// <summary>Validates the values of a host that has its own sources of configuration. It reads no variable and no file.</summary>
+    /// <param name="given">By the names of the verb's options.</param>
+    /// <exception cref="StartupException">Usage (64).</exception>
+    public OptionValues Read(string verb, IReadOnlyDictionary<string, string> given, OptionSpelling spelling)
+    {
+        var values = new Dictionary<string, OptionValue>(StringComparer.Ordinal);
+        foreach (var option in OptionsOf(verb))
+        {
+            var text = given.GetValueOrDefault(option.Name);
+            var reason = text is null ? null
+                : RequiresValue(option) && option.IsEmpty(text) ? "is empty; set a value or remove it"
+                : option.Validate(text);
+            if (reason is not null)
+            {
+                throw new StartupException(ExitCode.Usage, $"{spelling.Subject(option.Name)} {reason}");
+            }
+
+            values[option.Name] = new OptionValue(option, option.Default, OptionSource.Default).OverriddenBy(text, OptionSource.Host);
+        }
+
+        return new OptionValues(verb, values, FrozenDictionary<string, string>.Empty, warnings: []) { Spelling = spelling };
+    }
 
     public IReadOnlyList<OptionSpec> OptionsOf(string verb) =>
         [.. _options, .. _verbs.Where(v => v.Name == verb).SelectMany(v => v.Options)];

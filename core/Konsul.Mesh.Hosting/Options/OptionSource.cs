@@ -6,4 +6,7 @@ internal enum OptionSource
     File,
     Environment,
     Flag,
+
+    /// <summary>The host of a library passed the value.</summary>
+    Host,
 }

@@ -1,4 +1,6 @@
 using System.Globalization;
+using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Hosting.Options;
 
@@ -19,6 +21,8 @@ public sealed class OptionValues
     /// <summary>Empty when the program has no verbs.</summary>
     public string Verb { get; }
 
+    public OptionSpelling Spelling { get; internal init; } = OptionSpelling.Flags;
+
     /// <summary>Sentences to log, such as unknown KONSUL_* variables.</summary>
     public IReadOnlyList<string> Warnings => _warnings;
 
@@ -32,7 +36,12 @@ public sealed class OptionValues
     public void Warn(string warning) => _warnings.Add(Redactor.Redact(warning));
 
     /// <summary>A copy in which an option that is set has the value of its next source. It shares <see cref="Warnings"/>.</summary>
-    public OptionValues Without(string name) => new(Verb, new(_values) { [name] = _values[name].Overridden! }, _variables, _warnings);
+    public OptionValues Without(string name) =>
+        new(Verb, new(_values) { [name] = _values[name].Overridden! }, _variables, _warnings) { Spelling = Spelling };
+
+    /// <summary>The error for an option that cannot be used as it is set.</summary>
+    /// <param name="reason">Follows the option's name, as in "must be positive".</param>
+    public StartupException Invalid(string name, string reason) => new(ExitCode.Usage, $"{Spelling.Subject(name)} {reason}");
 
     /// <summary>Whether the option was set explicitly.</summary>
     public bool IsSet(string name) => _values[name].Source != OptionSource.Default;

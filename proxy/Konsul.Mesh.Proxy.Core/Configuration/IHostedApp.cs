@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Configuration;
@@ -5,6 +6,9 @@ namespace Konsul.Mesh.Proxy.Core.Configuration;
 /// <summary>An app in the engine's process. The engine connects to its HTTP server in memory, whichever port is named.</summary>
 public interface IHostedApp
 {
+    /// <summary>The remote address of the connections that carry calls from other processes.</summary>
+    IPAddress CallerAddress { get; }
+
     /// <summary>Hands the app a new connection. Must not block.</summary>
     /// <param name="connection">The app's end, which it owns if it accepts.</param>
     /// <param name="isHttp2">Whether it carries HTTP/2 with prior knowledge, rather than HTTP/1.1.</param>

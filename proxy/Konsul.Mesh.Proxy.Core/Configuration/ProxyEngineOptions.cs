@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
@@ -225,6 +226,14 @@ public sealed record ProxyEngineOptions
 
     /// <summary>Null for no tracing, the default.</summary>
     public TracingOptions? Tracing { get; init; }
+
+    /// <summary>Required with <see cref="Tracing"/>.</summary>
+    public SpanExporterFactory? StartSpanExporter { get; init; }
+
+    public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
+
+    /// <summary>The source of connections to the app's addresses of the same family. Null, the default, lets the system choose.</summary>
+    public IPAddress? AppSource { get; init; }
 
     /// <summary>Null, the default, for an app that listens on a socket.</summary>
     public IHostedApp? HostedApp { get; init; }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Proxy.Core.Configuration;
 
@@ -37,4 +38,6 @@ public sealed record RedisOptions
 
     /// <summary>The command timeout. Default 50 ms.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMilliseconds(50);
+
+    public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
 }

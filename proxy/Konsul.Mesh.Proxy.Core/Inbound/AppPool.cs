@@ -110,7 +110,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     {
         const string NotServing = "Cannot connect to the app: its HTTP server is not running";
         var (own, appEnd) = MemorySocket.CreatePair(
-            new IPEndPoint(IPAddress.Loopback, 0), new IPEndPoint(IPAddress.Loopback, port), options.Buffers);
+            new IPEndPoint(hosted.CallerAddress, 0), new IPEndPoint(IPAddress.Loopback, port), options.Buffers);
         var isAccepted = hosted.TryAccept(appEnd, isHttp2, isFromPeers);
         Report(port, isAccepted ? "" : NotServing);
         return isAccepted ? own : throw new DialException(NotServing, new SocketException((int)SocketError.ConnectionRefused));
@@ -120,14 +120,19 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     {
         try
         {
-            return await sockets.ConnectAsync(target, cancellation);
+            return await DialAsync(target, cancellation);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused && target is IPEndPoint refused
             && IPAddress.TryParse(_inbound?.SecondaryAddress, out var secondary) && secondary.AddressFamily != refused.AddressFamily)
         {
-            return await sockets.ConnectAsync(new IPEndPoint(secondary, refused.Port), cancellation);
+            return await DialAsync(new IPEndPoint(secondary, refused.Port), cancellation);
         }
     }
+
+    private ValueTask<SocketStream> DialAsync(EndPoint target, CancellationToken cancellation) =>
+        options.AppSource is { } source && target is IPEndPoint address && address.AddressFamily == source.AddressFamily
+            ? sockets.ConnectFromAsync(source, address, cancellation)
+            : sockets.ConnectAsync(target, cancellation);
 
     /// <summary>A closed port that no Service lists says nothing about the app's health.</summary>
     private void Report(int port, string error)

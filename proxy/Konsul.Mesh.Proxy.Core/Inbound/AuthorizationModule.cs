@@ -28,7 +28,8 @@ internal sealed class AuthorizationModule : IDisposable
     {
         var time = context.Time;
         _relays = relays;
-        _localAuthorizers = new AppPool(context.Options with { MaxLocalConnections = int.MaxValue, HostedApp = null }, sockets, time);
+        var ofAuthorizers = context.Options with { MaxLocalConnections = int.MaxValue, HostedApp = null, AppSource = null };
+        _localAuthorizers = new AppPool(ofAuthorizers, sockets, time);
         Intentions = new ConnectionAuthorizer(identity, time);
 
         var sender = new CheckSender(route, LocalAuthorizerOf, new RetryingSender(identity, time), time);

@@ -74,7 +74,8 @@ internal sealed class DataPaths : IDisposable
             time, hosts);
         _outbound = new OutboundHandler(
             Http, outbound, ingress, tcp, parts.Egress.Router, plaintext, parts.Relays, options, metrics.Bounds, time, log);
-        InProcess = new InProcessDialer(CreateListener(socket: null, ListenerModel.Removed), _outbound, host => model.Current.Route(host));
+        InProcess = new InProcessDialer(
+            CreateListener(socket: null, ListenerModel.Removed), _outbound, host => model.Current.Route(host), parts.Egress.Passthrough);
         var connections = new ConnectionRouter(tcp, parts.Relays, options.HandshakeTimeout, time);
         var balancers = new TrustedBalancers(options, time, log);
         _ingress = new IngressHandler(_outbound, connections, balancers, new RefusedClientLog(time, log), identity, options, time);

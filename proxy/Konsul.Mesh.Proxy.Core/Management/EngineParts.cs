@@ -30,7 +30,12 @@ internal sealed class EngineParts
         RateLimits = new RateLimitModule(context);
         Reporting = new ReportingModule(context, Identity);
         Gateway = new GatewayModule(context, RateLimits.Redis);
-        Tracer = options.Tracing is { } tracing ? new Tracer(tracing, metrics.Traces, time, loggers.CreateLogger<Tracer>()) : null;
+        if (options.Tracing is { } tracing)
+        {
+            var startExporter = options.StartSpanExporter ?? throw new ArgumentException("Tracing needs an exporter.", nameof(context));
+            Tracer = new Tracer(tracing, startExporter, metrics.Traces, time, loggers.CreateLogger<Tracer>());
+        }
+
 
         var loops = new EventLoopOptions { Count = options.EventLoops, ArePinned = options.PinEventLoops, Time = time };
         Sockets = SocketTransport.Create(options.EventLoops > 0 ? loops : null, options.Buffers, log);

@@ -1,13 +1,17 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Listeners.Capture;
+using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Outbound;
 
@@ -20,22 +24,36 @@ public sealed class InProcessDialer
     /// <summary>Marks a request as the app's own retry. It is removed, and counts only on in-memory connections.</summary>
     public const string RepeatHeader = "x-konsul-repeat";
 
+    private const int HttpPort = 80;
+    private const int HttpsPort = 443;
+    private const int MaxCalledHosts = 4096;
+
     /// <summary>Stands in for the address of a Destination's host, which only the gateway needs to resolve. It is never routable.</summary>
     private static readonly IPAddress Unresolved = IPAddress.Parse("255.255.255.254");
 
     private readonly ListenerState _listener;
     private readonly OutboundHandler _handler;
     private readonly Func<string, RoutedCluster?> _byHost;
+    private readonly PassthroughTraffic _passthrough;
 
-    internal InProcessDialer(ListenerState listener, OutboundHandler handler, Func<string, RoutedCluster?> byHost)
+    /// <summary>
+    /// The hosts of the services that the app has called. They never go to DNS, even if a server stops listing them. A pod keeps none,
+    /// because a Kubernetes Service that leaves the mesh is still reached by its name.
+    /// </summary>
+    private readonly ConcurrentDictionary<string, ServiceProtocol> _called = new(StringComparer.Ordinal);
+
+    internal InProcessDialer(
+        ListenerState listener, OutboundHandler handler, Func<string, RoutedCluster?> byHost, PassthroughTraffic passthrough)
     {
         _listener = listener;
         _handler = handler;
         _byHost = byHost;
+        _passthrough = passthrough;
     }
 
     /// <returns>The protocol of the service with this host; null if there is none, or it is not loaded yet.</returns>
-    public ServiceProtocol? ProtocolOf(string host) => _byHost(host)?.Model.Config.Protocol;
+    public ServiceProtocol? ProtocolOf(string host) =>
+        _byHost(host)?.Model.Config.Protocol ?? (_called.TryGetValue(host, out var protocol) ? protocol : null);
 
     /// <summary>Loads the service with this host from the directory, if there is one. It usually completes synchronously.</summary>
     /// <returns>False if the service is invalid. The host must then not be dialed directly.</returns>
@@ -53,13 +71,22 @@ public sealed class InProcessDialer
         }
 
         var capture = _listener.Model.Capture;
-        if (_byHost(host) is { } service && !(capture is { IsPod: true } && IsOtherPort(service, host, port)))
+        var isPod = capture is { IsPod: true };
+        if (ProtocolOf(host) is { } protocol && !(isPod && IsOtherPort(host, port, isHttp)))
         {
-            return Open(new InProcessTarget(host, Address: null, isHttp), service);
+            if (!isPod && _called.Count < MaxCalledHosts)
+            {
+                _called[host] = protocol;
+            }
+
+            // Another port, or a service whose protocol is tcp, means that the app behind it speaks TLS itself.
+            var standsInForTls = !isHttp && port == HttpsPort && protocol != ServiceProtocol.Tcp;
+            return Open(new InProcessTarget(host, Address: null, isHttp || standsInForTls) { StandsInForTls = standsInForTls }, protocol);
         }
 
         return !ExternalHost.IsAddress(host) && capture?.FindDestination(host, port) is { } route
-            ? Open(new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp), capture.ClusterOf(route))
+            ? Open(
+                new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp), capture.ClusterOf(route)?.Model.Config.Protocol)
             : null;
     }
 
@@ -88,8 +115,22 @@ public sealed class InProcessDialer
         var route = capture.FindDestination(ExternalHost.Of(address.Address), address.Port);
         var service = capture.FindForConnection(address) ?? (route is null ? null : capture.ClusterOf(route));
         var passesThrough = service is null && route is null && !capture.MeshOnly;
-        return passesThrough ? null : Open(new InProcessTarget(Host: null, address, isHttp), service);
+        return passesThrough ? null : Open(new InProcessTarget(Host: null, address, isHttp), service?.Model.Config.Protocol);
     }
+
+    /// <summary>Reports a connection that the app has made outside the mesh, as a sidecar reports one that passes through.</summary>
+    /// <returns>The stream for the socket, which owns it.</returns>
+    public NetworkStream Report(Socket connected, string host)
+    {
+        ArgumentNullException.ThrowIfNull(connected);
+        var address = DualStack.Unmap(connected.RemoteEndPoint) as IPEndPoint;
+        var session = _passthrough.Begin(_listener, connected.LocalEndPoint, address!, ExternalHost.Normalize(host), ResponseFlag.None);
+        return new ReportedStream(connected, session);
+    }
+
+    /// <summary>The same for a connection that failed.</summary>
+    public void ReportFailure(IPEndPoint address, string host) =>
+        _passthrough.Begin(_listener, client: null, address, ExternalHost.Normalize(host), ResponseFlag.UF).End();
 
     internal void Publish(ProxySnapshot snapshot, CaptureModel? capture) =>
         _listener.Model = new ListenerModel("in-process", snapshot.Service, ServiceProtocol.Auto, null, null)
@@ -101,14 +142,15 @@ public sealed class InProcessDialer
     internal void Stop() => _listener.Stop();
 
     /// <summary>Each port of a Kubernetes Service is a service of its own, which only its cluster IP and port identify.</summary>
-    private static bool IsOtherPort(RoutedCluster service, string host, int port) =>
-        !host.Contains('.', StringComparison.Ordinal) && service.Model.Config.ManualPorts is [_, ..] ports
-        && !ports.Any(own => own.Port == port);
+    /// <remarks><c>https://NAME</c> means the same as <c>http://NAME</c>.</remarks>
+    private bool IsOtherPort(string host, int port, bool isHttp) =>
+        !host.Contains('.', StringComparison.Ordinal) && _byHost(host)?.Model.Config.ManualPorts is [_, ..] ports
+        && !ports.Any(own => own.Port == port || (own.Port == HttpPort && port == HttpsPort && !isHttp));
 
-    private InProcessConnection Open(InProcessTarget target, RoutedCluster? service)
+    private InProcessConnection Open(InProcessTarget target, ServiceProtocol? protocol)
     {
         var stream = _listener.TryAcceptInMemory(_handler, target) ?? throw new IOException(
             "The mesh has stopped, or is at its limit of connections.", new SocketException((int)SocketError.ConnectionRefused));
-        return new InProcessConnection(stream, ReadsRequests: target.IsHttp && service?.Model.Config.Protocol != ServiceProtocol.Tcp);
+        return new InProcessConnection(stream, ReadsRequests: target.IsHttp && protocol != ServiceProtocol.Tcp, target.StandsInForTls);
     }
 }

@@ -67,6 +67,11 @@ internal sealed class OutboundPipeline(
             request.EditHeaders().Remove(InProcessDialer.RepeatHeader);
         }
 
+        if (request.Connection.InProcess is { StandsInForTls: true })
+        {
+            request.EditResponse(HttpsLocations.EditFor(request.Header("Host").ToString()));
+        }
+
         if (request.Destination.Cluster is not { } cluster)
         {
             request.Cluster = plaintext.Find(request);
@@ -190,8 +195,8 @@ internal sealed class OutboundPipeline(
     private static RequestPlan Split(RuleModel rule, ConnectionAffinity? affinity) =>
         (affinity is null ? null : rule.Find(affinity.IsPinnedTo)) ?? rule.Next();
 
-    /// <summary>If a captured address has left the mesh, closing the connection lets the client's next one be routed anew.</summary>
-    public static LocalReply Unroutable(ProxyRequest request) => request.Connection.Destination is null
+    /// <summary>If a dialed address or name has left the mesh, closing the connection lets the client's next one be routed anew.</summary>
+    public static LocalReply Unroutable(ProxyRequest request) => request.Connection is { Destination: null, InProcess: null }
         ? LocalReply.NoRoute
         : request.Connection.IsEgress ? EgressRequests.Misdirected with { ClosesConnection = true }
         : LocalReply.Unavailable(ResponseFlag.UH, "no healthy upstream") with { ClosesConnection = true };

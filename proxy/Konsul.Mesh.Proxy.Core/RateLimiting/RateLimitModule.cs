@@ -19,7 +19,10 @@ public sealed class RateLimitModule
             _budgets = new RedisBudgets(Redis, context.Random);
         }
 
-        Limiter = new RateLimiter(_budgets, context.Time, context.Metrics, context.Log, context.Options.TrustedHops);
+        Limiter = new RateLimiter(_budgets, context.Time, context.Metrics, context.Log, context.Options.TrustedHops)
+        {
+            Spelling = context.Options.Spelling,
+        };
     }
 
     /// <summary>Null without Redis. <c>Error</c> is empty while it is usable.</summary>

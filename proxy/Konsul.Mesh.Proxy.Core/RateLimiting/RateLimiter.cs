@@ -20,6 +20,8 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
     private readonly ClientAddress _client = new(trustedHops);
     private volatile FrozenDictionary<string, ServiceLimits> _services = FrozenDictionary<string, ServiceLimits>.Empty;
 
+    public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
+
     public IReadOnlyDictionary<string, ServiceLimits> Services => _services;
 
     /// <summary>Applies new policies. Unchanged limits keep their counters.</summary>
@@ -37,8 +39,8 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
             foreach (var limit in store is null ? _services.Values.SelectMany(s => s.All).Where(l => l.Model.Mode != LimitMode.Local && before.Values.All(s => !s.All.Contains(l))) : [])
             {
                 log.LogWarning(
-                    "Rate limit {Limit} of {Service} is enforced separately by each of {Instances} proxies because --redis is not set.",
-                    limit.Model.Config.Name, limit.Model.Service, limit.Model.Instances);
+                    "Rate limit {Limit} of {Service} is enforced separately by each of {Instances} proxies because {Option} is not set.",
+                    limit.Model.Config.Name, limit.Model.Service, limit.Model.Instances, Spelling["redis"]);
             }
         }
     }

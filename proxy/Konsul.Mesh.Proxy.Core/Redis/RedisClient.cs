@@ -271,7 +271,7 @@ internal sealed class RedisClient : IAsyncDisposable
             _refusing = e is RedisException or RedisCommandException && connection.IsConnected ? connection : null;
             if (connection.GetServers().Any(s => s is { IsConnected: true, ServerType: ServerType.Sentinel }))
             {
-                Report($"{Addresses} is a Sentinel; set --redis-sentinel-master.");
+                Report($"{Addresses} is a Sentinel; set {_options.Spelling["redis-sentinel-master"]}.");
             }
             else if (e.GetBaseException() is RedisServerException or RedisCommandException)
             {

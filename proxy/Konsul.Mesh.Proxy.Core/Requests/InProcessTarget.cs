@@ -8,6 +8,9 @@ namespace Konsul.Mesh.Proxy.Core.Requests;
 /// <param name="IsHttp">Whether the connection carries plain HTTP. Otherwise it carries the app's own TLS.</param>
 internal sealed record InProcessTarget(string? Host, IPEndPoint? Address, bool IsHttp)
 {
+    /// <summary>Whether the app asked for HTTPS, and the mesh's TLS takes its place.</summary>
+    public bool StandsInForTls { get; init; }
+
     /// <returns>Null for a real socket.</returns>
     public static InProcessTarget? Of(SocketStream client) => (client as MemorySocket)?.State as InProcessTarget;
 }

@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Proxy.Core.Tracing;
 /// Samples requests and starts their spans; a proxy has one only while tracing is on. It samples before the OpenTelemetry SDK is involved,
 /// so that an unsampled request allocates nothing.
 /// </summary>
-internal sealed class Tracer(TracingOptions options, TraceMetrics metrics, TimeProvider time, ILogger log) : IDisposable
+internal sealed class Tracer(
+    TracingOptions options, SpanExporterFactory startExporter, TraceMetrics metrics, TimeProvider time, ILogger log) : IDisposable
 {
     /// <summary>The rightmost 56 bits of a trace ID are the random ones (W3C Trace Context Level 2).</summary>
     private const ulong RandomRange = 1UL << 56;
@@ -22,7 +23,7 @@ internal sealed class Tracer(TracingOptions options, TraceMetrics metrics, TimeP
     private readonly ActivitySource _source = new("Konsul.Mesh.Proxy");
     private readonly ulong _threshold = RandomRange - (ulong)(options.Ratio * RandomRange);
     private readonly TokenBucket _clientTraces = TokenBucket.ForFlood(options.IngressLimit * 10, time);
-    private SpanExporter? _exporter;
+    private ISpanExporter? _exporter;
 
     /// <summary>False before <see cref="Start"/>, and when <c>OTEL_SDK_DISABLED</c> is set.</summary>
     public bool IsEnabled => _source.HasListeners();
@@ -41,7 +42,7 @@ internal sealed class Tracer(TracingOptions options, TraceMetrics metrics, TimeP
 
     /// <summary>Starts the exporter, once a snapshot has named the proxy's service. Later calls do nothing.</summary>
     public void Start(string service, string instanceId) =>
-        _exporter ??= new SpanExporter(_source, options, service, instanceId, metrics, time, log);
+        _exporter ??= startExporter(_source, options, service, instanceId, metrics, time, log);
 
     /// <param name="parent">The context from the request headers.</param>
     /// <param name="traceId">The parent's, or a new one.</param>

@@ -18,6 +18,7 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
 {
     private const int MaxRedirects = 10;
     private const int Serving = 1;
+    private const string NotListening = "the app has not started, or has stopped";
 
     /// <summary>The request and response of grpc.health.v1 are encoded like these wrappers: a string and an enum in field 1.</summary>
     private static readonly Method<StringValue, Int32Value> HealthCheck = new(
@@ -41,6 +42,11 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
                 ProbeOptions.Grpc => CheckAsync(probe, either.Token),
                 _ => ConnectAsync(probe, either.Token),
             });
+        }
+        catch (Exception e) when (e.GetBaseException() is SocketException { Message: NotListening })
+        {
+            // The HTTP client would add a port, which an app in this process does not have.
+            return NotListening;
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or RpcException or OperationCanceledException
             or FormatException)
@@ -112,7 +118,7 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
             new IPEndPoint(IPAddress.Loopback, 0), new IPEndPoint(IPAddress.Loopback, probe.Target.Port), buffers!);
         return hosted!.TryAccept(appEnd, isHttp2: probe.Kind == ProbeOptions.Grpc, isFromPeers: false)
             ? own
-            : throw new SocketException((int)SocketError.ConnectionRefused);
+            : throw new SocketException((int)SocketError.ConnectionRefused, NotListening);
     }
 
     /// <summary>Like the kubelet, it does not verify the app's certificate. An app serves HTTPS only on a socket of its own.</summary>

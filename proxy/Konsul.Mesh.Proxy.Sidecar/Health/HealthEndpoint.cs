@@ -65,7 +65,8 @@ internal sealed class HealthEndpoint(AdminOptions host, SidecarOptions options, 
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
-            throw new StartupException(ExitCode.Unavailable, $"cannot listen on --health-addr {address}: {e.Message}", e);
+            throw new StartupException(
+                ExitCode.Unavailable, $"cannot listen on {options.Spelling["health-addr"]} {address}: {e.Message}", e);
         }
 
         _log.LogInformation("Health endpoint listening on {Address}.", port.EndPoint);

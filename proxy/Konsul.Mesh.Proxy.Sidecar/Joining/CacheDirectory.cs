@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.Text;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Joining;
@@ -8,7 +9,7 @@ internal static partial class CacheDirectory
 {
     private const UnixFileMode PrivateFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    public static void Protect(string path, ILogger log)
+    public static void Protect(string path, OptionSpelling spelling, ILogger log)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -35,7 +36,7 @@ internal static partial class CacheDirectory
             }
             else if (hasOtherFiles && (directory.UnixFileMode & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) != 0)
             {
-                log.LogWarning("Other users can write to {Directory}; give --cache-dir a directory of its own.", path);
+                log.LogWarning("Other users can write to {Directory}; give {Option} a directory of its own.", path, spelling["cache-dir"]);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -38,6 +38,7 @@ internal sealed class CatalogPresence(
         state.Registration = new SelfRegistration(service, id, address, port, servers.Api, time, log)
         {
             Unavailability = () => isServedByAnother && !state.Serving.IsCompleted ? null : state.Unavailability,
+            Spelling = options.Spelling,
             OnRegistered = name =>
             {
                 node.Node = name ?? node.Node;

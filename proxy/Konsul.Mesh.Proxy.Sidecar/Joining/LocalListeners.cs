@@ -4,6 +4,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
@@ -30,7 +31,7 @@ internal sealed class LocalListeners
     /// <param name="required">Whether the address was configured explicitly.</param>
     /// <param name="isInherited">Whether the previous process passes the socket in a hot restart.</param>
     /// <exception cref="StartupException">The address is required and cannot be bound (69).</exception>
-    public LocalListeners(HostPort? address, bool required, ILogger log, bool isInherited = false)
+    public LocalListeners(HostPort? address, bool required, ILogger log, bool isInherited = false, OptionSpelling? spelling = null)
     {
         (_address, _required, _log, _isInherited) = (address ?? default, required, log, isInherited);
         if (address is null)
@@ -42,7 +43,8 @@ internal sealed class LocalListeners
         {
             if (required)
             {
-                throw new StartupException(ExitCode.Unavailable, $"cannot listen on --outbound-addr {address}: {reason}");
+                var option = (spelling ?? OptionSpelling.Flags)["outbound-addr"];
+                throw new StartupException(ExitCode.Unavailable, $"cannot listen on {option} {address}: {reason}");
             }
 
             Warn(reason);

@@ -45,7 +45,7 @@ internal sealed class MeshMember : IDisposable
         _log = context.Loggers.CreateLogger(LogCategories.Sidecar);
         if (options.CacheDirectory is { } cache)
         {
-            CacheDirectory.Protect(cache, _log);
+            CacheDirectory.Protect(cache, options.Spelling, _log);
         }
 
         Servers = new ServerConnection(options, _time, _log);

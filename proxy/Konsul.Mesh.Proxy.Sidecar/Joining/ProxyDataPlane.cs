@@ -55,7 +55,10 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
         await Engine.StartAsync(_member.Stopping);
         var outbound = _options.OutboundAddress;
         var isInherited = outbound is { } address && Engine.Handover.Inherits(LocalListeners.Name, address.ToEndPoint());
-        _local = new LocalListeners(outbound, _options.OutboundRequired, _log, isInherited) { Captures = _hosted is null };
+        _local = new LocalListeners(outbound, _options.OutboundRequired, _log, isInherited, _options.Spelling)
+        {
+            Captures = _hosted is null,
+        };
         Inbound = ReserveInbound() ?? Engine.Handover.InheritedInbound;
     }
 
@@ -107,7 +110,8 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
         }
         catch (SocketException e)
         {
-            throw new StartupException(ExitCode.Unavailable, $"cannot listen on --inbound-addr {_options.InboundAddress}: {e.Message}", e);
+            throw new StartupException(
+                ExitCode.Unavailable, $"cannot listen on {_options.Spelling["inbound-addr"]} {_options.InboundAddress}: {e.Message}", e);
         }
     }
 

@@ -27,6 +27,7 @@ internal sealed class ServerConnection : IDisposable
             Node = options.RegistrationNode,
             SocketPath = options.ServerSocket,
             IssuerRoots = options.IssuerRoots,
+            Spelling = options.Spelling,
         };
         Api = new ServerApi(Pool, options.Namespace, time);
         Login = options.Login is { } login ? new AclLogin(login, Pool, Api, time, SystemRandom.Instance, log) : null;

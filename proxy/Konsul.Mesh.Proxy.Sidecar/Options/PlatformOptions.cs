@@ -11,7 +11,7 @@ internal static class PlatformOptions
     {
         if (!Platform.IsLinux && FindLinuxOption(values) is { } name)
         {
-            throw SidecarOptions.Usage($"option --{name} is not supported on {Platform.Name}");
+            throw values.Invalid(name, $"is not supported on {Platform.Name}");
         }
     }
 
@@ -19,7 +19,7 @@ internal static class PlatformOptions
     public static string? CaptureHolder(OptionValues values) => values.Text(CaptureCheck.Option) switch
     {
         "off" => null,
-        _ when !Platform.IsLinux => throw SidecarOptions.Usage($"option --{CaptureCheck.Option} is not supported on {Platform.Name}"),
+        _ when !Platform.IsLinux => throw values.Invalid(CaptureCheck.Option, $"is not supported on {Platform.Name}"),
         var holder => holder,
     };
 

@@ -28,9 +28,14 @@ internal sealed record ProbeOptions(string Kind, Uri Target, TimeSpan Timeout)
     {
         var (json, host) = (values.TextOrNull("app-probes"), values.Text("app-probe-host"));
         if (json is null)
-            return values.IsSet("app-probe-host") ? throw SidecarOptions.Usage("option --app-probe-host requires --app-probes") : [];
+        {
+            return values.IsSet("app-probe-host")
+                ? throw values.Invalid("app-probe-host", $"requires {values.Spelling["app-probes"]}")
+                : [];
+        }
+
         if (!values.IsSet("health-addr"))
-            throw SidecarOptions.Usage("option --app-probes requires --health-addr");
+            throw values.Invalid("app-probes", $"requires {values.Spelling["health-addr"]}");
         var where = "";
         try
         {
@@ -43,7 +48,7 @@ internal sealed record ProbeOptions(string Kind, Uri Target, TimeSpan Timeout)
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
         {
-            throw SidecarOptions.Usage($"option --app-probes is invalid: {where}{e.Message}");
+            throw values.Invalid("app-probes", $"is invalid: {where}{e.Message}");
         }
     }
 

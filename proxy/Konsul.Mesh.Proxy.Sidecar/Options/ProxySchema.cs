@@ -99,6 +99,7 @@ internal static class ProxySchema
                 Placeholder = "[NAMESPACE/]NAME[@PEER]:LOCAL_PORT[:DATACENTER]",
                 Check = text => UpstreamOption.TryParse(text, out _, out var reason) ? null : reason,
             },
+            AppSourceOption.Option,
             OptionSpec.Listen("inbound-addr", "Address of the inbound mTLS listener; default: assigned by the server"),
             OptionSpec.Listen("outbound-addr", "Address of the outbound listener, which routes by Host header", DefaultOutbound),
             HealthAddress,

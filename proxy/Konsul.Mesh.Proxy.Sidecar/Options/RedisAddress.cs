@@ -43,7 +43,7 @@ internal sealed partial record RedisAddress(string Host, int? Port, bool? Tls, s
 
         if (url.Groups["rest"].Success)
         {
-            return (null, "does not support URL parameters; use the other --redis options, and percent-encode ? and # in a password");
+            return (null, "does not support URL parameters; use the other Redis options, and percent-encode ? and # in a password");
         }
 
         var path = url.Groups["path"].Value;

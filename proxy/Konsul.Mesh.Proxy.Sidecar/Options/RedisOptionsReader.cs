@@ -59,13 +59,13 @@ internal static class RedisOptionsReader
         var tls = Merge(values, "redis-tls", values.Flag("redis-tls"), addresses.Select(a => a.Tls).OfType<bool>());
         if (values.IsSet("redis-ca-cert") && !tls)
         {
-            throw SidecarOptions.Usage("option --redis-ca-cert requires --redis-tls or a rediss:// URL");
+            throw values.Invalid("redis-ca-cert", $"requires {values.Spelling["redis-tls"]} or a rediss:// URL");
         }
 
         var timeout = values.Duration("redis-timeout");
         if (timeout < ShortestTimeout || timeout > LongestTimeout)
         {
-            throw SidecarOptions.Usage("option --redis-timeout must be between 1ms and 10s");
+            throw values.Invalid("redis-timeout", "must be between 1ms and 10s");
         }
 
         var port = master.Length > 0 ? SentinelPort : ServerPort;
@@ -82,6 +82,7 @@ internal static class RedisOptionsReader
             SentinelMaster = master,
             SentinelUser = values.Text("redis-sentinel-user"),
             SentinelPassword = values.Text("redis-sentinel-password"),
+            Spelling = values.Spelling,
         };
     }
 
@@ -108,7 +109,7 @@ internal static class RedisOptionsReader
         var others = Options.Select(o => o.Name).Where(name => name != required && name.StartsWith(prefix, StringComparison.Ordinal));
         if (others.FirstOrDefault(values.IsSet) is { } stray)
         {
-            throw SidecarOptions.Usage($"option --{stray} requires --{required}");
+            throw values.Invalid(stray, $"requires {values.Spelling[required]}");
         }
     }
 
@@ -117,7 +118,8 @@ internal static class RedisOptionsReader
     {
         [] => own,
         [var one] when !values.IsSet(option) || own is "" || EqualityComparer<T>.Default.Equals(one, own) => one,
-        [_] => throw SidecarOptions.Usage($"option --{option} conflicts with the URL in --redis"),
-        _ => throw SidecarOptions.Usage($"the URLs in --redis imply different values for --{option}"),
+        [_] => throw values.Invalid(option, $"conflicts with the URL in {values.Spelling["redis"]}"),
+        _ => throw SidecarOptions.Usage(
+            $"the URLs in {values.Spelling["redis"]} imply different values for {values.Spelling[option]}"),
     };
 }

@@ -6,6 +6,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Platforms;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core.Configuration;
 
@@ -56,6 +57,8 @@ internal sealed record SidecarOptions
     };
 
     public required ProxyEngineOptions Limits { get; init; }
+
+    public OptionSpelling Spelling => Limits.Spelling;
 
     public required ImmutableArray<HostPort> Servers { get; init; }
 
@@ -153,7 +156,7 @@ internal sealed record SidecarOptions
         PlatformOptions.Check(values);
         if (values.List("server").Count == 0)
         {
-            throw Usage("option --server must list at least one server");
+            throw values.Invalid("server", "must list at least one server");
         }
 
         if (values.Verb == "gateway")
@@ -166,28 +169,29 @@ internal sealed record SidecarOptions
         var sidecarFor = values.TextOrNull("sidecar-for");
         if (sidecarFor is null == values.TextOrNull("service") is null)
         {
-            throw Usage("exactly one of --sidecar-for and --service must be given");
+            throw Usage($"exactly one of {values.Spelling["sidecar-for"]} and {values.Spelling["service"]} must be given");
         }
 
         if (sidecarFor is not null && (isXds ? OfInstance : OfRegistration).FirstOrDefault(values.IsSet) is { } stray)
         {
-            throw Usage($"option --{stray} requires --service; with --sidecar-for it comes from the catalog");
+            throw values.Invalid(
+                stray, $"requires {values.Spelling["service"]}; with {values.Spelling["sidecar-for"]} it comes from the catalog");
         }
 
         if (sidecarFor is not null && Names.CheckId(sidecarFor) is { } reason)
         {
-            throw Usage($"option --sidecar-for {reason}");
+            throw values.Invalid("sidecar-for", reason);
         }
 
         var pod = values.TextOrNull("pod")?.Split('/');
         if (pod is not null && (sidecarFor is null || values.TextOrNull("node") is not null))
         {
-            throw Usage("option --pod requires --sidecar-for and cannot be combined with --node");
+            throw values.Invalid("pod", $"requires {values.Spelling["sidecar-for"]} and cannot be combined with {values.Spelling["node"]}");
         }
 
         if (isXds && sidecarFor is not null && pod is null)
         {
-            throw Usage("option --sidecar-for of xds requires --pod; elsewhere, use --service");
+            throw values.Invalid("sidecar-for", $"of xds requires {values.Spelling["pod"]}; elsewhere, use {values.Spelling["service"]}");
         }
 
         var options = Common(values) with
@@ -208,6 +212,7 @@ internal sealed record SidecarOptions
             InboundAddress = values.HostPortOrNull("inbound-addr"),
             OutboundAddress = values.HostPort("outbound-addr"),
             OutboundRequired = values.IsSet("outbound-addr"),
+            Limits = options.Limits with { AppSource = AppSourceOption.Read(values) },
         };
     }
 
@@ -223,12 +228,13 @@ internal sealed record SidecarOptions
     {
         Servers = [.. values.List("server").Select(text => HostPort.TryParse(text, out var address) ? address : default)],
         Login = CredentialOptions.ReadLogin(values),
-        Token = values.TextOrNull("token") ?? (values.TextOrNull("token-file") is { } file ? CredentialOptions.ReadToken(file) : null),
+        Token = values.TextOrNull("token")
+            ?? (values.TextOrNull("token-file") is { } file ? CredentialOptions.ReadToken(file, values.Spelling) : null),
         TokenFile = values.TextOrNull("token-file"),
         ServerRootsFile = values.TextOrNull("ca-cert"),
         HealthAddress = values.HostPortOrNull("health-addr"),
         Node = values.Text("node"),
-        ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path) : null,
+        ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path, values.Spelling) : null,
         IssuerRoots = IssuerRoots.From(values),
         AdminAddress = values.HostPort("admin-addr"),
         AdminWriteFrom = [.. values.List("admin-allow-write-from").Select(text => IPNetwork.Parse(text))],
@@ -243,6 +249,7 @@ internal sealed record SidecarOptions
         {
             ReportTraffic = values.Text("report-traffic") == "true",
             ReportPaths = values.Text("report-paths") == "true",
+            Spelling = values.Spelling,
         },
         UseKmux = values.Text("kmux") == "true",
         FastestLane = values.Text("fastest-lane") == "fast" ? Lane.Fast : Lane.Pipeline,
@@ -252,14 +259,16 @@ internal sealed record SidecarOptions
     private static string? ReadServerSocket(OptionValues values)
     {
         var path = values.TextOrNull("server-socket");
-        return path is not null && values.IsSet("server") ? throw Usage("option --server-socket cannot be combined with --server") : path;
+        return path is not null && values.IsSet("server")
+            ? throw values.Invalid("server-socket", $"cannot be combined with {values.Spelling["server"]}")
+            : path;
     }
 
     private static SidecarOptions WithHops(SidecarOptions options, OptionValues values) => options with
     {
         TrustedHops = values.Integer("trusted-hops"),
         ForwardClientCertificate = values.Flag("forward-client-cert") && values.Integer("trusted-hops") == 0
-            ? throw Usage("option --forward-client-cert requires --trusted-hops")
+            ? throw values.Invalid("forward-client-cert", $"requires {values.Spelling["trusted-hops"]}")
             : values.Flag("forward-client-cert"),
     };
 
@@ -278,14 +287,17 @@ internal sealed record SidecarOptions
         }
 
         var upstreams = values.List("upstream")
-            .Select(text => UpstreamOption.TryParse(text, out var upstream, out var bad) ? upstream : throw Usage($"option --upstream {bad}"))
+            .Select(text => UpstreamOption.TryParse(text, out var upstream, out var bad)
+                ? upstream
+                : throw values.Invalid("upstream", bad))
             .ToImmutableArray();
         if (upstreams.GroupBy(u => u.LocalPort).FirstOrDefault(g => g.Count() > 1) is { } twice)
         {
-            throw Usage($"option --upstream uses local port {twice.Key} twice");
+            throw values.Invalid("upstream", $"uses local port {twice.Key} twice");
         }
 
-        var port = values.IntegerOrNull("service-port") ?? throw Usage("option --service-port is required with --service");
+        var port = values.IntegerOrNull("service-port")
+            ?? throw values.Invalid("service-port", $"is required with {values.Spelling["service"]}");
         return new ServiceOptions(name, id, port, address, values.Text("protocol"), upstreams)
         {
             Tags = [.. values.List("service-tags")],
@@ -299,22 +311,22 @@ internal sealed record SidecarOptions
         var (name, id, address) = (values.Text("service"), values.TextOrNull("service-id"), values.TextOrNull("service-address"));
         if (QualifiedName.Check(name) is { } reason)
         {
-            throw Usage($"option --service {reason}, not \"{name}\"");
+            throw values.Invalid("service", $"{reason}, not \"{name}\"");
         }
 
         if (values.TextOrNull("node") is { } node && Names.CheckName(node) is { } badNode)
         {
-            throw Usage($"option --node {badNode}, not \"{node}\"");
+            throw values.Invalid("node", $"{badNode}, not \"{node}\"");
         }
 
         if (id is not null && Names.CheckId(id) is { } badId)
         {
-            throw Usage($"option --service-id {badId}");
+            throw values.Invalid("service-id", badId);
         }
 
         return address is null || Uri.CheckHostName(address) != UriHostNameType.Unknown
             ? (QualifiedName.Resolve("", name), id, address)
-            : throw Usage($"option --service-address must be a host name or an IP address, not \"{address}\"");
+            : throw values.Invalid("service-address", $"must be a host name or an IP address, not \"{address}\"");
     }
 
     internal static StartupException Usage(string sentence) => new(ExitCode.Usage, sentence);

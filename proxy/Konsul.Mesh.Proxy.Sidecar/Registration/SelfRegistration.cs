@@ -3,6 +3,7 @@ using System.Net;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Wire.Streaming;
@@ -55,6 +56,8 @@ internal sealed class SelfRegistration(
 
     /// <summary>False if every change of health is announced with <see cref="Wake"/>.</summary>
     public bool PollsHealth { get; init; } = true;
+
+    public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
 
     /// <summary>Completes at the first successful registration.</summary>
     public Task Registered => _registered.Task;
@@ -234,8 +237,9 @@ internal sealed class SelfRegistration(
         if (owner.Host == address && (_inboundPort == 0 || owner.Port == _inboundPort))
             return false;
 
-        Rejection = $"{id} is registered on this node by another proxy, at {owner}; choose another --service-id or --node, "
-            + "and share no --cache-dir, which keeps a generated ID";
+        Rejection = $"{id} is registered on this node by another proxy, at {owner}; "
+            + $"choose another {Spelling["service-id"]} or {Spelling["node"]}, "
+            + $"and share no {Spelling["cache-dir"]}, which keeps a generated ID";
         if (!_isStandby)
             log.LogError("Registration conflict: {Reason}", Rejection);
         return _isStandby = true;

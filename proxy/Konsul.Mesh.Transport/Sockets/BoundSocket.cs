@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
@@ -15,14 +16,21 @@ public static partial class BoundSocket
     /// <param name="bound">No asynchronous operation may have used it. The caller disposes it after the connection.</param>
     /// <param name="beside">The new connection shares its budget, and its event loop if it has one.</param>
     /// <exception cref="SocketException">The connection was refused or failed.</exception>
-    public static async ValueTask<SocketStream> ConnectAsync(
-        Socket bound, IPEndPoint to, SocketStream beside, CancellationToken cancellation)
+    public static ValueTask<SocketStream> ConnectAsync(Socket bound, IPEndPoint to, SocketStream beside, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(bound);
-        if (!EventLoops.AreSupported || beside is not LoopStream { Loop: var loop })
+        ArgumentNullException.ThrowIfNull(beside);
+        return ConnectAsync(bound, to, (beside as LoopStream)?.Loop, beside.Budget, cancellation);
+    }
+
+    /// <param name="loop">Null for the runtime's engine.</param>
+    internal static async ValueTask<SocketStream> ConnectAsync(
+        Socket bound, IPEndPoint to, EventLoop? loop, BufferBudget budget, CancellationToken cancellation)
+    {
+        if (!EventLoops.AreSupported || loop is null)
         {
             await bound.ConnectAsync(to, cancellation);
-            return SocketStream.Wrap(bound, beside.Budget);
+            return SocketStream.Wrap(bound, budget);
         }
 
         // A Socket cannot give up its descriptor.
@@ -31,7 +39,7 @@ public static partial class BoundSocket
         var error = Marshal.GetLastPInvokeError();
         bound.Dispose();
         return descriptor >= 0
-            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), beside.Budget, sendsFirst: false, cancellation)
+            ? await LoopStream.ConnectAsync(loop, descriptor, to, to.Serialize(), budget, sendsFirst: false, cancellation)
             : throw new SocketException((int)SocketErrors.Of(error));
     }
 

@@ -25,6 +25,8 @@ internal sealed class LoopTransport(EventLoopOptions options, BufferBudget budge
 
     public override ValueTask DisposeAsync() => _loops.DisposeAsync();
 
+    private protected override EventLoop NextLoop() => _loops.Next();
+
     private async ValueTask<SocketStream> ConnectAsync(EventLoop loop, DnsEndPoint name, CancellationToken cancellation)
     {
         var endpoints = await HappyEyeballs.ResolveAsync(name.Host, name.Port, cancellation);

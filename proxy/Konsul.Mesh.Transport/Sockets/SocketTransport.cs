@@ -22,6 +22,25 @@ public abstract class SocketTransport(BufferBudget budget) : IAsyncDisposable
     /// <exception cref="OperationCanceledException">The attempt was canceled.</exception>
     public abstract ValueTask<SocketStream> ConnectAsync(EndPoint to, CancellationToken cancellation);
 
+    /// <summary>Opens a connection from a local address of the same family.</summary>
+    /// <exception cref="SocketException">The address cannot be bound, or the connection was refused or failed.</exception>
+    /// <exception cref="OperationCanceledException">The attempt was canceled.</exception>
+    public async ValueTask<SocketStream> ConnectFromAsync(IPAddress source, IPEndPoint to, CancellationToken cancellation)
+    {
+        ArgumentNullException.ThrowIfNull(source);
+        var socket = new Socket(source.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.Bind(new IPEndPoint(source, 0));
+            return await BoundSocket.ConnectAsync(socket, to, NextLoop(), Budget, cancellation);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
     /// <summary>Continues on an event loop, so that connections opened next belong to it. Completes immediately without loops.</summary>
     /// <param name="index">The loop's index; wraps around.</param>
     public virtual LoopSwitch SwitchToLoop(int index) => default;
@@ -31,4 +50,7 @@ public abstract class SocketTransport(BufferBudget budget) : IAsyncDisposable
 
     /// <summary>Closes what is still open.</summary>
     public abstract ValueTask DisposeAsync();
+
+    /// <summary>The loop for a new connection; null without loops.</summary>
+    private protected virtual EventLoop? NextLoop() => null;
 }

@@ -43,6 +43,7 @@ internal sealed class Sidecar : IAsyncDisposable
         Identity = new StaticIdentitySource(certs.Identity(service));
         Metrics = new MeshMetrics(_registry);
         options ??= LongTimeouts;
+        options = options with { StartSpanExporter = Otlp.SpanExporter.Start };
         Engine = new ProxyEngine(options, Identity, NullLoggerFactory.Instance, Metrics, time, outside: outside);
         _snapshot = new ProxySnapshot { Version = 0, Service = service };
     }

@@ -40,6 +40,16 @@ public sealed class LibraryPodTests
         AssertJson("{'path':'/ready','port':20200}", pod.App().At("readinessProbe", "httpGet"));
     }
 
+    [Fact]
+    public void Inject_WithUpstreams_NamesTheirPortsOutsideTheMeshSection()
+    {
+        var pod = With(Library(), "upstreams", "db:5432, cache:6379");
+
+        PodInjector.Inject(pod, new InjectionContext(), new());
+
+        Assert.Contains("Konsul__Pod__UpstreamPorts=5432,6379", Variables(pod.App()));
+    }
+
     [Theory]
     [InlineData("", "Redis=redis:6379 RedisTls=true RedisUser=mesh RedisPassword=shared")]
     [InlineData("own", "Redis=redis:6379 RedisTls=true RedisUser=own RedisPassword=own")]
@@ -119,6 +129,7 @@ public sealed class LibraryPodTests
     [InlineData("exclude-outbound-ports", "5432")]
     [InlineData("proxy-log-level", "debug")]
     [InlineData("request-idle-timeout", "1h")]
+    [InlineData("app-source-addr", "127.0.0.6")]
     [InlineData("proxy-memory-limit", "1Gi")]
     public void Inject_InertAnnotation_Warns(string key, string value) =>
         Assert.Equal($"konsul.io/{key} has no effect in a library pod", OnlyWarning(With(Library(), key, value)));

@@ -214,6 +214,7 @@ public sealed class PodInjectorTests
     [InlineData("exclude-uids", "-1", "user ID")]
     [InlineData("pre-stop-seconds", "5s", "between 0 and 3600")]
     [InlineData("proxy-log-level", "loud", "trace, debug")]
+    [InlineData("app-source-addr", "10.0.0.6", "IPv4 loopback address")]
     [InlineData("request-idle-timeout", "3600", "between 1s and 24h")]
     [InlineData("proxy-memory-limit", "1GB", "quantity")]
     public void Inject_InvalidAnnotation_IsRefusedByName(string key, string value, string reason)
@@ -307,4 +308,16 @@ public sealed class PodInjectorTests
     [InlineData("api.svc..peer:1", "peer name that must be 1 to 63")]
     public void ParseUpstreams_InvalidPeer_IsRefused(string text, string reason) => Assert.Contains(
         reason, Assert.Throws<InjectionException>(() => UpstreamAnnotation.Parse(text, "prod")).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("app-source-addr", "127.0.0.6")]
+    [InlineData("request-idle-timeout", "1h")]
+    public void Inject_AnnotationOfAnOption_PassesItToTheSidecar(string option, string value)
+    {
+        var pod = Annotated(option, value);
+
+        PodInjector.Inject(pod, new InjectionContext(), new());
+
+        Assert.Contains($"\"--{option}={value}\"", pod.ToJsonString(), StringComparison.Ordinal);
+    }
 }

@@ -95,19 +95,15 @@ internal sealed class IssuerAdoption(ReplicatedState state, RootPublisher roots,
     {
         try
         {
+            var names = new ImportNames(Certificate: response.Origin, Key: "--ca-issuer-key", Password: "--ca-issuer-password-file");
             return CaImport.Read(
-                clusterId, response.CertificatesPem, response.KeyPem, response.Password, kek.Bytes, time.GetUtcNow(), isRenewed: true);
+                clusterId, response.CertificatesPem, response.KeyPem, response.Password, kek.Bytes, time.GetUtcNow(), isRenewed: true,
+                names);
         }
         catch (FormatException e)
         {
             issuer.OnRejected(response);
-
-            // An import's errors name the fields of the API.
-            var message = e.Message.TrimEnd('.')
-                .Replace("PrivateKeyPassword", "--ca-issuer-password-file", StringComparison.Ordinal)
-                .Replace("PrivateKey", "--ca-issuer-key", StringComparison.Ordinal)
-                .Replace("RootCert", response.Origin, StringComparison.Ordinal);
-            throw new IssuerException(message);
+            throw new IssuerException(e.Message.TrimEnd('.'));
         }
     }
 }

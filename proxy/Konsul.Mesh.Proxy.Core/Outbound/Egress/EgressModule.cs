@@ -16,12 +16,14 @@ internal sealed class EgressModule
     {
         _hosts = hosts;
         var direct = new OriginalDestinationProxy(context.Options.PassthroughConnectTimeout, context.Time, context.Log);
-        var traffic = new PassthroughTraffic(reporter, context.Metrics);
+        Passthrough = new PassthroughTraffic(reporter, context.Metrics);
         var names = new ResolvedNames(context.Options.Network, context.Time);
-        Router = new EgressRouter(direct, plaintext, traffic, names, context.Time, context.Log);
+        Router = new EgressRouter(direct, plaintext, Passthrough, names, context.Time, context.Log);
     }
 
     public EgressRouter Router { get; }
+
+    public PassthroughTraffic Passthrough { get; }
 
     /// <summary>Ends the calls that the configuration has ceased to allow, including those that raced with the change.</summary>
     /// <param name="inbound">The connections from peers, on which a terminating gateway receives its calls to Destinations.</param>

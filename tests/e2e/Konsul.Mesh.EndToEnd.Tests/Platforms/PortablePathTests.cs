@@ -66,6 +66,20 @@ public sealed class PortablePathTests : IAsyncDisposable
         Assert.Equal(hasEventLoops, ThreadsOf(web.Process).Contains("loop 0"));
     }
 
+    /// <summary>The handler of that signal never returns on Windows, which must not keep the process alive.</summary>
+    [Fact]
+    public async Task Sidecar_WhenWindowsShutsDown_DeregistersAndExits()
+    {
+        await _mesh.StartServerAsync(OnWindows, "--dev");
+        var api = await _mesh.StartSidecarAsync(OnWindows, "api");
+        await _mesh.WaitForStatusAsync(api.Process, api.ReadyUrl, 200);
+
+        api.Process.Send(Signal.Terminate);
+
+        Assert.Equal(0, await api.Process.WaitForExitAsync());
+        Assert.Equal("[]", (await _mesh.Http.GetStringAsync("/v1/catalog/service/api")).Trim());
+    }
+
     /// <summary>These systems cannot announce a renewal on an open connection, so callers must move to a new one in time.</summary>
     [Theory]
     [InlineData(OnMacOS)]
@@ -143,4 +157,5 @@ public sealed class PortablePathTests : IAsyncDisposable
 
     private static List<string> ThreadsOf(ProgramProcess process) =>
         [.. Directory.GetDirectories($"/proc/{process.Id}/task").Select(task => File.ReadAllText($"{task}/comm").Trim())];
+
 }

@@ -5,6 +5,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Otlp;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Tracing;
@@ -43,7 +44,7 @@ public sealed class TracerTests : IDisposable
     public void ShouldSample_FollowsTheParentOrTheRatio(bool isParentBased, double ratio, bool? parent, int least, int most)
     {
         var options = new TracingOptions(new Uri("http://127.0.0.1")) { IsParentBased = isParentBased, Ratio = ratio };
-        using var tracer = new Tracer(options, _metrics, _time, _warnings);
+        using var tracer = new Tracer(options, SpanExporter.Start, _metrics, _time, _warnings);
 
         var sampled = Enumerable.Range(0, 100_000)
             .Count(_ => tracer.ShouldSample(new(0, 0, parent), Tracer.NewIds().TraceId, isPublic: false));
@@ -136,7 +137,7 @@ public sealed class TracerTests : IDisposable
 
     private Tracer Start(TracingOptions options)
     {
-        var tracer = new Tracer(options, _metrics, _time, _warnings);
+        var tracer = new Tracer(options, SpanExporter.Start, _metrics, _time, _warnings);
         tracer.Start("prod/web", "web-1");
         return tracer;
     }

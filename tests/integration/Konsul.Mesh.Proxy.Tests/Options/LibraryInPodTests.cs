@@ -33,7 +33,7 @@ public sealed class LibraryInPodTests
 
         var failure = Assert.Throws<StartupException>(() => MeshSettings.Read(_settings, "App", "first"));
 
-        Assert.Equal($"--service is \"{service}\", but the service of this pod is \"shop/orders\"", failure.Message);
+        Assert.Equal($"Konsul:Mesh:Service is \"{service}\", but the service of this pod is \"shop/orders\"", failure.Message);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Text;
 using Konsul.Mesh.AspNetCore;
 using Konsul.Mesh.AspNetCore.Configuration;
+using Konsul.Mesh.Proxy.Sidecar.Options;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -22,6 +23,11 @@ public sealed class LibrarySettingsTests
     [InlineData("Protocol", "TCP", "Konsul:Mesh:Protocol cannot be tcp")]
     [InlineData("HotRestart", "/run/socket", "Konsul:Mesh:HotRestart does not apply to the library, because")]
     [InlineData("TraceEndpoint", "http://collector", "Konsul:Mesh:TraceEndpoint does not apply")]
+    [InlineData("Enabled", "nope", "Konsul:Mesh:Enabled must be true or false")]
+    [InlineData("RedisTls", "true", "Konsul:Mesh:RedisTls requires Konsul:Mesh:Redis")]
+    [InlineData("AppProbes", "{}", "Konsul:Mesh:AppProbes requires Konsul:Mesh:HealthAddr")]
+    [InlineData("IssuerRoot", "/no/--such-file", "Konsul:Mesh:IssuerRoot /no/--such-file")]
+    [InlineData("Server", "--token", "Konsul:Mesh:Server must be HOST:PORT, not \"--token\"")]
     [InlineData("AllowedHosts", "admin.example", "Konsul:Mesh:AllowedHosts requires Konsul:Mesh:AdminAddr")]
     public async Task BadSetting_FailsTheStartWithItsName(string key, string value, string message)
     {
@@ -58,6 +64,35 @@ public sealed class LibrarySettingsTests
     [InlineData("{}", false)]
     public void InstanceId_OutlastsTheProcessOnlyWithSomethingOfItsOwn(string json, bool isStable) =>
         Assert.Equal(isStable, Read(json, "first").Sidecar.Service!.Id == Read(json, "second").Sidecar.Service!.Id);
+
+    [Fact]
+    public void TypedProperties_SetTheSameSettingsAsText()
+    {
+        var options = new KonsulMeshOptions { Servers = ["one:8503", "two:8503"], Upstream = "db:5432, cache:6379" };
+        options.DrainTimeout = TimeSpan.FromSeconds(90);
+        options.Settings["CheckInterval"] = "00:00:02";
+
+        var settings = MeshSettings.Read(options.Settings, "App", "first");
+
+        Assert.Equal(["one", "two"], settings.Sidecar.Servers.Select(server => server.Host));
+        Assert.Equal(options.DrainTimeout, settings.Sidecar.DrainTimeout);
+        Assert.Equal(["db:5432", "cache:6379"], options.Upstreams);
+        Assert.Equal(TimeSpan.FromSeconds(2), options.CheckInterval);
+    }
+
+    /// <summary>Every option gets a value that fits none, or that needs another option.</summary>
+    [Fact]
+    public void Errors_OfEverySetting_NameNoFlag()
+    {
+        var keys = ProxySchema.Create().OptionsOf(SettingNames.Verb).Select(option => SettingNames.KeyOf(option.Name));
+        string[] values = ["/no such", "true", "1"];
+
+        var messages = keys.SelectMany(_ => values, (key, value) => Record.Exception(() => Read($$"""{"{{key}}": "{{value}}"}""")))
+            .OfType<Exception>().Select(failure => failure.Message).ToList();
+
+        Assert.NotEmpty(messages);
+        Assert.DoesNotContain(messages, message => message.Contains("--", StringComparison.Ordinal));
+    }
 
     private static MeshSettings Read(string json, string process = "first")
     {

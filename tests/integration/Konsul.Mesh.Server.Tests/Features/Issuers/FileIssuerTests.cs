@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Tests.Functional;
@@ -195,7 +196,8 @@ public sealed class FileIssuerTests : IDisposable
         var root = ExternalCa.Root(options: new() { Extension = PermittingDnsNames("corp.test") });
         Mount(root.Issue("Constrained"));
         await using var server = await StartAsync();
-        var offered = await UnverifiedRoots.FetchAsync($"127.0.0.1:{server.Server.GrpcPort}", null, TimeProvider.System, default);
+        var offered = await UnverifiedRoots.FetchAsync(
+            $"127.0.0.1:{server.Server.GrpcPort}", null, OptionSpelling.Flags, TimeProvider.System, default);
 
         bool IsVerifiedBy(ExternalCa trusted)
         {

@@ -2,7 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 
-namespace Konsul.Mesh.Proxy.Core.Tracing;
+namespace Konsul.Mesh.Otlp;
 
 /// <summary>Sends the exporter's requests, one at a time, and keeps the reason for a failure, which the exporter does not return.</summary>
 internal sealed class CollectorHandler(TracingOptions options) : DelegatingHandler(CreateSockets(options))

@@ -8,13 +8,13 @@ using OpenTelemetry.Exporter;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
 
-namespace Konsul.Mesh.Proxy.Core.Tracing;
+namespace Konsul.Mesh.Otlp;
 
 /// <summary>
 /// The OpenTelemetry SDK's batch processor and OTLP exporter, on their own thread. The SDK reports lost spans only to an EventSource, so
 /// they are counted and logged here.
 /// </summary>
-internal sealed class SpanExporter : IDisposable
+public sealed class SpanExporter : ISpanExporter
 {
     /// <summary>Spans that are queued or being sent. Each holds about 2 KB.</summary>
     public const int MaxPending = 2048;
@@ -32,7 +32,7 @@ internal sealed class SpanExporter : IDisposable
     private int _dropped;
     private long? _warned;
 
-    public SpanExporter(
+    private SpanExporter(
         ActivitySource source, TracingOptions options, string service, string instanceId, TraceMetrics metrics, TimeProvider time,
         ILogger log)
     {
@@ -54,8 +54,12 @@ internal sealed class SpanExporter : IDisposable
             .Build();
     }
 
-    /// <summary>Why the last export failed; null if it did not.</summary>
     public string? Error { get; private set; }
+
+    /// <inheritdoc cref="SpanExporterFactory"/>
+    public static ISpanExporter Start(
+        ActivitySource source, TracingOptions options, string service, string instanceId, TraceMetrics metrics, TimeProvider time,
+        ILogger log) => new SpanExporter(source, options, service, instanceId, metrics, time, log);
 
     /// <summary>Waits up to 2 s for the queued spans to be sent.</summary>
     public void Dispose()
