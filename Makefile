@@ -101,6 +101,9 @@ test-package: ## the release tarball and make install
 test-tutorials: ## the commands of both tutorials (root)
 	@eng/test.sh tutorials
 
+test-framework: ## an app that uses ASP.NET Core widely, with and without the library's package (VERSIONS=lowest|newest)
+	@eng/test-framework.sh
+
 test-aspire: ## the Aspire package on Aspire's orchestrator, outside the checkout
 	@eng/test-aspire.sh
 

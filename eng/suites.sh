@@ -28,7 +28,7 @@ harness=("${toolchain[@]}" tests/support/Konsul.Mesh.TestKit "$e2e/*" eng/{test,
 hosting=("$core".{Formats,Hosting,Net,Telemetry})
 storage=("$plane".{Etcd,Log,Raft,Raft.Host,State} "$core.Wire")
 server=("$plane.Server/*" "$plane".Server/{Authorization,Composition,Configuration,ConsulAgent,Http,Replication,Scheduling,Startup})
-engine=("$proxy".{Http,Passwords,Proxy,Proxy.Control,Proxy.Core,Proxy.Sidecar,Transport} "$core.Jwt" ca/Konsul.Mesh.Identity)
+engine=("$proxy".{Http,Otlp,Passwords,Proxy,Proxy.Control,Proxy.Core,Proxy.Sidecar,Transport} "$core.Jwt" ca/Konsul.Mesh.Identity)
 library=(client/Konsul.Mesh.AspNetCore)
 images=("${toolchain[@]}" 'Dockerfile.*' .dockerignore eng/images eng/notices eng/ui.sh)
 pods=("${images[@]}" deploy/k8s/chart "$controller/*" "$controller"/{Configuration,Runtime,Startup}
@@ -83,6 +83,9 @@ suite ui programs shared 'eng/test.sh ui' \
 suite library programs shared 'eng/test.sh library' \
   "${harness[@]}" "$e2e"/{InProcess,Library} "${engine[@]}" "${library[@]}" \
   tests/integration/Konsul.Mesh.Proxy.Core.Tests/{Fidelity,Interop}
+suite framework programs shared eng/test-framework.sh \
+  "${toolchain[@]}" eng/{checks,test-framework}.sh tests/e2e/Konsul.Mesh.Framework.Tests "${engine[@]}" "${library[@]}" \
+  docs/guides/dotnet-mesh.md
 # The gate runs these tests too, but never on the native programs.
 suite smoke programs shared 'eng/test.sh smoke' \
   "${harness[@]}" "$e2e/Smoke"

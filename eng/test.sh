@@ -49,7 +49,7 @@ check_partition() {
       done | sort
     )
     git grep --untracked -lE '^\s*\[(Fact|Theory)\b' -- '*.cs' |
-      grep -vE "^tests/((unit|integration)/[^/]+\.Tests|e2e/($e2e|$comparison|Konsul.Mesh.(Aspire|Manifests).Tests))/" |
+      grep -vE "^tests/((unit|integration)/[^/]+\.Tests|e2e/($e2e|$comparison|Konsul.Mesh.(Aspire|Framework|Manifests).Tests))/" |
       sed 's/^/no suite runs /'
     git grep --untracked -oE 'Trait\("Suite", "[^"]*"' -- '*.cs' | grep -vE '^tests/(unit|integration)/.*"(long|simulation)"$' |
       sed 's/^/no suite has the trait in /'

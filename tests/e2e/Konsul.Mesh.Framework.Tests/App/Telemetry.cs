@@ -1,0 +1,43 @@
+using System.Diagnostics;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Trace;
+
+namespace App;
+
+/// <summary>Records with OpenTelemetry, and shows what was recorded.</summary>
+public static class Telemetry
+{
+    private static readonly List<Activity> Spans = [];
+    private static readonly List<MetricSnapshot> Metrics = [];
+
+    public static void AddTo(IServiceCollection services) => services.AddOpenTelemetry()
+        .WithTracing(tracing => tracing.AddAspNetCoreInstrumentation().AddHttpClientInstrumentation().AddInMemoryExporter(Spans))
+        .WithMetrics(metrics => metrics.AddAspNetCoreInstrumentation().AddInMemoryExporter(Metrics));
+
+    public static void Map(WebApplication app)
+    {
+        app.MapGet("/spans", () => Spans.ToArray().Select(span => $"{span?.TraceId} {span?.Kind} {PathOf(span)}"));
+        app.MapGet("/measured-ports", (MeterProvider provider) =>
+        {
+            provider.ForceFlush();
+            var points = Metrics.Where(metric => metric.Name == "kestrel.active_connections").SelectMany(metric => metric.MetricPoints);
+            return points.Select(PortOf).Distinct();
+        });
+    }
+
+    private static object? PathOf(Activity? span) =>
+        span?.GetTagItem("url.full") is string url ? new Uri(url).AbsolutePath : span?.GetTagItem("url.path");
+
+    private static string PortOf(MetricPoint point)
+    {
+        foreach (var tag in point.Tags)
+        {
+            if (tag.Key == "server.port")
+            {
+                return $"{tag.Value}";
+            }
+        }
+
+        return "";
+    }
+}
