@@ -24,7 +24,7 @@ public sealed class SuiteTableTests
     [InlineData("docs/tutorial.md", "gate site tutorials", "jit")]
     [InlineData("tests/unit/Konsul.Mesh.Dns.Tests/NewTests.cs", "gate", "jit")]
     [InlineData($"{Features}/Rollouts/Judge.cs", "gate simulation cluster", "jit")]
-    [InlineData("proxy/Konsul.Mesh.Proxy.Core/Routing/Router.cs", "gate long e2e library neighbors", "jit")]
+    [InlineData("proxy/Konsul.Mesh.Proxy.Core/Routing/Router.cs", "gate long e2e library framework neighbors", "jit")]
     [InlineData("controlplane/Konsul.Mesh.State/Kv/KvTable.cs", "gate simulation upgrade cluster", "jit")]
     [InlineData($"{Controller}/Cni/Daemon.cs", "gate manifests k8s-cni", "native")]
     public async Task Change_ToOnePath_SelectsOnlyItsSuites(string path, string suites, string programs)
