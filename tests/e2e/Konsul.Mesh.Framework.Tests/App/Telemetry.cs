@@ -16,7 +16,11 @@ public static class Telemetry
 
     public static void Map(WebApplication app)
     {
-        app.MapGet("/spans", () => Spans.ToArray().Select(span => $"{span?.TraceId} {span?.Kind} {PathOf(span)}"));
+        // Newer versions of OpenTelemetry also record the app's hub, in spans that have no path.
+        app.MapGet("/spans", () =>
+            from span in Spans.ToArray()
+            where span?.Source.Name != "Microsoft.AspNetCore.SignalR.Server"
+            select $"{span?.TraceId} {span?.Kind} {PathOf(span)}");
         app.MapGet("/measured-ports", (MeterProvider provider) =>
         {
             provider.ForceFlush();

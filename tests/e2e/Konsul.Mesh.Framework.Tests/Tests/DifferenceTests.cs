@@ -25,6 +25,8 @@ public sealed class DifferenceTests(Sites sites)
     public async Task Telemetry_HasNeitherProbesNorTheCallsOfTheMeshItself()
     {
         using var client = Sites.ClientOf(sites.Meshed);
+        await client.GetStringAsync("/call/up");
+        await client.GetStringAsync("/signalr?transport=WebSockets&skipNegotiation=true");
         await client.GetStringAsync(new Uri(sites.Probes, "/ready"));
         await client.GetStringAsync(new Uri(sites.Probes, "/metrics"));
 
