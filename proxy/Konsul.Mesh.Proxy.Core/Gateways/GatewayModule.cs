@@ -26,7 +26,7 @@ internal sealed class GatewayModule : IDisposable
 
         if (options.ResponseCacheBytes > 0)
         {
-            Cache = new ResponseCache(options.ResponseCacheBytes, metrics.ResponseCache, context.Time);
+            Cache = new ResponseCache(options.ResponseCacheBytes, options.Buffers, metrics.ResponseCache, context.Time);
         }
     }
 

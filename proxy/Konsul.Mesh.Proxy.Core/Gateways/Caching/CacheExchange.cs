@@ -1,5 +1,7 @@
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -9,13 +11,22 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
 /// A request that the cache cannot answer by itself. It goes to the origin, whose headers decide what is stored. If a stale response has
 /// a validator, the request asks only whether that is still current, and a 304 is replaced with it.
 /// </summary>
-internal sealed class CacheExchange(RequestContext request, CacheStore store, TimeProvider time)
+/// <remarks>
+/// Other requests may be waiting for this one, so nothing in <see cref="ForwardAsync"/> waits for its client while the response may still
+/// be stored. The client gets what it has yet to read in <see cref="FinishAsync"/>.
+/// </remarks>
+internal sealed class CacheExchange(RequestContext request, CacheStore store, TransitBudget transit, BodySender sender, TimeProvider time)
+    : IDisposable
 {
     private readonly Preconditions _asked = Preconditions.Of(request.RequestHeaders);
     private DateTimeOffset _sent;
-    private StoredResponse? _storable;
-    private Func<byte[]?>? _recordedBody;
+    private volatile StoredResponse? _storable;
+    private CacheFill? _fill;
+
+    /// <summary>What the client gets after a 304 from the origin.</summary>
+    private CachedBody? _confirmedBody;
     private bool _isConfirmed;
+    private Action? _reviewAbort;
 
     /// <summary>The key that was looked up.</summary>
     public required string Key { get; init; }
@@ -24,7 +35,7 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
     public required CacheScope Scope { get; init; }
 
     /// <summary>Set when other requests wait for this one.</summary>
-    public IDisposable? Lease { get; init; }
+    public RequestCollapser.Lease? Lease { get; init; }
 
     public StoredResponse? Stale { get; init; }
 
@@ -33,57 +44,85 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
 
     private HttpResponse Response => request.Http.Response;
 
-    public async Task ForwardAsync(string resource, CacheUrl url, Func<Task> forward)
+    /// <summary>Ends when the origin's response has been stored, or else relayed.</summary>
+    /// <returns>A reply that has yet to be sent, if the request failed.</returns>
+    public async Task<LocalReply?> ForwardAsync(string resource, CacheUrl url, Func<PooledTask<LocalReply?>> send)
     {
+        using var abort = new DeferredAbort(request.Http, () => _storable is not null || Lease is { HasWaiters: true }, time);
+        _reviewAbort = abort.Review;
         var entry = store.Begin(resource, url);
         try
         {
             (Stale is null ? _asked : Preconditions.ToValidate(Stale)).ApplyTo(request.RequestHeaders);
             (_sent, request.OnResponse) = (time.GetUtcNow(), OnResponse);
-            await forward();
+            return await send();
         }
         finally
         {
             request.OnResponse = null;
+            RestoreClientStream();
             _asked.ApplyTo(request.RequestHeaders);
             Complete(entry);
             store.End(entry);
+            Lease?.Dispose();
         }
     }
+
+    /// <summary>Sends the rest of the response, at the client's pace.</summary>
+    /// <param name="reply">From <see cref="ForwardAsync"/>.</param>
+    public async Task FinishAsync(LocalReply? reply)
+    {
+        await (_fill?.Sent ?? Task.CompletedTask);
+        if (reply is not null)
+        {
+            await request.RespondAsync(new(reply));
+        }
+        else if (_confirmedBody is not null && request.IsResponseComplete)
+        {
+            request.BytesRelayed = _confirmedBody.Length;
+            await sender.SendAsync(_confirmedBody);
+        }
+
+        sender.FlagFailure();
+    }
+
+    public void Dispose() => _fill?.Dispose();
 
     /// <summary>Runs before the gateway edits the headers, so the edits apply to hits too. After a retry it runs again.</summary>
     private HttpContent OnResponse(HttpContent content)
     {
-        (_storable, _recordedBody) = (null, null);
+        RestoreClientStream();
+        _fill?.Dispose();
+        (_fill, _confirmedBody) = (null, null);
         _isConfirmed = Stale is not null && Response.StatusCode == StatusCodes.Status304NotModified;
         if (_isConfirmed)
         {
             content.Dispose();
-            return new ReadOnlyMemoryContent(ServeConfirmed(Stale!));
-        }
-
-        if (request.IsCompressionShed)
-        {
-            // A later request stores the compressed form.
-            Lease?.Dispose();
-            return content;
+            _confirmedBody = Confirm(Stale!);
+            return new ReadOnlyMemoryContent(default);
         }
 
         var headers = StoredResponse.CopyForStorage(Response.Headers);
-        if (!(Response.ContentLength > store.MaxBodyBytes) && FreshnessIfStorable(Response.StatusCode, headers) is { } freshness)
+        if (request.IsCompressionShed)
+        {
+            // A later request stores the compressed form.
+            GiveUp(isUncacheable: false);
+        }
+        else if (FreshnessIfStorable(Response.StatusCode, headers) is { } freshness)
         {
             _storable = new StoredResponse(Response.StatusCode, headers, freshness);
-            var recording = new RecordingContent(content, store.MaxBodyBytes, MarkUncacheable);
-            _recordedBody = recording.ToArray;
-            return recording;
+            _fill = new CacheFill(sender, transit) { MaxBytes = store.MaxBodyBytes, Abandoned = GiveUp };
+            if (_fill.TryReserve(Response.ContentLength ?? 0))
+            {
+                Response.Body = _fill;
+            }
         }
-
-        if (Response.StatusCode is not StatusCodes.Status304NotModified and < StatusCodes.Status500InternalServerError)
+        else
         {
-            MarkUncacheable();
+            var isTransient = Response.StatusCode is StatusCodes.Status304NotModified or >= StatusCodes.Status500InternalServerError;
+            GiveUp(isUncacheable: !isTransient);
         }
 
-        Lease?.Dispose();
         return content;
     }
 
@@ -91,7 +130,7 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
     /// The 304 may bring headers, such as a cookie, that are for this client alone. One with another ETag describes another version, so it
     /// must not renew the stored one (RFC 9111 section 4.3.4). That is served a last time under its own ETag.
     /// </summary>
-    private ReadOnlyMemory<byte> ServeConfirmed(StoredResponse stale)
+    private CachedBody Confirm(StoredResponse stale)
     {
         var isSameVersion = Response.Headers.ETag.Count == 0 || OpaqueTag(Response.Headers) == OpaqueTag(stale.Headers);
         if (!isSameVersion)
@@ -105,7 +144,7 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
         var confirmed = stale with { Headers = headers, Freshness = freshness ?? new Freshness(now, TimeSpan.Zero) };
         if (freshness is null)
         {
-            MarkUncacheable();
+            GiveUp(isUncacheable: true);
         }
         else
         {
@@ -113,9 +152,7 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
         }
 
         request.Http.Features.GetRequiredFeature<IHttpResponseFeature>().ReasonPhrase = null;
-        var body = confirmed.WriteHead(_asked, Response, now);
-        request.BytesRelayed = body.Length;
-        return body;
+        return confirmed.WriteHead(_asked, Response, now);
     }
 
     /// <summary>Without the mark of a weak tag, which compression adds.</summary>
@@ -125,15 +162,31 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
     private Freshness? FreshnessIfStorable(int status, IHeaderDictionary headers) =>
         Scope.IsCurrent && CacheRules.IsStorable(status, headers) ? Freshness.Of(headers, _sent, time.GetUtcNow()) : null;
 
-    private void MarkUncacheable()
+    /// <summary>The response will not be stored, so the waiting requests go on.</summary>
+    /// <param name="isUncacheable">Whether the same is to be expected of the next one.</param>
+    private void GiveUp(bool isUncacheable)
     {
-        if (Stale is not null)
+        if (isUncacheable)
         {
-            store.Remove(Key);
+            if (Stale is not null)
+            {
+                store.Remove(Key);
+            }
+
+            store.MarkUncacheable(Key);
         }
 
-        store.MarkUncacheable(Key);
+        _storable = null;
         Lease?.Dispose();
+        _reviewAbort?.Invoke();
+    }
+
+    private void RestoreClientStream()
+    {
+        if (_fill is not null && Response.Body == _fill)
+        {
+            Response.Body = sender.Client;
+        }
     }
 
     private void Complete(CacheEntry entry)
@@ -143,7 +196,9 @@ internal sealed class CacheExchange(RequestContext request, CacheStore store, Ti
             return;
         }
 
-        entry.Response = _isConfirmed ? _storable : _recordedBody?.Invoke() is { } body ? _storable with { Body = body } : null;
+        var body = _fill?.Body ?? _storable.Body;
+        body.TrimExcess();
+        entry.Response = _storable with { Body = body };
         entry.Key = CacheKey.OfVariant(entry.Resource, CacheRules.VaryOf(_storable.Headers), request.RequestHeaders);
     }
 }

@@ -11,7 +11,7 @@ internal sealed class RequestCollapser(TimeProvider time)
     private readonly ConcurrentDictionary<string, Lease> _leases = new();
 
     /// <returns>Null when another request holds the key.</returns>
-    public IDisposable? TryAcquire(string key) => new Lease(this, key) is var lease && _leases.TryAdd(key, lease) ? lease : null;
+    public Lease? TryAcquire(string key) => new Lease(this, key) is var lease && _leases.TryAdd(key, lease) ? lease : null;
 
     /// <summary>Waits for the holder of the key, and continues on the caller's event loop.</summary>
     /// <returns>False when the time ran out or the request was aborted.</returns>
@@ -24,16 +24,23 @@ internal sealed class RequestCollapser(TimeProvider time)
 
         var loop = EventLoop.Current;
         var wait = lease.Released.WaitAsync(MaxWait, time, aborted);
+        lease.AddWaiters(1);
         await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lease.AddWaiters(-1);
         await new LoopSwitch(loop);
         return wait.IsCompletedSuccessfully;
     }
 
-    private sealed class Lease(RequestCollapser owner, string key) : IDisposable
+    internal sealed class Lease(RequestCollapser owner, string key) : IDisposable
     {
         private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private int _waiters;
 
         public Task Released => _released.Task;
+
+        public bool HasWaiters => !Released.IsCompleted && Volatile.Read(ref _waiters) > 0;
+
+        public void AddWaiters(int count) => Interlocked.Add(ref _waiters, count);
 
         public void Dispose()
         {

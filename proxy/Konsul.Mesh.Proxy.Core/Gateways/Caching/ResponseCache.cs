@@ -5,6 +5,8 @@ using Konsul.Mesh.Proxy.Core.Listeners.Ingress;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
@@ -18,18 +20,17 @@ internal sealed class ResponseCache : IDisposable
     /// <summary>The first wait may only reveal the Vary headers.</summary>
     private const int MaxWaits = 2;
 
-    /// <summary>A hit is written in pieces, because Kestrel copies each write into a buffer of its own.</summary>
-    private const int WriteSize = 32 * 1024;
-
     private readonly CacheStore _store;
+    private readonly TransitBudget _transit;
     private readonly RequestCollapser _collapser;
     private readonly ResponseCacheMetrics _metrics;
     private readonly TimeProvider _time;
     private readonly IDisposable _gauge;
 
-    public ResponseCache(long maxBytes, ResponseCacheMetrics metrics, TimeProvider time)
+    public ResponseCache(long maxBytes, BufferBudget buffers, ResponseCacheMetrics metrics, TimeProvider time)
     {
         (_store, _collapser, _metrics, _time) = (new CacheStore(maxBytes, time), new RequestCollapser(time), metrics, time);
+        _transit = new TransitBudget(maxBytes / 2, buffers);
         _gauge = metrics.ObserveSize(() => _store.Bytes);
     }
 
@@ -88,15 +89,15 @@ internal sealed class ResponseCache : IDisposable
         return Task.CompletedTask;
     });
 
-    private static Task BypassAsync(HttpResponse response, Func<Task> forward)
+    private static Task BypassAsync(RequestContext context, Func<PooledTask<LocalReply?>> send)
     {
-        Report(response, static () => "fwd=bypass; detail=intentions");
-        return forward();
+        Report(context.Http.Response, static () => "fwd=bypass; detail=intentions");
+        return context.RespondAsync(send());
     }
 
     private SendFilter? CreateFilter(RequestContext context, IngressService service)
     {
-        if (context is not { Affinity: null, OriginalTarget: null, Body.Exists: false }
+        if (context is not { Affinity: null, OriginalTarget: null, Body.Exists: false, IsGrpc: false }
             || !CacheRules.IsCacheable(context, service))
         {
             return null;
@@ -106,15 +107,20 @@ internal sealed class ResponseCache : IDisposable
         var url = UrlOf(context);
         return (plan, send) =>
         {
-            return CacheScope.Of(plan.Cluster) is { } scope
-                ? SendAsync(context, CacheKey.OfResource(context, authority, plan, scope), url, scope, ForwardAsync)
-                : BypassAsync(context.Http.Response, ForwardAsync);
+            if (CacheScope.Of(plan.Cluster) is not { } scope)
+            {
+                return BypassAsync(context, send);
+            }
 
-            Task ForwardAsync() => context.RespondAsync(send());
+            var routeTimeout = plan.Policy.IdleTimeout;
+            var idleTimeout = routeTimeout > TimeSpan.Zero ? routeTimeout : context.Services.Options.RequestIdleTimeout;
+            var sender = new BodySender(context, _transit, idleTimeout, _time);
+            return SendAsync(context, CacheKey.OfResource(context, authority, plan, scope), url, scope, sender, send);
         };
     }
 
-    private async Task SendAsync(RequestContext context, string resource, CacheUrl url, CacheScope scope, Func<Task> forward)
+    private async Task SendAsync(
+        RequestContext context, string resource, CacheUrl url, CacheScope scope, BodySender sender, Func<PooledTask<LocalReply?>> send)
     {
         var (key, lease) = await CollapseAsync(context, resource);
         using var held = lease;
@@ -129,38 +135,36 @@ internal sealed class ResponseCache : IDisposable
         {
             lease?.Dispose();
             _metrics.Hits.Inc();
-            await ServeAsync(context, stored);
+            Report(context.Http.Response, static () => "hit");
+            await sender.SendAsync(stored.WriteHead(Preconditions.Of(context.RequestHeaders), context.Http.Response, _time.GetUtcNow()));
             return;
         }
 
         var stale = stored is { HasValidator: true } ? stored : null;
-        var exchange = new CacheExchange(context, _store, _time) { Key = key, Scope = scope, Lease = lease, Stale = stale };
+        using var exchange = new CacheExchange(context, _store, _transit, sender, _time)
+        {
+            Key = key,
+            Scope = scope,
+            Lease = lease,
+            Stale = stale,
+        };
         Report(context.Http.Response, () => exchange.Outcome);
+        LocalReply? reply = null;
         try
         {
-            await exchange.ForwardAsync(resource, url, forward);
+            reply = await exchange.ForwardAsync(resource, url, send);
         }
         finally
         {
             _metrics.Misses.Inc();
-        }
-    }
-
-    private async Task ServeAsync(RequestContext context, StoredResponse stored)
-    {
-        var response = context.Http.Response;
-        Report(response, static () => "hit");
-        var body = stored.WriteHead(Preconditions.Of(context.RequestHeaders), response, _time.GetUtcNow());
-        for (var sent = 0; sent < body.Length && !context.Aborted.IsCancellationRequested; sent += WriteSize)
-        {
-            await response.Body.WriteAsync(body[sent..Math.Min(body.Length, sent + WriteSize)]);
+            await exchange.FinishAsync(reply);
         }
     }
 
     private bool IsFresh(StoredResponse? stored) => _time.GetUtcNow() < stored?.Freshness.StaleAt;
 
     /// <returns>The key to look up, and a lease if other requests are to wait for this one.</returns>
-    private async ValueTask<(string Key, IDisposable? Lease)> CollapseAsync(RequestContext context, string resource)
+    private async ValueTask<(string Key, RequestCollapser.Lease? Lease)> CollapseAsync(RequestContext context, string resource)
     {
         var waits = 0;
         while (true)

@@ -11,6 +11,8 @@ internal sealed record StoredResponse(int Status, IHeaderDictionary Headers, Fre
     /// <summary>An estimate for a header's strings and dictionary entry, besides their characters.</summary>
     private const int HeaderOverhead = 96;
 
+    private static readonly CachedBody NoBody = new();
+
     /// <summary>They concern the connection on which the response arrived (RFC 9111 section 3.1).</summary>
     private static readonly string[] UnstoredHeaders =
         [HeaderNames.Connection, HeaderNames.ProxyAuthenticate, HeaderNames.ProxyAuthorization, "Proxy-Authentication-Info"];
@@ -23,7 +25,7 @@ internal sealed record StoredResponse(int Status, IHeaderDictionary Headers, Fre
     private static readonly string[] RepresentationHeaders =
         [HeaderNames.ContentLength, HeaderNames.ContentType, HeaderNames.ContentEncoding, HeaderNames.ContentLanguage];
 
-    public ReadOnlyMemory<byte> Body { get; init; }
+    public CachedBody Body { get; init; } = NoBody;
 
     /// <summary>Whether the origin can be asked if it is still current.</summary>
     public bool HasValidator => Status == StatusCodes.Status200OK && (Headers.ETag.Count > 0 || Headers.LastModified.Count > 0);
@@ -57,7 +59,7 @@ internal sealed record StoredResponse(int Status, IHeaderDictionary Headers, Fre
 
     /// <summary>Sets the status and headers for a request, which may be conditional.</summary>
     /// <returns>The body to send.</returns>
-    public ReadOnlyMemory<byte> WriteHead(Preconditions request, HttpResponse response, DateTimeOffset now)
+    public CachedBody WriteHead(Preconditions request, HttpResponse response, DateTimeOffset now)
     {
         foreach (var (name, values) in Headers)
         {
@@ -70,7 +72,7 @@ internal sealed record StoredResponse(int Status, IHeaderDictionary Headers, Fre
         {
             response.StatusCode = StatusCodes.Status304NotModified;
             Array.ForEach(RepresentationHeaders, name => response.Headers.Remove(name));
-            return default;
+            return NoBody;
         }
 
         response.StatusCode = Status;
