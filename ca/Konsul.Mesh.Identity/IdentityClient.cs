@@ -4,6 +4,7 @@ using Grpc.Core;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Identity;
@@ -207,9 +208,7 @@ public sealed class IdentityClient : IIdentitySource
                 (watched, woken) = (sooner, Task.WhenAny(_wake.Task, sooner));
             }
 
-            var sleep = woken.WaitAsync(rounded < LongestSleep ? rounded : LongestSleep, _time, cancellationToken);
-            await sleep.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            cancellationToken.ThrowIfCancellationRequested();
+            await Pause.UntilAsync(woken, rounded < LongestSleep ? rounded : LongestSleep, _time.OnSharedTick(), cancellationToken);
         }
 
         _wake = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

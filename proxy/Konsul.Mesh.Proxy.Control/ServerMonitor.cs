@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Wire.Streaming;
 
 namespace Konsul.Mesh.Proxy.Control;
@@ -51,7 +52,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
         };
         while (true)
         {
-            await Task.Delay(pause, time, cancellation);
+            await Task.Delay(pause, failures == 0 ? time.OnSharedTick() : time, cancellation);
             if (discovery.Pacer.HoldOff > TimeSpan.Zero)
             {
                 pause = Interval;

@@ -109,7 +109,7 @@ internal sealed class ServerTrust
     {
         do
         {
-            await Task.Delay(RetryInterval, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(RetryInterval, _time.OnSharedTick(), cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_saving)
             {
                 if (_isUnsaved)

@@ -2,6 +2,7 @@ using System.Net;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
@@ -35,7 +36,7 @@ public sealed class ProxyEngine : IAsyncDisposable
     private readonly DataPaths _paths;
     private readonly ListenerSet _listeners;
     private readonly SnapshotApplier _applier;
-    private readonly ITimer _sweep;
+    private readonly ITimer[] _sweeps;
     private int _disposed;
 
     /// <param name="loggers">Request-level events are Debug; nothing is logged per request at Information.</param>
@@ -61,7 +62,9 @@ public sealed class ProxyEngine : IAsyncDisposable
         _listeners = new ListenerSet(_paths.CreateListener, options.ListenBacklog, log);
         _applier = new SnapshotApplier(_parts, _paths, _listeners);
         Handover = new ListenerHandover(_listeners, _parts.Model, _applier, _lock, log);
-        _sweep = _time.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
+
+        // A full collection or a frozen disk must not hold up the sweep that ends calls.
+        _sweeps = [StartSweep(Sweep), StartSweep(() => _parts.Memory.Sweep(_parts.Model.Listeners)), StartSweep(_parts.Gateway.Sweep)];
     }
 
     /// <summary>The active snapshot; <see cref="ProxySnapshot.Empty"/> before the first.</summary>
@@ -99,8 +102,13 @@ public sealed class ProxyEngine : IAsyncDisposable
     /// <inheritdoc cref="ClusterModule.HasUnannouncedRenewals"/>
     internal bool HasUnannouncedRenewals => _parts.Clusters.HasUnannouncedRenewals;
 
-    /// <summary>Starts Kestrel; ports are bound by snapshots.</summary>
-    public Task StartAsync(CancellationToken cancellation = default) => _paths.StartAsync(cancellation);
+    /// <summary>Prepares the HTTP servers; ports are bound by snapshots.</summary>
+    public Task StartAsync(CancellationToken cancellation = default)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        _paths.Start();
+        return Task.CompletedTask;
+    }
 
     /// <summary>Binds the inbound port before a snapshot names it, so that it can be registered. Clients wait in its backlog.</summary>
     /// <param name="wish">Port 0 asks for a free one.</param>
@@ -190,7 +198,7 @@ public sealed class ProxyEngine : IAsyncDisposable
         }
 
         // The timers, which would touch the parts below.
-        await _sweep.DisposeAsync();
+        await Task.WhenAll(_sweeps.Select(sweep => sweep.DisposeAsync().AsTask()));
         _parts.Clusters.StopProbing();
 
         // Traffic: new connections, open ones, and then the upstream connections that they used.
@@ -221,8 +229,8 @@ public sealed class ProxyEngine : IAsyncDisposable
 
     /// <summary>
     /// Lets each feature end the calls that are no longer allowed, and drop the state that has expired. It takes no lock, so a feature's
-    /// sweep may run beside traffic, beside a snapshot being applied, and beside an earlier sweep that is slow. It must not throw: like any
-    /// exception in a timer that would end the process, which is safer than leaving those calls open.
+    /// sweep may run beside traffic, and beside a snapshot being applied. It must not block. Nor may it throw: like any exception in a
+    /// timer that would end the process, which is safer than leaving those calls open.
     /// </summary>
     private void Sweep()
     {
@@ -230,10 +238,10 @@ public sealed class ProxyEngine : IAsyncDisposable
         _parts.Peering.Sweep();
         _parts.Egress.Sweep(Current, _parts.Authorization.Intentions.Connections);
         _parts.RateLimits.Sweep();
-        _parts.Memory.Sweep(_parts.Model.Listeners);
-        _parts.Gateway.Sweep();
         _parts.Clusters.Sweep();
     }
+
+    private ITimer StartSweep(Action sweep) => _time.OnSharedTick().CreateTimer(_ => sweep(), null, SweepPeriod, SweepPeriod);
 
     private async Task StopAcceptingAsync()
     {

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Hosting.Lifecycle;
 
@@ -18,7 +19,7 @@ public sealed class FileWatcher : IDisposable
     {
         (_path, _changed) = (path, changed);
         _seen = Read() ?? [];
-        _timer = time.CreateTimer(_ => Check(), null, PollInterval, Timeout.InfiniteTimeSpan);
+        _timer = time.OnSharedTick().CreateTimer(_ => Check(), null, PollInterval, Timeout.InfiniteTimeSpan);
     }
 
     public void Dispose() => _timer.Dispose();

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
@@ -54,7 +55,8 @@ internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, Delta
             if (!report.Equals(sent))
                 await WriteAsync(new DeltaRequest { Settings = report }).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             sent = report;
-            await Task.Delay(SettingsPoll, options.Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(SettingsPoll, options.Time.OnSharedTick(), cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -72,7 +74,7 @@ internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, Delta
         if (!next.IsCompleted)
         {
             var idle = new TaskCompletionSource();
-            using var timer = _idle = options.Time.CreateTimer(
+            using var timer = _idle = options.Time.OnSharedTick().CreateTimer(
                 static s => ((TaskCompletionSource)s!).TrySetResult(), idle, options.ProbeInterval, Timeout.InfiniteTimeSpan);
             await Task.WhenAny(next, idle.Task);
         }

@@ -10,4 +10,13 @@ public static class Pause
         await signal.Task.WaitAsync(cancellation);
         cancellation.ThrowIfCancellationRequested();
     }
+
+    /// <summary>The same for a signal that it leaves alone. After the timeout the caller continues on the timer's own thread.</summary>
+    public static async Task UntilAsync(Task signal, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
+    {
+        var due = new TaskCompletionSource();
+        using var timer = time.CreateTimer(static d => ((TaskCompletionSource)d!).TrySetResult(), due, timeout, Timeout.InfiniteTimeSpan);
+        await Task.WhenAny(signal, due.Task).WaitAsync(cancellation);
+        cancellation.ThrowIfCancellationRequested();
+    }
 }

@@ -1,9 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Http.Http1;
 
-/// <summary>A LIFO stack of idle connections, so that surplus ones expire. One timer removes expired and closed connections.</summary>
+/// <summary>
+/// A LIFO stack of idle connections, so that surplus ones expire. One timer removes expired and closed connections, and stops once it finds
+/// none left.
+/// </summary>
 internal sealed class IdleConnections : IDisposable
 {
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromSeconds(1);
@@ -13,6 +17,7 @@ internal sealed class IdleConnections : IDisposable
     private readonly TimeSpan _timeout;
     private readonly TimeProvider _time;
     private readonly ITimer _sweep;
+    private bool _isSweeping;
     private bool _disposed;
 
     public IdleConnections(int max, TimeSpan timeout, TimeProvider time)
@@ -20,7 +25,8 @@ internal sealed class IdleConnections : IDisposable
         _max = max;
         _timeout = timeout;
         _time = time;
-        _sweep = time.CreateTimer(static s => ((IdleConnections)s!).Sweep(), this, SweepPeriod, SweepPeriod);
+        _sweep = time.OnSharedTick()
+            .CreateTimer(static s => ((IdleConnections)s!).Sweep(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public bool IsDisposed => _disposed;
@@ -58,6 +64,7 @@ internal sealed class IdleConnections : IDisposable
             if (!_disposed && _stack.Count < _max)
             {
                 _stack.Add(connection);
+                SetSweeping(true);
                 return;
             }
         }
@@ -114,6 +121,16 @@ internal sealed class IdleConnections : IDisposable
         }
     }
 
+    private void SetSweeping(bool isSweeping)
+    {
+        if (_isSweeping != isSweeping && !_disposed)
+        {
+            _isSweeping = isSweeping;
+            var period = isSweeping ? SweepPeriod : Timeout.InfiniteTimeSpan;
+            _sweep.Change(period, period);
+        }
+    }
+
     private bool IsOver(Http1Connection connection) => connection.IsStale || _time.GetElapsedTime(connection.IdleSince) >= _timeout;
 
     /// <summary>Closes expired and stale connections.</summary>
@@ -127,6 +144,8 @@ internal sealed class IdleConnections : IDisposable
                 over = _stack.FindAll(IsOver);
                 _stack.RemoveAll(over.ToHashSet().Contains);
             }
+
+            SetSweeping(_stack.Count > 0);
         }
 
         over?.ForEach(c => c.Close());

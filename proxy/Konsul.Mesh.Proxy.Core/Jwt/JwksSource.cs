@@ -77,7 +77,7 @@ internal sealed class JwksSource : IDisposable
         while (!stop.IsCancellationRequested)
         {
             await TryLoadAsync(() => Task.FromResult(File.ReadAllText(file)), FilePollInterval);
-            await Task.Delay(FilePollInterval, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(FilePollInterval, _time.OnSharedTick(), stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

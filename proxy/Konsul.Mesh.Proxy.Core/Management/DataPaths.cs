@@ -97,7 +97,7 @@ internal sealed class DataPaths : IDisposable
     /// <summary>The open connections from peers, and the HTTP connections from the app or from a gateway's clients.</summary>
     public IEnumerable<ConnectionState> Connections => _parts.Authorization.Intentions.Connections.Concat(_outbound.Clients.All);
 
-    public Task StartAsync(CancellationToken cancellation) => Http.StartAsync(_dispatcher, cancellation);
+    public void Start() => Http.Start(_dispatcher);
 
     public ListenerState CreateListener(Socket? socket, ListenerModel model)
     {

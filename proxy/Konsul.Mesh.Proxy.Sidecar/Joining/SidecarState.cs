@@ -1,6 +1,7 @@
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Gateways;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
@@ -85,7 +86,7 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
     {
         _certificates = identity;
         identity.Changed += _ => UpdateReadiness(identity);
-        _owned.Add(context.Time.CreateTimer(_ => UpdateReadiness(identity), null, PollInterval, PollInterval));
+        _owned.Add(context.Time.OnSharedTick().CreateTimer(_ => UpdateReadiness(identity), null, PollInterval, PollInterval));
         _owned.Add(context.Metrics.Snapshot.ObserveIdentityExpiry(() => identity.RemainingLife));
     }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Registration;
 
@@ -11,6 +12,11 @@ internal static class AppProbe
     /// <summary>Returns null on success, otherwise the reason. A timeout is retried once, in case the machine was busy.</summary>
     public static async Task<string?> CheckAsync(int port, TimeProvider time, CancellationToken cancellation)
     {
+        if (LoopbackProbe.ConnectsAtOnce(port))
+        {
+            return null;
+        }
+
         for (var isLast = false; ; isLast = true)
         {
             using var limit = new CancellationTokenSource(ConnectTimeout, time);

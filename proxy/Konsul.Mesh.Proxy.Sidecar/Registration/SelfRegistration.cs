@@ -4,6 +4,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Wire.Streaming;
@@ -104,7 +105,8 @@ internal sealed class SelfRegistration(
             while (!IsDeregistered)
             {
                 var wake = _wake = NewSignal();
-                await Pause.UntilAsync(wake, await SyncAsync(cancellation), time, cancellation);
+                var pause = await SyncAsync(cancellation);
+                await Pause.UntilAsync(wake.Task, pause, _failures == 0 ? time.OnSharedTick() : time, cancellation);
             }
         }
         finally

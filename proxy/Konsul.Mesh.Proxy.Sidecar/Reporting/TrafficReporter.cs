@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
@@ -142,7 +143,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
     private async Task<TimeSpan> StreamOnceAsync(ReportTarget target)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        using var idle = new PeriodicTimer(Timeout.InfiniteTimeSpan, _time);
+        using var idle = new PeriodicTimer(Timeout.InfiniteTimeSpan, _time.OnSharedTick());
         try
         {
             using var call = new Traffic.TrafficClient(target.Invoker).Report(target.Token.Headers, cancellationToken: ended.Token);

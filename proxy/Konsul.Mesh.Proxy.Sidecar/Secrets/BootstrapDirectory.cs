@@ -3,8 +3,10 @@ using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Xds.Serving;
 using Konsul.Mesh.Proxy.Xds.Translation;
+using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Secrets;
@@ -33,7 +35,8 @@ internal sealed class BootstrapDirectory(string path, UnixFileMode mode, Workloa
                 (encoded, contents) = (identity, Bootstrap.Files(path, identity));
             if (contents is not null)
                 Write(contents);
-            await changed.WaitAsync(RetryInterval, context.Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Pause.UntilAsync(changed, RetryInterval, context.Time.OnSharedTick(), cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

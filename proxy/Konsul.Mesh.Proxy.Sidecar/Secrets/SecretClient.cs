@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Wire.Streaming;
 
@@ -50,8 +51,7 @@ internal sealed class SecretClient(ServerPool servers, DiscoveryClient discovery
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var sending = SendAsync(link, target, null, timeout, abandon.Token);
         while (!sending.IsCompleted && !tokenReplaced.IsCompleted && LinkFor(0) == followed)
-            await ((Task)sending).WaitAsync(FollowInterval, time, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Pause.UntilAsync(sending, FollowInterval, time.OnSharedTick(), CancellationToken.None);
         await abandon.CancelAsync();
         try
         {

@@ -104,6 +104,9 @@ public sealed class BufferBudget
     /// <summary>Updates the size between the monitor's samples. A burst of uploads can take 10 MiB from one to the next.</summary>
     internal Action? Refresh { get; set; }
 
+    /// <summary>Wakes the monitor of an idle process.</summary>
+    internal ActivitySignal Activity { get; } = new();
+
     internal long Held => Volatile.Read(ref _held);
 
     /// <summary>The bytes by which all receive buffers together may exceed their default size. Only the data in them is held.</summary>
@@ -151,17 +154,26 @@ public sealed class BufferBudget
     }
 
     /// <summary>Counts memory that is in use; negative to release it.</summary>
-    public void AddHeld(long bytes) => Interlocked.Add(ref _held, bytes);
+    public void AddHeld(long bytes)
+    {
+        Interlocked.Add(ref _held, bytes);
+        Activity.Set();
+    }
 
     internal void AddCredit(long bytes) => Interlocked.Add(ref _credit, bytes);
 
     internal void AddReceiveGrowth(long bytes) => Interlocked.Add(ref _receiveGrowth, bytes);
 
     /// <summary>Ends offset starts, so only growth in concurrency is paced, and not the request rate.</summary>
-    internal void AddStarting(int requests) => Interlocked.Add(ref _starting, 2 * requests);
+    internal void AddStarting(int requests)
+    {
+        Interlocked.Add(ref _starting, 2 * requests);
+        Activity.Set();
+    }
 
     internal void AddSockets(int count)
     {
+        Activity.Set();
         Interlocked.Add(ref _sockets, count);
         Interlocked.Add(ref _starting, count);
     }

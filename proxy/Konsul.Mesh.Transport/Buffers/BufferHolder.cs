@@ -39,6 +39,7 @@ public abstract class BufferHolder
         {
             MarkProgress();
             budget.Holders.Add(this);
+            budget.Activity.Set();
         }
     }
 }

@@ -9,6 +9,9 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Without any activity, only memory outside the budget and the managed heap can grow.</summary>
+    private static readonly TimeSpan DormantInterval = TimeSpan.FromSeconds(5);
+
     /// <summary>Keeps sampling to a few percent of a core, however many sockets are busy.</summary>
     private static readonly TimeSpan IntervalPerHolder = TimeSpan.FromMicroseconds(20);
 
@@ -53,6 +56,25 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         }
     }
 
+    /// <summary>Samples, and blocks for up to <paramref name="longest"/> if nothing has happened since the previous call.</summary>
+    /// <returns>The time until the next call.</returns>
+    internal TimeSpan SampleAndRest(TimeSpan elapsed, TimeSpan longest)
+    {
+        var wasActive = budget.Activity.Reset();
+        Sample(elapsed);
+        if (budget is not { Holders.Count: 0, Admission.Count: 0, Expected: 0 })
+        {
+            return BusyInterval + (budget.Holders.Count * IntervalPerHolder);
+        }
+
+        if (wasActive)
+        {
+            return IdleInterval;
+        }
+
+        return budget.Activity.Wait(longest) ? BusyInterval : TimeSpan.Zero;
+    }
+
     private void Run()
     {
         using var never = new ManualResetEvent(false);
@@ -60,9 +82,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         // Nominal intervals, so that a pause of the whole process does not count as a stall.
         for (var interval = IdleInterval; !never.WaitOne(interval);)
         {
-            Sample(interval);
-            var isIdle = budget is { Holders.Count: 0, Admission.Count: 0, Expected: 0 };
-            interval = isIdle ? IdleInterval : BusyInterval + (budget.Holders.Count * IntervalPerHolder);
+            interval = SampleAndRest(interval, DormantInterval);
         }
     }
 

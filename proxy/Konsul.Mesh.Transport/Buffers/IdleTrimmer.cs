@@ -1,3 +1,5 @@
+using Konsul.Mesh.Net;
+
 namespace Konsul.Mesh.Transport.Buffers;
 
 /// <summary>
@@ -16,7 +18,7 @@ public sealed class IdleTrimmer(IProcessMemory memory, TimeProvider time)
     private long _leastBytes;
 
     /// <summary>Runs until the result is disposed.</summary>
-    public IDisposable Start() => time.CreateTimer(_ => Sample(Environment.CpuUsage.TotalTime), null, Interval, Interval);
+    public IDisposable Start() => time.OnSharedTick().CreateTimer(_ => Sample(Environment.CpuUsage.TotalTime), null, Interval, Interval);
 
     /// <param name="cpu">The CPU time of the process since it started.</param>
     internal void Sample(TimeSpan cpu)

@@ -91,7 +91,8 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     /// <summary>Carries streams; completes when the link is over. Called once.</summary>
     public async Task RunAsync()
     {
-        using var looking = _time.CreateTimer(static c => ((MuxConnection)c!).CheckTimeouts(), this, CheckInterval, CheckInterval);
+        using var looking = _time.OnSharedTick()
+            .CreateTimer(static c => ((MuxConnection)c!).CheckTimeouts(), this, CheckInterval, CheckInterval);
         _options.Links.Add(this);
         _ = ReceiveAsync();
         await _over.Task;

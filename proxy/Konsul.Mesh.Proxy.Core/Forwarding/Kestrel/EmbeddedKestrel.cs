@@ -19,6 +19,7 @@ using Microsoft.Extensions.Options;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 
 /// <summary>One Kestrel server for all listeners. It owns no sockets: it is handed connections that are accepted and decrypted.</summary>
+/// <remarks>It starts with its first connection. Many proxies never need it, and its heartbeat wakes a thread every second.</remarks>
 internal sealed class EmbeddedKestrel : IAsyncDisposable
 {
     private readonly VirtualListenerFactory _transport = new();
@@ -26,6 +27,9 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
     private readonly KestrelServer _server;
     private readonly TimeProvider _time;
     private readonly CancellationToken _closing;
+    private readonly Lock _lock = new();
+    private IHttpApplication<RequestContext>? _application;
+    private Task? _starting;
 
     /// <summary>Once <paramref name="closing"/> is canceled, connections end after their current requests.</summary>
     public EmbeddedKestrel(ProxyEngineOptions options, TimeProvider time, ILoggerFactory loggers, CancellationToken closing)
@@ -65,8 +69,8 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         _server = new KestrelServer(Options.Create(kestrel), _transport, loggers);
     }
 
-    public Task StartAsync(IHttpApplication<RequestContext> application, CancellationToken cancellation) =>
-        _server.StartAsync(application, cancellation);
+    /// <summary>Call it before the first connection.</summary>
+    public void Use(IHttpApplication<RequestContext> application) => _application = application;
 
     /// <summary>Takes ownership of the connection, and completes when it is over.</summary>
     /// <returns>False if the client sent something that was not HTTP/1.x, which Kestrel answers by itself.</returns>
@@ -82,18 +86,51 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
 
         var requestLines = isHttp2 ? null : new RequestLineReader(connection);
         connection.Transport = requestLines ?? (IDuplexPipe)connection;
-        var isAccepted = (isHttp2 ? _transport.Http2 : _transport.Http1).TryEnqueue(connection);
+        var isAccepted = TryEnqueue(connection, isHttp2 ? _transport.Http2 : _transport.Http1);
+        await _starting!;
         await (isAccepted ? connection.Done : connection.DisposeAsync().AsTask());
         return requestLines is not { HasUnparsedInput: true };
     }
 
     /// <summary>Waits for the open connections, and aborts those that are left at <paramref name="limit"/>.</summary>
-    public Task StopAsync(CancellationToken limit) => _server.StopAsync(limit);
-
-    public ValueTask DisposeAsync()
+    public async Task StopAsync(CancellationToken limit)
     {
+        await PreventStartAsync();
+        await _server.StopAsync(limit);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await PreventStartAsync();
         _server.Dispose();
-        return _services.DisposeAsync();
+        await _services.DisposeAsync();
+    }
+
+    /// <summary>Under the lock, so that a stop finds either no connection or a server that will serve it.</summary>
+    private bool TryEnqueue(StreamConnection connection, VirtualListener listener)
+    {
+        lock (_lock)
+        {
+            if (_starting is null)
+            {
+                // Off the event loop, and without the execution context of the connection that happens to be first.
+                using var suppressed = ExecutionContext.SuppressFlow();
+                _starting = Task.Run(() => _server.StartAsync(_application!, CancellationToken.None));
+            }
+
+            return listener.TryEnqueue(connection);
+        }
+    }
+
+    /// <summary>Waits for a start that has begun. Without one, it closes the listeners, which then refuse connections.</summary>
+    private async Task PreventStartAsync()
+    {
+        lock (_lock)
+        {
+            _starting ??= Task.WhenAll(_transport.Http1.UnbindAsync().AsTask(), _transport.Http2.UnbindAsync().AsTask());
+        }
+
+        await _starting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Connection middleware. Kestrel invokes it on the thread pool.</summary>

@@ -57,10 +57,10 @@ internal sealed class KestrelHost : IAsyncDisposable
         _http2 = new Http2Host(loggers.CreateLogger<Http2Host>());
     }
 
-    public Task StartAsync(IHttpApplication<RequestContext> application, CancellationToken cancellation)
+    public void Start(IHttpApplication<RequestContext> application)
     {
         _http2.Start(application);
-        return _kestrel.StartAsync(application, cancellation);
+        _kestrel.Use(application);
     }
 
     /// <summary>Completes when the connection is over.</summary>

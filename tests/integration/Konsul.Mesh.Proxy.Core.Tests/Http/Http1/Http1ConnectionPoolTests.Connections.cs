@@ -94,6 +94,23 @@ public sealed partial class Http1ConnectionPoolTests
     }
 
     [Fact]
+    public async Task Sweep_RunsOnlyWhileAConnectionIsIdle()
+    {
+        var time = new ManualTimeProvider();
+        using var app = RawApp.Responding(Ok);
+        using var client = Client(app, time: time);
+        Assert.Equal(0, time.ArmedTimers);
+
+        for (var connections = 1; connections <= 2; connections++)
+        {
+            await GetAsync(client);
+            await Eventually.TrueAsync(() => time.ArmedTimers == 1, () => $"{time.ArmedTimers} timers");
+            time.Advance(TimeSpan.FromHours(1));
+            Assert.Equal((connections, 0), (app.Connections, time.ArmedTimers));
+        }
+    }
+
+    [Fact]
     public async Task Get_OnAFreshConnectionThatBreaks_IsNotRepeated()
     {
         using var app = RawApp.Start(c => c.ReadHeadAsync());
