@@ -34,7 +34,7 @@ internal sealed class ResponseCache : IDisposable
         _gauge = metrics.ObserveSize(() => _store.Bytes);
     }
 
-    /// <summary>Responses are recorded from YARP's content, and served through the request's <c>HttpContext</c>.</summary>
+    /// <summary>Responses are recorded from YARP's output, and served through the request's <c>HttpContext</c>.</summary>
     /// <param name="cache">Null for a gateway without one.</param>
     public static bool NeedsGeneralPath(ResponseCache? cache, ProxyRequest request, IngressService service) =>
         cache is not null && CacheRules.IsCacheable(request, service);
