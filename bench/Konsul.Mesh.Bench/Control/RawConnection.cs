@@ -54,6 +54,8 @@ internal sealed class RawConnection : IDisposable
 
     public void Send(string target) => _socket.Send(Question(target));
 
+    public void Send(byte[] request) => _socket.Send(request);
+
     public void Put(string target, string body) =>
         _socket.Send(Encoding.ASCII.GetBytes($"PUT {target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
 
@@ -91,7 +93,7 @@ internal sealed class RawConnection : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
-    private static byte[] Question(string target) => Encoding.ASCII.GetBytes($"GET {target} HTTP/1.1\r\nHost: konsul\r\n\r\n");
+    public static byte[] Question(string target) => Encoding.ASCII.GetBytes($"GET {target} HTTP/1.1\r\nHost: konsul\r\n\r\n");
 
     private static int Some(int got) => got > 0 ? got : throw new BenchException("the server closed a connection");
 

@@ -9,22 +9,30 @@ namespace Konsul.Mesh.Bench.Load;
 /// </summary>
 internal static partial class PacedLoad
 {
-    private const int Connections = 64;
+    private const int DefaultConnections = 64;
     private const short Readable = 1;
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
     /// <exception cref="BenchException">An answer is no 200, or does not come.</exception>
     public static Task<Latencies> RunAsync(Uri address, int perSecond, Task until, TimeProvider time) =>
-        Task.Factory.StartNew(() => Run(address, perSecond, until, time), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        RunAsync(address, RawConnection.Question(address.AbsolutePath), DefaultConnections, perSecond, until, time);
 
-    private static Latencies Run(Uri address, int perSecond, Task until, TimeProvider time)
+    /// <inheritdoc cref="RunAsync(Uri, int, Task, TimeProvider)"/>
+    public static Task<Latencies> RunAsync(Uri address, byte[] request, int connections, int perSecond, Task until, TimeProvider time) =>
+        Task.Factory.StartNew(
+            () => Run(address, request, connections, perSecond, until, time),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+
+    private static Latencies Run(Uri address, byte[] request, int connections, int perSecond, Task until, TimeProvider time)
     {
-        var all = Enumerable.Range(0, Connections).Select(_ => RawConnection.Open(address)).ToList();
+        var all = Enumerable.Range(0, connections).Select(_ => RawConnection.Open(address)).ToList();
         try
         {
-            all.ForEach(c => c.Send(address.AbsolutePath));
+            all.ForEach(c => c.Send(request));
             all.ForEach(c => c.Read());
-            return Pace(new Stack<RawConnection>(all), address.AbsolutePath, perSecond, until, time);
+            return Pace(new Stack<RawConnection>(all), request, perSecond, until, time);
         }
         finally
         {
@@ -32,10 +40,10 @@ internal static partial class PacedLoad
         }
     }
 
-    private static Latencies Pace(Stack<RawConnection> free, string path, int perSecond, Task until, TimeProvider time)
+    private static Latencies Pace(Stack<RawConnection> free, byte[] request, int perSecond, Task until, TimeProvider time)
     {
         List<(RawConnection Connection, TimeSpan Due)> busy = [];
-        var (answered, watched, started, sent) = (new Latencies(), new Watched[Connections], time.GetTimestamp(), 0L);
+        var (answered, watched, started, sent) = (new Latencies(), new Watched[free.Count], time.GetTimestamp(), 0L);
         while (!until.IsCompleted || busy.Count > 0)
         {
             var due = TimeSpan.FromSeconds((double)sent / perSecond);
@@ -43,7 +51,7 @@ internal static partial class PacedLoad
             if (wait <= TimeSpan.Zero)
             {
                 busy.Add((free.Pop(), due));
-                busy[^1].Connection.Send(path);
+                busy[^1].Connection.Send(request);
                 sent++;
                 continue;
             }

@@ -28,10 +28,13 @@ internal static partial class ProcStat
     public static long AddressSpaceBytes(int pid) => StatusBytes(pid, "VmSize:");
 
     /// <summary>How often the process's present threads have gone to sleep, and so were woken.</summary>
-    public static long Wakeups(int pid) => Directory.GetDirectories($"/proc/{pid}/task")
-        .SelectMany(task => ReadLines($"{task}/status"))
-        .Where(line => line.StartsWith("voluntary_ctxt_switches:", StringComparison.Ordinal))
-        .Sum(line => long.Parse(line.Split('\t')[^1], CultureInfo.InvariantCulture));
+    public static long Wakeups(int pid) => WakeupsByThread(pid).Values.Sum();
+
+    /// <summary>The same for each thread, by its folder.</summary>
+    public static Dictionary<string, long> WakeupsByThread(int pid) => Directory.GetDirectories($"/proc/{pid}/task")
+        .SelectMany(task => ReadLines($"{task}/status"), (task, line) => (Task: task, Line: line))
+        .Where(status => status.Line.StartsWith("voluntary_ctxt_switches:", StringComparison.Ordinal))
+        .ToDictionary(status => status.Task, status => long.Parse(status.Line.Split('\t')[^1], CultureInfo.InvariantCulture));
 
     private static long StatusBytes(int pid, string field) => Tree(pid).Sum(p =>
     {

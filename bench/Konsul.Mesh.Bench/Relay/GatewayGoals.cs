@@ -48,11 +48,11 @@ internal static class GatewayGoals
 
         return
         [
-            .. await CompareAsync("byte", "ms/GB", 1e-3 / (Download / 1e9), clients: 1, Download),
-            .. await CompareAsync("connection", "us", 1, PassthroughLoad.Clients, bytes: 0),
+            .. await CompareAsync("byte", "ms/GB", 1e-3 / (Download / 1e9), clients: 1, Download, goal: 0.95),
+            .. await CompareAsync("connection", "us", 1, PassthroughLoad.Clients, bytes: 0, goal: 1.0),
         ];
 
-        async Task<GoalRow[]> CompareAsync(string per, string unit, double scale, int clients, int bytes)
+        async Task<GoalRow[]> CompareAsync(string per, string unit, double scale, int clients, int bytes, double goal)
         {
             var costs = gateways.Select(_ => new List<double>()).ToArray();
             for (var sample = 0; sample < run.Options.Rounds * gateways.Count; sample++)
@@ -68,7 +68,7 @@ internal static class GatewayGoals
             var best = costs[1..].MinBy(c => Spread.Of(c).Median)!;
             return
             [
-                new GoalRow(title, Spread.Of(costs[0].Zip(best, (own, other) => own / other)), 0.95),
+                new GoalRow(title, Spread.Of(costs[0].Zip(best, (own, other) => own / other)), goal),
                 .. gateways.Zip(costs, (g, cost) => new GoalRow($"{title}, {g.Name}", Spread.Of(cost), null, Unit: unit)),
             ];
         }

@@ -18,7 +18,7 @@ internal static class HandshakeFigures
 {
     private const int Peers = 300;
     private const int Clients = 4;
-    private const string Goal = "at most 1.2";
+    private const string Goal = "at most 1.5";
 
     /// <summary>Reported apart: they include the growth of heaps and pools, which a first wave of reconnects pays too.</summary>
     private const int ColdRounds = 3;

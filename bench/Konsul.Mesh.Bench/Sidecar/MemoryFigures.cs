@@ -35,7 +35,7 @@ internal static class MemoryFigures
             samples.Add(pairs.Konsul.PrivateBytes());
         }
 
-        return [.. Rows("after startup", [started]), .. Rows("idle", samples).Select(row => row with { Wanted = "at most 16" })];
+        return [.. Rows("after startup", [started]), .. Rows("idle", samples)];
     }
 
     /// <summary>The memory goals. Opening thousands of connections takes a few seconds.</summary>

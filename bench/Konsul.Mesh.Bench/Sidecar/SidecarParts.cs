@@ -19,6 +19,7 @@ internal static class SidecarParts
         new("long-link", [], LongLinkFigures.RunAsync),
         new("footprint", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, MemoryFigures.RunAsync, cancel)),
         new("idle-memory", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, MemoryFigures.IdleAsync, cancel)),
+        new("idle-cpu", ["nginx"], WakeupFigures.RunAsync),
         new("tcp", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TcpFigures.RunAsync, cancel, isTcp: true)),
         new("storm", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, StormFigures.RunAsync, cancel)),
         new("handshakes", ["haproxy"], HandshakeFigures.RunAsync),

@@ -18,7 +18,7 @@ internal sealed record WorkloadResult(long Requests, double RequestsPerSecond, d
     }
 }
 
-/// <summary>A closed-loop load: each connection or stream sends its next request when it has the response to the last.</summary>
+/// <summary>A load. Unless it is paced, each connection or stream sends its next request when it has the response to the last.</summary>
 internal abstract record Workload(string Name)
 {
     public Topology Topology { get; init; }

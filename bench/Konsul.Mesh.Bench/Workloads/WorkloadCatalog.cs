@@ -36,6 +36,7 @@ internal static class WorkloadCatalog
         .. Components,
         Get("close", 16, "Connection: close"),
         Get("get", Connections) with { IncludesPipeline = true },
+        new PacedWorkload("light", PerSecond: 200),
         Get("large-headers", Connections, $"Cookie: session={AppData.Opaque(8 * KB)}", $"X-Id-Token: {AppData.Opaque(3 * KB)}"),
         BareGet,
         new IncidentWorkload("incident") { Topology = Topology.Incident },
