@@ -29,6 +29,7 @@ internal static class SidecarParts
         new("restarts", [], RestartFigures.RunAsync),
         new("attacks", ["python3", "chrt"], AttackFigures.RunAsync),
         .. NeighborFigures.Parts,
+        new("burst", ["nginx", "openssl", "haproxy"], (run, cancel) => PairFigures.RunAsync(run, BurstFigures.RunAsync, cancel)),
         new("idle", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, IdleFigures.RunAsync, cancel)),
         new("limits", ["redis-server", "redis-cli"], LimitFigures.RunAsync),
         new("leases", ["redis-server", "redis-cli"], LeaseFigures.RunAsync),

@@ -55,6 +55,9 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes, BlockPool p
     /// <summary>Whether it carried a request before this one.</summary>
     public bool IsReused { get; set; }
 
+    /// <summary>Whether its last request came from a client connection that had sent others before.</summary>
+    public bool HasEstablishedClient { get; set; }
+
     /// <summary>Whether an idle connection is unusable: the upstream closed it, is draining, or sent unsolicited data.</summary>
     public bool IsStale => (_armed && _pending.IsCompleted) || _muxStream is { IsLeaving: true };
 

@@ -66,13 +66,28 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
     /// <summary>Begins a raw exchange on a connection that is available without waiting.</summary>
     /// <param name="onlyOnce">Whether the request is unsafe to resend.</param>
+    /// <param name="isNewClient">
+    /// Whether this is the first request of its client's connection. In a burst, it leaves the established clients the connections that
+    /// they have just used, because their next requests would otherwise have to queue among the newcomers for new ones.
+    /// </param>
     /// <param name="cancellation">Aborts the connection.</param>
     /// <returns>Null if none is available, or the pool has a connection limit.</returns>
-    public Http1Exchange? TryBegin(bool onlyOnce, CancellationToken cancellation) =>
-        _permits is not null ? null
-        : _idle.TryTake(onlyOnce ? SafeReuseWindow : _options.IdleTimeout, Home, out var connection) ? Begin(connection, cancellation)
-        : TryOpen?.Invoke() is { } stream ? Begin(CreateConnection(stream), cancellation)
-        : null;
+    public Http1Exchange? TryBegin(bool onlyOnce, bool isNewClient, CancellationToken cancellation)
+    {
+        if (_permits is not null)
+        {
+            return null;
+        }
+
+        var sparesEstablished = isNewClient && EventLoop.Current is { Background.IsInBurst: true };
+        if (!_idle.TryTake(onlyOnce ? SafeReuseWindow : _options.IdleTimeout, Home, out var connection, sparesEstablished))
+        {
+            connection = TryOpen?.Invoke() is { } stream ? CreateConnection(stream) : null;
+        }
+
+        connection?.HasEstablishedClient = !isNewClient;
+        return connection is null ? null : Begin(connection, cancellation);
+    }
 
     /// <summary>Begins a raw exchange on a new connection. The pool must have no connection limit.</summary>
     /// <exception cref="IOException">The connection failed.</exception>

@@ -10,6 +10,10 @@ namespace Konsul.Mesh.Http.Http1;
 /// </summary>
 internal sealed class IdleConnections : IDisposable
 {
+    /// <summary>The most connections that one search passes over for established clients.</summary>
+    private const int MaxSpared = 64;
+
+    private static readonly TimeSpan SparedFor = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromSeconds(1);
     private readonly Lock _lock = new();
     private readonly List<Http1Connection> _stack = [];
@@ -34,9 +38,11 @@ internal sealed class IdleConnections : IDisposable
     /// <param name="longest">Connections that were idle for longer are left where they are.</param>
     /// <param name="home">Takes only this event loop's connections; null for any.</param>
     /// <param name="connection">The most recently used match.</param>
-    public bool TryTake(TimeSpan longest, EventLoop? home, [NotNullWhen(true)] out Http1Connection? connection)
+    /// <param name="sparesEstablished">Leaves the connections that established clients have just used.</param>
+    public bool TryTake(
+        TimeSpan longest, EventLoop? home, [NotNullWhen(true)] out Http1Connection? connection, bool sparesEstablished = false)
     {
-        while (TryPop(longest < _timeout ? longest : _timeout, home, out connection))
+        while (TryPop(longest < _timeout ? longest : _timeout, home, sparesEstablished ? MaxSpared : 0, out connection))
         {
             if (!connection.IsStale)
             {
@@ -99,14 +105,21 @@ internal sealed class IdleConnections : IDisposable
         }
     }
 
-    private bool TryPop(TimeSpan longest, EventLoop? home, [NotNullWhen(true)] out Http1Connection? connection)
+    private bool TryPop(TimeSpan longest, EventLoop? home, int toSpare, [NotNullWhen(true)] out Http1Connection? connection)
     {
         lock (_lock)
         {
             var last = _stack.Count - 1;
-            while (last >= 0 && home is not null && _stack[last].Home is { } other && other != home)
+            for (; last >= 0; last--)
             {
-                last--;
+                var isOnAnotherLoop = home is not null && _stack[last].Home is { } other && other != home;
+                var isSpared = !isOnAnotherLoop && toSpare > 0 && IsAwaitedBack(_stack[last]);
+                if (!isOnAnotherLoop && !isSpared)
+                {
+                    break;
+                }
+
+                toSpare -= isSpared ? 1 : 0;
             }
 
             if (last < 0 || _time.GetElapsedTime(_stack[last].IdleSince) >= longest)
@@ -130,6 +143,9 @@ internal sealed class IdleConnections : IDisposable
             _sweep.Change(period, period);
         }
     }
+
+    private bool IsAwaitedBack(Http1Connection connection) =>
+        connection.HasEstablishedClient && _time.GetElapsedTime(connection.IdleSince) < SparedFor;
 
     private bool IsOver(Http1Connection connection) => connection.IsStale || _time.GetElapsedTime(connection.IdleSince) >= _timeout;
 

@@ -48,12 +48,14 @@ internal sealed class InboundHandler(
         if (PermissiveInbound.DestinationOf(listener.Model.Inbound, client) is { } plaintext)
         {
             pending.Dispose();
+            pending.Gated?.EndHandshake();
             await permissive.HandleAsync(listener, listener.Model.Inbound!, client, plaintext);
             return;
         }
 
         var (tls, validator, outside, sni) = await handshakes.HandshakeAsync(listener, client);
         await using var owned = tls;
+        pending.Gated?.EndHandshake();
         var alpn = TlsRules.ProtocolOf(tls);
         if (alpn == TlsRules.Renewal)
         {
@@ -136,7 +138,8 @@ internal sealed class InboundHandler(
     /// <summary>A caller that gets the failure reply tries another instance.</summary>
     private async Task ServeWithinShareAsync(Peer peer, SslStream tls)
     {
-        using var share = peer.Listener.Gate.TryAddPeer(peer.KeyFor(TlsRules.ProtocolOf(tls)), ConnectionShares.TlsCost, peer.Client.Reset);
+        using var share = peer.Listener.ConnectionMemory.TryAddPeer(
+            peer.KeyFor(TlsRules.ProtocolOf(tls)), ConnectionShares.TlsCost, peer.Client.Reset);
         await (share is null
             ? ConnectReply.SendAsync(peer.ExpectsReply ? tls : null, ConnectReply.Failed).AsTask()
             : ServeConnectionAsync(peer, tls));

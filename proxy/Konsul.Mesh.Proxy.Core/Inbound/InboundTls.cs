@@ -41,18 +41,47 @@ internal sealed class InboundTls(
         ListenerState listener, SocketStream client)
     {
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
-        using var place = await _handshakes.AcquireAsync(client, limit.Token);
-        var credentials = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
-        var validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Client, null, time) { Peerings = identity.Peerings };
+        PeerCertificateValidator? validator = null;
+        TlsStream? tls = null;
         RoutedCluster? outside = null;
         string? sni = null;
         IDisposable? context = null;
-        var tls = new TlsStream(client, client.Budget);
         try
         {
+            await _handshakes.RunAsync(client, client.ClientEndPoint, AuthenticateAsync, limit.Token);
+            return validator!.Id is not null
+                ? (tls!, validator, outside, sni)
+                : throw new AuthenticationException(validator.FailureReason);
+        }
+        catch (Exception e) when (tls is not null)
+        {
+            await tls.DisposeAsync();
+            if (limit.IsCancellationRequested)
+            {
+                bounds.Handshakes.Inc();
+            }
+
+            if (log.IsEnabled(LogLevel.Debug))
+            {
+                var reason = validator!.FailureReason.Length > 0 ? validator.FailureReason : e.Message;
+                log.LogDebug("Inbound TLS handshake failed: {Reason}", reason);
+            }
+
+            throw;
+        }
+        finally
+        {
+            context?.Dispose();
+        }
+
+        Task AuthenticateAsync()
+        {
+            var credentials = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
+            validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Client, null, time) { Peerings = identity.Peerings };
+            tls = new TlsStream(client, client.Budget);
             if (listener.Model.SniRoutes is { } services)
             {
-                await tls.AuthenticateAsServerAsync(
+                return tls.AuthenticateAsServerAsync(
                     async (_, hello, _, cancellation) =>
                     {
                         var name = HostSpelling.ToAscii(hello.ServerName ?? "");
@@ -71,9 +100,10 @@ internal sealed class InboundTls(
                     null,
                     limit.Token);
             }
-            else if (listener.Model.Ports is not null)
+
+            if (listener.Model.Ports is not null)
             {
-                await tls.AuthenticateAsServerAsync(
+                return tls.AuthenticateAsServerAsync(
                     async (_, hello, _, cancellation) =>
                     {
                         sni = HostSpelling.ToAscii(hello.ServerName ?? "");
@@ -83,40 +113,14 @@ internal sealed class InboundTls(
                     null,
                     limit.Token);
             }
-            else
-            {
-                var rules = Rules(credentials, listener.Model.Protocol, listener.Model.Inbound?.MaxConnections > 0);
-                await tls.AuthenticateAsServerAsync(rules, limit.Token);
-            }
 
-            return validator.Id is not null
-                ? (tls, validator, outside, sni)
-                : throw new AuthenticationException(validator.FailureReason);
-        }
-        catch (Exception e)
-        {
-            await tls.DisposeAsync();
-            if (limit.IsCancellationRequested)
-            {
-                bounds.Handshakes.Inc();
-            }
-
-            if (log.IsEnabled(LogLevel.Debug))
-            {
-                var reason = validator.FailureReason.Length > 0 ? validator.FailureReason : e.Message;
-                log.LogDebug("Inbound TLS handshake failed: {Reason}", reason);
-            }
-
-            throw;
-        }
-        finally
-        {
-            context?.Dispose();
+            var rules = Rules(credentials, listener.Model.Protocol, listener.Model.Inbound?.MaxConnections > 0);
+            return tls.AuthenticateAsServerAsync(rules, limit.Token);
         }
 
         SslServerAuthenticationOptions Rules(PeerCredentials own, ServiceProtocol protocol, bool isCounted)
         {
-            var rules = TlsRules.Server(own, Protocols(protocol, isCounted), validator.Validate);
+            var rules = TlsRules.Server(own, Protocols(protocol, isCounted), validator!.Validate);
             context = options.SharesTlsContexts ? SharedTlsContext.Lease(rules, _warn) : null;
             return rules;
         }

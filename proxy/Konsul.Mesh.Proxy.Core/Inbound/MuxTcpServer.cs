@@ -1,6 +1,7 @@
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Listeners;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
@@ -11,6 +12,7 @@ internal sealed class MuxTcpServer : IDisposable
     private readonly KestrelHost _http;
     private readonly ListenerState _listener;
     private readonly MuxConnection _link;
+    private readonly ConnectionFlow _flow;
     private Func<Stream, Task>? _serve;
 
     /// <param name="http">Tells the peer when the proxy stops.</param>
@@ -20,6 +22,7 @@ internal sealed class MuxTcpServer : IDisposable
     public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, MuxOptions link, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _listener) = (http, listener);
+        _flow = new ConnectionFlow(link.Limits.Buffers, time);
         _link = new MuxConnection(tls, link, time, stream => _ = ServeAsync(stream))
         {
             Kind = MuxStream.Tcp,
@@ -49,8 +52,8 @@ internal sealed class MuxTcpServer : IDisposable
 
     private async Task ServeAsync(MuxStream stream)
     {
-        using var share = _listener.Gate.TryAddPeer(Client, ConnectionShares.PlainCost, stream.Reset);
-        if (share is null || !await _listener.TryServeAsync(() => _serve!(stream), SendPendingAsync))
+        using var share = _listener.ConnectionMemory.TryAddPeer(Client, ConnectionShares.PlainCost, stream.Reset);
+        if (share is null || !await _listener.TryServeAsync(_flow, () => _serve!(stream), SendPendingAsync))
         {
             stream.Refuse();
         }

@@ -8,5 +8,6 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <summary>What tells one client's connections from another's: its address and, for a peer, its identity and protocol.</summary>
 internal readonly record struct ClientKey(IPAddress? Address, SpiffeId? Peer = null, SslApplicationProtocol Protocol = default)
 {
-    public static ClientKey Of(SocketStream client) => new((client.RemoteEndPoint as IPEndPoint)?.Address);
+    /// <remarks>Behind a trusted load balancer, it has the address that the balancer has named.</remarks>
+    public static ClientKey Of(SocketStream client) => new((client.ClientEndPoint as IPEndPoint)?.Address);
 }

@@ -26,6 +26,9 @@ internal sealed class ConnectionShares
     /// <summary>The share of a connection that is not tracked.</summary>
     public static IDisposable Untracked { get; } = new NoShare();
 
+    /// <summary>What all connections cost, in bytes.</summary>
+    public long Total => Volatile.Read(ref _total);
+
     /// <param name="cost">In bytes.</param>
     /// <param name="isShort">Whether memory is short.</param>
     /// <param name="abort">Closes the connection when it is displaced.</param>

@@ -8,8 +8,17 @@ internal interface IConnectionHandler
     /// <summary>Whether it may start on the accepting event loop. Handlers that perform handshakes start on the thread pool.</summary>
     bool BeginsOnLoop => false;
 
-    /// <summary>Whether a new connection holds little data so far, and its request would wait for buffers by itself. From any thread.</summary>
-    bool QueuesItsRequest(ListenerModel model, SocketStream client) => false;
+    /// <summary>Whether the connection comes from a load balancer that names its client first.</summary>
+    bool IsRelayed(SocketStream connection) => false;
+
+    /// <summary>Sets the <see cref="SocketStream.ClientEndPoint"/> of a relayed connection.</summary>
+    /// <exception cref="IOException">The load balancer has not named its client properly.</exception>
+    Task ReadClientAsync(SocketStream connection) => Task.CompletedTask;
+
+    /// <summary>The flow of a connection that is not served yet. From any thread.</summary>
+    /// <param name="firstBytes">What it has sent so far, which may be nothing.</param>
+    FlowKey FlowOf(ListenerModel model, SocketStream client, ReadOnlySpan<byte> firstBytes) =>
+        new() { Client = ClientKey.Of(client).Address };
 
     /// <summary>Completes when the connection is over. May throw: the listener logs it. It closes the connection either way.</summary>
     /// <param name="pending">To be disposed once the client's first request or protocol is known.</param>

@@ -43,6 +43,9 @@ internal sealed record ListenerModel(
     /// <summary>Whether its clients are mTLS peers, rather than the local app or external callers.</summary>
     public bool AcceptsPeers => Inbound is not null || SniRoutes is not null;
 
+    /// <summary>Whether it is a port of an ingress gateway whose clients begin with a TLS handshake.</summary>
+    public bool TerminatesTls => Ingress is { Tls: not null };
+
     public bool IsHttp => Protocol is ServiceProtocol.Http or ServiceProtocol.Http2 or ServiceProtocol.Grpc;
 
     /// <summary>Where the traffic of a peer that sent <paramref name="sni"/> goes; null if nothing here serves it.</summary>

@@ -16,7 +16,7 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <summary>
 /// A listening socket and its accept loop. <see cref="Model"/> decides how connections are handled and may change at any time.
 /// </summary>
-internal sealed class ListenerState
+internal sealed class ListenerState : IGatedListener
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(50);
     private readonly Socket? _socket;
@@ -43,12 +43,13 @@ internal sealed class ListenerState
     private readonly MemoryLimiter _memory;
     private readonly BufferBudget _buffers;
     private readonly LinkLimiter _links;
+    private readonly MemoryGate _gate;
 
     /// <summary>Takes a listening socket. Clients wait in its backlog until <see cref="Start"/>.</summary>
     /// <param name="socket">Null for a listener that gets all its connections from <see cref="TryAcceptInMemory"/>.</param>
     public ListenerState(
         Socket? socket, ListenerModel model, ProxyEngineOptions options, SocketTransport sockets,
-        PendingConnections pending, MemoryLimiter memory, ConnectionShares shares, BoundMetrics bounds, TimeProvider time, ILogger log)
+        PendingConnections pending, MemoryLimiter memory, ConnectionMemory connections, BoundMetrics bounds, TimeProvider time, ILogger log)
     {
         _socket = socket;
         _maxConnections = options.MaxConnectionsPerListener;
@@ -62,7 +63,8 @@ internal sealed class ListenerState
         _memory = memory;
         _buffers = options.Buffers;
         _links = options.Links.Links;
-        Gate = new MemoryGate(options.Buffers, shares, bounds, time);
+        _gate = new MemoryGate(this, connections, options, time);
+        ConnectionMemory = connections;
         _log = log;
         _model = model;
         Address = (IPEndPoint?)socket?.LocalEndPoint ?? new IPEndPoint(IPAddress.Loopback, 0);
@@ -74,7 +76,10 @@ internal sealed class ListenerState
 
     public IPEndPoint Address { get; }
 
-    public MemoryGate Gate { get; }
+    public ConnectionMemory ConnectionMemory { get; }
+
+    /// <summary>The accepted connections that wait for memory.</summary>
+    public int WaitingConnections => _gate.Waiting;
 
     public ListenerModel Model
     {
@@ -124,8 +129,7 @@ internal sealed class ListenerState
         var arrival = _arrivals.Add();
 
         // Leaves the caller's execution context behind, because the connection outlives its first request.
-        ThreadPool.UnsafeQueueUserWorkItem(
-            own => _ = ServeAsync(handler, own, arrival, ConnectionShares.Untracked, hasInherited: true), client, preferLocal: false);
+        ThreadPool.UnsafeQueueUserWorkItem(own => _ = ServeAsync(handler, own, arrival, hasInherited: true), client, preferLocal: false);
         return appEnd;
     }
 
@@ -144,10 +148,18 @@ internal sealed class ListenerState
     }
 
     /// <summary>Serves a stream of a multiplexed link, counting it as a connection.</summary>
+    /// <param name="flow">That of the link's streams.</param>
     /// <param name="queued">Called if it has to wait for buffers.</param>
     /// <returns>False when the connection or memory limit is reached.</returns>
-    public async Task<bool> TryServeAsync(Func<Task> serve, Func<Task> queued)
+    public async Task<bool> TryServeAsync(ConnectionFlow flow, Func<Task> serve, Func<Task> queued)
     {
+        var mustWait = _buffers.IsLimited && !_buffers.Admission.IsOpen;
+        using var slot = mustWait ? flow.TryTakeSlot(isLight: false) : null;
+        if (slot is not null || (mustWait && flow.TryOvertakeOnArrival(isLight: false)))
+        {
+            return await TryServeAsync(serve, hasBuffers: true);
+        }
+
         var admission = _buffers.Admission.EnterAsync(holdsData: false, default);
         if (!admission.IsCompleted)
         {
@@ -155,21 +167,7 @@ internal sealed class ListenerState
         }
 
         var hasBuffers = await admission;
-        var hasEntered = TryEnter(hasBuffers);
-        if (hasEntered)
-        {
-            try
-            {
-                await serve();
-            }
-            catch (Exception e)
-            {
-                LogFailure(e);
-            }
-
-            Leave();
-        }
-
+        var hasEntered = await TryServeAsync(serve, hasBuffers);
         if (hasBuffers)
         {
             _buffers.Admission.Leave();
@@ -222,6 +220,30 @@ internal sealed class ListenerState
         _endAccepting?.Invoke();
     }
 
+    void IGatedListener.Serve(GatedConnection connection)
+    {
+        var (handler, client, arrival) = (connection.Handler, connection.Client, connection.Pending);
+        if (handler.BeginsOnLoop && client is LoopStream { Loop: var loop })
+        {
+            loop.Schedule(own => _ = ServeAsync(handler, client, arrival, ((GatedConnection)own!).HasInherited), connection);
+        }
+        else
+        {
+            ServeOnThreadPool(handler, client, arrival, connection.HasInherited);
+        }
+    }
+
+    void IGatedListener.Drop(GatedConnection connection, bool isRefused)
+    {
+        if (isRefused)
+        {
+            Interlocked.Increment(ref _refused);
+            _bounds.Memory.Inc();
+        }
+
+        Close(connection.Client, connection.Pending);
+    }
+
     private async Task AcceptAsync()
     {
         // Not disposed: Stop may cancel it after this loop has ended.
@@ -249,35 +271,68 @@ internal sealed class ListenerState
                 continue;
             }
 
-            var handler = _handler!;
             var number = Interlocked.Increment(ref _accepted);
-            var share = await Gate.EnterAsync(this, handler, connection, accepting.Token);
-            var hasMemory = share is not null && !(Model.AcceptsPeers && _links.IsFull);
-            if (!TryEnter(hasMemory, descriptors.Admits(connection.Handle)))
+            if (TryEnter(hasBuffers: !(Model.AcceptsPeers && _links.IsFull), descriptors.Admits(connection.Handle)))
             {
-                share?.Dispose();
+                // The first ones may have been in the backlog before the listener had its options.
+                Admit(_handler!, connection, hasInherited: number > _backlog + 1L);
+            }
+            else
+            {
                 connection.Dispose();
-                continue;
             }
 
-            // The first ones may have been in the backlog before the listener had its options.
-            var hasInherited = number > _backlog + 1L;
-            if (handler.BeginsOnLoop && EventLoop.Current is not null)
-            {
-                _ = ServeAsync(handler, connection, _arrivals.Add(), share!, hasInherited);
-                continue;
-            }
-
-            (connection as LoopStream)?.Spread();
-            ThreadPool.UnsafeQueueUserWorkItem(
-                static work => _ = work.Listener.ServeAsync(work.Handler, work.Client, work.Arrival, work.Share, work.HasInherited),
-                (Listener: this, Handler: handler, Client: connection, Arrival: _arrivals.Add(), Share: share!, HasInherited: hasInherited),
-                preferLocal: false);
+            await BackgroundTurn.ForConnection();
         }
     }
 
-    private async Detached ServeAsync(
-        IConnectionHandler handler, SocketStream client, PendingConnections.Entry arrival, IDisposable share, bool hasInherited)
+    private void Admit(IConnectionHandler handler, SocketStream client, bool hasInherited)
+    {
+        var arrival = _arrivals.Add();
+        if (_buffers.IsLimited && Model.Exposed.IsEmpty)
+        {
+            _gate.Admit(arrival.Gated = new GatedConnection(client, handler, arrival, hasInherited));
+        }
+        else if (handler.BeginsOnLoop && EventLoop.Current is not null)
+        {
+            _ = ServeAsync(handler, client, arrival, hasInherited);
+        }
+        else
+        {
+            ServeOnThreadPool(handler, client, arrival, hasInherited);
+        }
+    }
+
+    private void ServeOnThreadPool(IConnectionHandler handler, SocketStream client, PendingConnections.Entry arrival, bool hasInherited)
+    {
+        (client as LoopStream)?.Spread();
+        ThreadPool.UnsafeQueueUserWorkItem(
+            static work => _ = work.Listener.ServeAsync(work.Handler, work.Client, work.Arrival, work.HasInherited),
+            (Listener: this, Handler: handler, Client: client, Arrival: arrival, HasInherited: hasInherited),
+            preferLocal: false);
+    }
+
+    private async Task<bool> TryServeAsync(Func<Task> serve, bool hasBuffers)
+    {
+        if (!TryEnter(hasBuffers))
+        {
+            return false;
+        }
+
+        try
+        {
+            await serve();
+        }
+        catch (Exception e)
+        {
+            LogFailure(e);
+        }
+
+        Leave();
+        return true;
+    }
+
+    private async Detached ServeAsync(IConnectionHandler handler, SocketStream client, PendingConnections.Entry arrival, bool hasInherited)
     {
         try
         {
@@ -290,6 +345,12 @@ internal sealed class ListenerState
                 SocketTuning.Apply(client);
             }
 
+            // The memory gate has had to know the client already.
+            if (arrival.Gated is null && handler.IsRelayed(client))
+            {
+                await handler.ReadClientAsync(client);
+            }
+
             await handler.HandleAsync(this, client, arrival);
         }
         catch (Exception e)
@@ -297,9 +358,14 @@ internal sealed class ListenerState
             LogFailure(e);
         }
 
+        Close(client, arrival);
+    }
+
+    private void Close(SocketStream client, PendingConnections.Entry arrival)
+    {
         arrival.Dispose();
         client.Dispose();
-        share.Dispose();
+        arrival.Gated?.Dispose();
         Leave();
     }
 

@@ -1,96 +1,365 @@
-using Konsul.Mesh.Telemetry.Families;
+using System.Text;
+using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
 /// <summary>
-/// Decides when a listener's new connections fit into the memory limit (docs/internals/memory.md). While its accept loop waits here,
-/// further clients stay in the backlog, where they cost this process nothing.
+/// Decides when a listener serves the connections that it has accepted under a memory limit (docs/internals/memory.md). It never holds up
+/// the accept loop, because the listen backlog is first in, first out, and would make every client wait for the slowest.
 /// </summary>
-internal sealed class MemoryGate(BufferBudget buffers, ConnectionShares shares, BoundMetrics bounds, TimeProvider time)
+/// <remarks>
+/// <list type="number">
+/// <item>While there is room, a connection is served at once.</item>
+/// <item>Otherwise its first bytes name its flow. It overtakes if that flow may, and is parked if not.</item>
+/// <item>The parked flows take turns as room becomes free.</item>
+/// <item>When parking has no room either, the flow with the most parked connections loses its newest.</item>
+/// </list>
+/// </remarks>
+internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memory, ProxyEngineOptions options, TimeProvider time)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    /// <summary>How long a client without a share waits for one of its connections to end.</summary>
+    internal static readonly TimeSpan MaxWaitForShare = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long the client that holds the most may keep the others in the backlog.</summary>
-    private static readonly TimeSpan MaxWaitForShare = TimeSpan.FromSeconds(2);
+    /// <summary>How long the first request is awaited before a connection counts as silent. It may be waiting for a server's greeting.</summary>
+    internal static readonly TimeSpan FirstRequestWait = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Timestamp since which no client that lacked a share has been given one by waiting.</summary>
-    private long? _refusingSince;
+    internal static readonly TimeSpan ReviewInterval = TimeSpan.FromMilliseconds(20);
 
-    private bool IsCrowded => buffers.StopsAccepting || buffers.IsFull;
+    /// <summary>One review in so many also looks at every parked socket.</summary>
+    private const int ReviewsPerSweep = 25;
 
-    /// <summary>Waits until the listener may serve a connection that it has accepted.</summary>
-    /// <returns>To be disposed when the connection ends; null if it is refused.</returns>
-    public async ValueTask<IDisposable?> EnterAsync(
-        ListenerState listener, IConnectionHandler handler, SocketStream client, CancellationToken stopping)
+    /// <summary>A listener may always park this part of the memory limit, so that a flood on another does not cost it its clients.</summary>
+    private const int OwnPartOfLimit = 128;
+
+    private static readonly byte[] Overloaded = Encoding.ASCII.GetBytes(
+        "HTTP/1.1 503 Service Unavailable\r\nx-konsul-response-flags: OM\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+
+    private readonly Lock _lock = new();
+    private readonly BufferBudget _buffers = options.Buffers;
+    private readonly ParkedConnections _parked = new(options.Buffers, time);
+    private ITimer? _reviewing;
+    private int _reviews;
+
+    /// <summary>Ends the wait for a turn in the admission queue; null unless a connection waits for memory.</summary>
+    private CancellationTokenSource? _releasing;
+
+    /// <summary>The connections that wait for memory.</summary>
+    public int Waiting => _parked.Waiting;
+
+    /// <summary>Returns at once. The connection is served or dropped, now or later.</summary>
+    public void Admit(GatedConnection connection)
+    {
+        var (model, client) = (listener.Model, connection.Client);
+        var expectsRequest = !model.AcceptsPeers && model.Protocol != ServiceProtocol.Tcp && !memory.HasRoom(model);
+        var isUnheard = connection.Handler.IsRelayed(client) || ((model.TerminatesTls || expectsRequest) && Peek(client, [0]) < 0);
+        lock (_lock)
+        {
+            if (!isUnheard)
+            {
+                Arrive(connection);
+                return;
+            }
+
+            Park(connection, _parked.FlowOf(new FlowKey { Client = ClientKey.Of(client).Address, IsUnheard = true }));
+        }
+
+        _ = HearAsync(connection);
+    }
+
+    /// <returns>As <see cref="SocketStream.Peek"/>; 0 if the connection is broken.</returns>
+    private static int Peek(SocketStream client, Span<byte> buffer)
+    {
+        try
+        {
+            return client.Peek(buffer);
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>Waits for what tells a connection from the others: a load balancer's header, and then the client's first bytes.</summary>
+    private async Task HearAsync(GatedConnection connection)
+    {
+        var (model, client) = (listener.Model, connection.Client);
+        var isHeard = false;
+        try
+        {
+            await (connection.Handler.IsRelayed(client) ? connection.Handler.ReadClientAsync(client) : Task.CompletedTask);
+            if (model.TerminatesTls)
+            {
+                isHeard = await ReceivesAsync(connection, options.HandshakeTimeout);
+            }
+            else
+            {
+                _ = model.Protocol == ServiceProtocol.Tcp || memory.HasRoom(model) || await ReceivesAsync(connection, FirstRequestWait);
+                isHeard = true;
+            }
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
+        {
+            // The client has left or sent an invalid header, or the connection was refused meanwhile.
+        }
+
+        lock (_lock)
+        {
+            if (connection.Parked is null)
+            {
+                return;
+            }
+
+            _parked.Remove(connection);
+            if (isHeard)
+            {
+                Arrive(connection);
+            }
+            else
+            {
+                listener.Drop(connection, isRefused: false);
+            }
+        }
+    }
+
+    private async Task<bool> ReceivesAsync(GatedConnection connection, TimeSpan timeout)
+    {
+        using var limit = new CancellationTokenSource(timeout, time);
+        lock (_lock)
+        {
+            // A load balancer has named the client by now, so that client loses the connection if parking runs out of room.
+            var key = new FlowKey { Client = ClientKey.Of(connection.Client).Address, IsUnheard = true };
+            if (connection.Parked is { } place && place.Flow.Key != key)
+            {
+                _parked.Remove(connection);
+                _parked.Add(connection, _parked.FlowOf(key));
+            }
+        }
+
+        try
+        {
+            _ = await connection.Client.ReadAsync(Memory<byte>.Empty, limit.Token);
+            return true;
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Under the lock, as are all methods below that are not asynchronous.</summary>
+    private void Arrive(GatedConnection connection)
     {
         var model = listener.Model;
-        if (!buffers.IsLimited || !model.Exposed.IsEmpty)
+        if (_parked.Waiting == 0 && memory.HasRoom(model) && memory.TryCharge(model, connection))
         {
-            return ConnectionShares.Untracked;
+            listener.Serve(connection);
+            return;
         }
 
-        // The app is one client, so its connections just wait. A peer is known only after its handshake.
-        var isLocal = model is { AcceptsPeers: false, Ingress: null };
-        while (!stopping.IsCancellationRequested && ((isLocal && IsCrowded) || !await HasBuffersAsync(listener, handler, client, stopping)))
+        var flow = Classify(connection, model);
+        var hasTurn = (flow.Queue.Count == 0 && memory.HasRoom(model))
+            || memory.TryOvertake(model, connection, flow.Overtaking, isArriving: true);
+        if (!hasTurn || !TryServe(connection, flow, model))
         {
-            await PauseAsync(stopping);
+            Park(connection, flow);
+        }
+    }
+
+    private ParkedConnections.Flow Classify(GatedConnection connection, ListenerModel model)
+    {
+        Span<byte> received = stackalloc byte[BlockPool.SmallBlock];
+        var count = Peek(connection.Client, received);
+        var key = connection.Handler.FlowOf(model, connection.Client, received[..Math.Max(0, count)]);
+
+        // An upload has filled its socket by now, and TCP has no requests.
+        var isShort = count is > 0 and < BlockPool.SmallBlock;
+        connection.IsLight = model.AcceptsPeers || (model.TerminatesTls && model.IsHttp) || (isShort && key.Route is not null);
+        connection.IsSilent = count < 0;
+        if (isShort)
+        {
+            connection.Client.ReadAhead(count);
         }
 
-        return model.Ingress is null && !model.IsSniPassthrough
-            ? ConnectionShares.Untracked
-            : await WaitForShareAsync(model, client, stopping);
+        return _parked.FlowOf(key);
     }
-
-    /// <summary>For a peer's connection after its handshake, or for a TCP stream of its link.</summary>
-    /// <inheritdoc cref="ConnectionShares.TryAdd"/>
-    public IDisposable? TryAddPeer(ClientKey client, int cost, Action abort)
-    {
-        var share = buffers.IsLimited ? TryAdd(client, cost, buffers.IsFull, abort) : ConnectionShares.Untracked;
-        bounds.Memory.Inc(share is null ? 1 : 0);
-        return share;
-    }
-
-    private IDisposable? TryAdd(ClientKey client, int cost, bool isShort, Action abort) => shares.TryAdd(client, cost, isShort, () =>
-    {
-        bounds.Memory.Inc();
-        abort();
-    });
-
-    /// <summary>A peer's handshake would time out in the queue, and its requests queue by themselves.</summary>
-    private ValueTask<bool> HasBuffersAsync(
-        ListenerState listener, IConnectionHandler handler, SocketStream client, CancellationToken stopping) =>
-        listener.Model.AcceptsPeers && !buffers.IsExhausted
-            ? new ValueTask<bool>(true)
-            : buffers.Admission.PassAsync(
-                () => buffers.Admission.HasRoomForWaiter && handler.QueuesItsRequest(listener.Model, client), stopping);
 
     /// <summary>
-    /// A client without a share waits while connections end, as in a burst from one load balancer. If none does, it is holding idle ones,
-    /// and is refused at once until there is room again.
+    /// Serves a connection whose turn has come. A client without a share waits while its connections end, as in a burst from one load
+    /// balancer. If none does, it is holding idle ones, and is refused at once until there is room again.
     /// </summary>
-    private async ValueTask<IDisposable?> WaitForShareAsync(ListenerModel model, SocketStream client, CancellationToken stopping)
+    /// <returns>False if it must wait for a share.</returns>
+    private bool TryServe(GatedConnection connection, ParkedConnections.Flow flow, ListenerModel model)
     {
-        var (key, cost) = (ClientKey.Of(client), model.Ingress?.Tls is null ? ConnectionShares.PlainCost : ConnectionShares.TlsCost);
-        for (var hasWaited = false; ; hasWaited = true)
+        if (memory.TryCharge(model, connection))
         {
-            var isShort = model.IsSniPassthrough ? buffers.IsFull : IsCrowded;
-            if (TryAdd(key, cost, isShort, client.Reset) is { } share)
-            {
-                _refusingSince = hasWaited || !isShort ? null : _refusingSince;
-                return share;
-            }
+            flow.LackedShare = null;
+            _parked.Remove(connection);
+            listener.Serve(connection);
+            return true;
+        }
 
-            if (stopping.IsCancellationRequested || time.GetElapsedTime(_refusingSince ??= time.GetTimestamp()) >= MaxWaitForShare)
-            {
-                return null;
-            }
+        connection.EndRequest();
+        connection.Client.HasOvertaken = false;
+        var now = time.GetTimestamp();
+        var since = flow.LackedShare is var (first, last) && time.GetElapsedTime(last, now) <= MaxWaitForShare ? first : now;
+        flow.LackedShare = (since, now);
+        var hasWaitedEnough = time.GetElapsedTime(since, now) >= MaxWaitForShare;
+        if (hasWaitedEnough)
+        {
+            Refuse(connection, flow.Key);
+        }
 
-            await PauseAsync(stopping);
+        return hasWaitedEnough;
+    }
+
+    private void Park(GatedConnection connection, ParkedConnections.Flow flow)
+    {
+        MakeRoom(_parked.Add(connection, flow));
+        _reviewing ??= time.CreateTimer(static gate => ((MemoryGate)gate!).Review(), this, ReviewInterval, ReviewInterval);
+        if (_parked.Waiting > 0 && _releasing is null)
+        {
+            _releasing = new CancellationTokenSource();
+            _ = ReleaseInTurnAsync(_releasing.Token);
         }
     }
 
-    private async Task PauseAsync(CancellationToken stopping) =>
-        await Task.Delay(Pause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    /// <summary>Makes up for parked connections that have grown, if there is no room for that.</summary>
+    private void MakeRoom(int growth)
+    {
+        while (growth > 0 && _parked.Bytes > _buffers.MemoryLimit / OwnPartOfLimit && !_buffers.HasRoomToPark)
+        {
+            var newest = _parked.NewestOfLargestFlow()!;
+            growth -= newest.Parked!.Bytes;
+            Refuse(newest, newest.Parked.Flow.Key);
+        }
+    }
+
+    private void Refuse(GatedConnection connection, FlowKey flow)
+    {
+        _parked.Remove(connection);
+        try
+        {
+            if (flow.IsHttp1)
+            {
+                connection.Client.Write(Overloaded, 0, Overloaded.Length);
+            }
+            else
+            {
+                connection.Client.Reset();
+            }
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            // The client has left.
+        }
+
+        listener.Drop(connection, isRefused: true);
+    }
+
+    /// <summary>Stands in the admission queue for all parked connections, so that they neither starve nor crowd out the requests.</summary>
+    private async Task ReleaseInTurnAsync(CancellationToken noneWaits)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        while (!noneWaits.IsCancellationRequested)
+        {
+            var hasTurn = await _buffers.Admission.PassAsync(noneWaits);
+            bool hasReleased;
+            lock (_lock)
+            {
+                hasReleased = hasTurn && memory.Fits(listener.Model) && TryReleaseNext(listener.Model);
+                StopIfIdle();
+            }
+
+            if (!hasReleased)
+            {
+                await Task.Delay(ReviewInterval, time, noneWaits).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private bool TryReleaseNext(ListenerModel model)
+    {
+        for (var turns = _parked.WaitingFlowCount; turns > 0; turns--)
+        {
+            var flow = _parked.TakeTurn();
+            if (TryServe(flow.Queue.First!.Value, flow, model))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>On a timer: serves the connections that need no turn any more.</summary>
+    private void Review()
+    {
+        lock (_lock)
+        {
+            var model = listener.Model;
+            if (++_reviews % ReviewsPerSweep == 0)
+            {
+                Sweep(model);
+            }
+
+            foreach (var flow in _parked.WaitingFlows())
+            {
+                var goesOn = true;
+                while (goesOn && flow.Queue.First?.Value is { } oldest)
+                {
+                    var mayPass = (model.AcceptsPeers && memory.HasRoom(model))
+                        || memory.TryOvertake(model, oldest, flow.Overtaking, isArriving: false);
+                    goesOn = mayPass && TryServe(oldest, flow, model);
+                }
+            }
+
+            StopIfIdle();
+        }
+    }
+
+    /// <summary>Charges the parked sockets for new data, drops those whose clients have left, and finds the flows of late speakers.</summary>
+    private void Sweep(ListenerModel model)
+    {
+        var growth = 0;
+        foreach (var connection in _parked.All())
+        {
+            growth += _parked.Measure(connection);
+            if (connection.Parked!.Flow.Key.IsUnheard)
+            {
+                continue;
+            }
+
+            if (TcpInfo.Of(connection.Client).IsClosed || connection.Client.Handle.IsClosed)
+            {
+                _parked.Remove(connection);
+                listener.Drop(connection, isRefused: false);
+            }
+            else if (connection.IsSilent && Peek(connection.Client, [0]) >= 0)
+            {
+                _parked.Remove(connection);
+                _parked.Add(connection, Classify(connection, model));
+            }
+        }
+
+        MakeRoom(growth);
+    }
+
+    private void StopIfIdle()
+    {
+        if (_parked.Waiting == 0 && _releasing is { } releasing)
+        {
+            _releasing = null;
+            releasing.Cancel();
+            releasing.Dispose();
+        }
+
+        if (_parked.IsEmpty)
+        {
+            _reviewing?.Dispose();
+            _reviewing = null;
+        }
+    }
 }

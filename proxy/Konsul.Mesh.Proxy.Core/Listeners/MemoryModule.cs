@@ -32,7 +32,7 @@ internal sealed class MemoryModule : IDisposable
         Limiter.Sweep(listeners.Sum(listener => listener.OpenConnections));
         _metrics.Budget.Set(_budget.IsLimited ? _budget.Size : 0);
         _metrics.Used.Set(_budget.Used);
-        _metrics.Waiting.Set(_budget.Admission.Count);
+        _metrics.Waiting.Set(_budget.Admission.Count + listeners.Sum(listener => listener.WaitingConnections));
     }
 
     /// <summary>Leaves the budget, which may outlive the engine.</summary>

@@ -25,6 +25,9 @@ internal sealed class PendingConnections
             Interlocked.Increment(ref all._count);
         }
 
+        /// <summary>What the connection holds of a memory limit; null without one.</summary>
+        public GatedConnection? Gated { get; set; }
+
         /// <summary>To be called before the entry is shared.</summary>
         public Task WhenDisposed() => (_disposed ??= new TaskCompletionSource()).Task;
 

@@ -12,6 +12,7 @@ using Konsul.Mesh.Proxy.Core.Inbound;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Yarp.ReverseProxy.Forwarder;
@@ -26,7 +27,8 @@ internal sealed class DataPaths : IDisposable
 {
     private readonly EngineParts _parts;
     private readonly PendingConnections _pending = new();
-    private readonly ConnectionShares _shares = new();
+    private readonly TlsBackpressure _tlsClients;
+    private readonly ConnectionMemory _connectionMemory;
     private readonly AppPool _exposedApps;
     private readonly RequestDispatcher _dispatcher;
     private readonly InboundHandler _inbound;
@@ -66,6 +68,8 @@ internal sealed class DataPaths : IDisposable
         Http = new KestrelHost(options, drain, _pending, reporter, time, loggers);
 
         // Connections.
+        _tlsClients = new TlsBackpressure(options.Buffers, time);
+        _connectionMemory = new ConnectionMemory(options.Buffers, _tlsClients, metrics.Bounds);
         var tcp = new TcpProxy(identity, limiter, reporter, options.Buffers, options.MaxAttempts, time, log);
         var permissive = new PermissiveInbound(App, parts.Relays, reporter, metrics);
         InboundTls = new InboundTls(identity, outside, options, metrics.Bounds, time, log);
@@ -78,7 +82,8 @@ internal sealed class DataPaths : IDisposable
             CreateListener(socket: null, ListenerModel.Removed), _outbound, host => model.Current.Route(host), parts.Egress.Passthrough);
         var connections = new ConnectionRouter(tcp, parts.Relays, options.HandshakeTimeout, time);
         var balancers = new TrustedBalancers(options, time, log);
-        _ingress = new IngressHandler(_outbound, connections, balancers, new RefusedClientLog(time, log), identity, options, time);
+        _ingress = new IngressHandler(
+            _outbound, connections, balancers, new RefusedClientLog(time, log), identity, _tlsClients, options, time);
         _sniPassthrough = new SniPassthroughHandler(tcp, parts.Relays, options.HandshakeTimeout, time, log);
     }
 
@@ -103,7 +108,7 @@ internal sealed class DataPaths : IDisposable
     {
         var (options, metrics, time, _, log) = _parts.Context;
         var memory = _parts.Memory.Limiter;
-        return new ListenerState(socket, model, options, _parts.Sockets, _pending, memory, _shares, metrics.Bounds, time, log);
+        return new ListenerState(socket, model, options, _parts.Sockets, _pending, memory, _connectionMemory, metrics.Bounds, time, log);
     }
 
     public IConnectionHandler HandlerOf(ListenerModel model) => model switch
@@ -125,6 +130,7 @@ internal sealed class DataPaths : IDisposable
     public void Dispose()
     {
         _ingress.Dispose();
+        _tlsClients.Dispose();
         App.Dispose();
         _exposedApps.Dispose();
     }

@@ -17,9 +17,10 @@ using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
+using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
-using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
@@ -36,21 +37,15 @@ internal sealed class OutboundHandler(
 
     public ClientConnections Clients { get; } = new();
 
-    /// <summary>An upload has filled its socket by the time that it leaves the backlog, and TCP has no requests.</summary>
-    public bool QueuesItsRequest(ListenerModel model, SocketStream client)
+    public FlowKey FlowOf(ListenerModel model, SocketStream client, ReadOnlySpan<byte> firstBytes)
     {
-        Span<byte> received = stackalloc byte[BlockPool.SmallBlock];
-        try
+        var protocol = model.Protocol == ServiceProtocol.Tcp ? null : ProtocolDetector.Classify(firstBytes);
+        return new FlowKey
         {
-            var count = client.Peek(received);
-            return count > 0 && count < received.Length && model.Protocol != ServiceProtocol.Tcp
-                && (model.IsHttp || ProtocolDetector.Classify(received[..count]) is DetectedProtocol.Http1 or DetectedProtocol.Http2);
-        }
-        catch (Exception e) when (e is IOException or ObjectDisposedException)
-        {
-            // The client has left.
-            return true;
-        }
+            Destination = CapturedDestinationOf(model, client),
+            Route = protocol is DetectedProtocol.Http1 or DetectedProtocol.Http2 ? RouteTemplate.OfRequestLine(firstBytes) : null,
+            IsHttp1 = protocol == DetectedProtocol.Http1,
+        };
     }
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
@@ -115,7 +110,12 @@ internal sealed class OutboundHandler(
         }
 
         var service = destination is not null && model.Capture!.IsServicePort(destination) ? cluster?.Model.Config : null;
-        var protocol = await ProtocolOfAsync(declared, LoopAffinity.Stay(client));
+        var detection = ProtocolOfAsync(declared, LoopAffinity.Stay(client));
+        var wasSilent = !detection.IsCompleted;
+        var protocol = await detection;
+
+        // A connection that brings its first bytes along has had its turn when it was accepted.
+        await (wasSilent ? BackgroundTurn.ForConnection() : default);
         if (protocol == DetectedProtocol.Unknown || (protocol == DetectedProtocol.Http2 && !BypassesKestrel(model)))
         {
             await LoopAffinity.Spread(client);

@@ -1,24 +1,44 @@
+using System.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
-/// <summary>Limits the concurrency and rate of TLS handshakes. Excess handshakes wait in arrival order.</summary>
+/// <summary>Limits the rate of TLS handshakes, and how many are computed at once. Excess ones wait, and their addresses take turns.</summary>
+/// <remarks>A handshake holds no permit while it waits for its client, so unfinished ones delay no others.</remarks>
 internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider time) : IDisposable
 {
     private readonly SemaphoreSlim _permits = new(options.MaxConcurrentHandshakes);
 
     /// <summary>Serializes waiters, so that a canceled handshake uses no token.</summary>
-    private readonly SemaphoreSlim _queue = new(1);
+    private readonly FairMutex<IPAddress> _turn = new();
     private readonly Budget _budget = new(options.MaxHandshakesPerSecond, options.MaxHandshakesPerSecond);
     private readonly long _began = time.GetTimestamp();
     private Gcra _rate;
 
-    /// <summary>Waits for the client's first byte, then for a permit. Dispose the result to release it.</summary>
-    public async ValueTask<Permit> AcquireAsync(Stream client, CancellationToken limit)
+    /// <summary>Waits for the client's first byte and then for its turn, and runs the handshake.</summary>
+    /// <param name="handshake">Has the permit until it first waits, which is when it has replied to the ClientHello.</param>
+    public async Task RunAsync(Stream connection, EndPoint? client, Func<Task> handshake, CancellationToken limit)
     {
-        // A silent client waits here without holding a permit.
-        _ = await client.ReadAsync(Memory<byte>.Empty, limit);
-        await _queue.WaitAsync(limit);
+        _ = await connection.ReadAsync(Memory<byte>.Empty, limit);
+        await AcquireAsync((client as IPEndPoint)?.Address ?? IPAddress.None, limit);
+        Task rest;
+        try
+        {
+            rest = handshake();
+        }
+        finally
+        {
+            _permits.Release();
+        }
+
+        await rest;
+    }
+
+    public void Dispose() => _permits.Dispose();
+
+    private async ValueTask AcquireAsync(IPAddress client, CancellationToken limit)
+    {
+        await _turn.EnterAsync(client, limit);
         try
         {
             while (_rate.Take(_budget, 1, time.GetElapsedTime(_began).TotalSeconds) is > 0 and var wait)
@@ -27,22 +47,10 @@ internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider 
             }
 
             await _permits.WaitAsync(limit);
-            return new Permit(_permits);
         }
         finally
         {
-            _queue.Release();
+            _turn.Exit();
         }
-    }
-
-    public void Dispose()
-    {
-        _permits.Dispose();
-        _queue.Dispose();
-    }
-
-    internal readonly struct Permit(SemaphoreSlim places) : IDisposable
-    {
-        public void Dispose() => places.Release();
     }
 }

@@ -17,7 +17,7 @@ internal static class LimitOptions
             Defaults.MaxConnectionsPerListener, (o, n) => o with { MaxConnectionsPerListener = n }),
         Count("max-memory-mib", "Private memory, in MiB, above which new connections are closed; default: unlimited",
             null, (o, n) => o with { MaxMemoryBytes = (long)n << 20 }),
-        Count("max-handshakes", "Maximum concurrent TLS handshakes; further handshakes are queued",
+        Count("max-handshakes", "Maximum TLS handshakes that are computed at once; further ones are queued",
             Defaults.MaxConcurrentHandshakes, (o, n) => o with { MaxConcurrentHandshakes = n }),
         Count("max-handshake-rate", "Maximum TLS handshakes per second; further handshakes are queued; default: 500 per core",
             null, (o, n) => o with { MaxHandshakesPerSecond = n }),

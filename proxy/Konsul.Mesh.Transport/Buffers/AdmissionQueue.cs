@@ -32,8 +32,8 @@ public sealed class AdmissionQueue(BufferBudget budget)
 
     public int Count => _waiters.Count;
 
-    /// <summary>Whether a connection may overtake the queue in order to present its request, which then queues in its place.</summary>
-    public bool HasRoomForWaiter => budget.Held + budget.Expected < budget.Size && Count < Capacity / 2;
+    /// <summary>Whether nothing waits, and a newcomer would not have to either.</summary>
+    public bool IsOpen => Count == 0 && HasRoom;
 
     private long Capacity => budget.Held > budget.Size ? MinCapacity : budget.Size / BudgetPerWaiter;
 
@@ -64,26 +64,25 @@ public sealed class AdmissionQueue(BufferBudget budget)
             return new ValueTask<bool>(true);
         }
 
-        if (holdsData ? !budget.IsOverdrawn : (Count == 0 && HasRoom) || MayOvertake(flow))
+        if (holdsData ? !budget.IsOverdrawn : IsOpen || MayOvertake(flow))
         {
             Admit(flow, 1);
             return new ValueTask<bool>(true);
         }
 
-        return holdsData || Count >= Capacity ? new ValueTask<bool>(false) : WaitAsync(flow, mayOvertake: null, cancellation);
+        return holdsData || Count >= Capacity ? new ValueTask<bool>(false) : WaitAsync(flow, cancellation);
     }
 
     /// <summary>Waits for a connection's turn. It takes no room, because its socket is counted instead.</summary>
-    /// <param name="mayOvertake">Asked from any thread while the connection waits.</param>
     /// <returns>False if the queue is full, or the wait has timed out or was canceled.</returns>
-    public async ValueTask<bool> PassAsync(Func<bool> mayOvertake, CancellationToken cancellation)
+    public async ValueTask<bool> PassAsync(CancellationToken cancellation)
     {
-        if (!budget.IsLimited || (Count == 0 && HasRoom) || mayOvertake())
+        if (!budget.IsLimited || IsOpen)
         {
             return true;
         }
 
-        var isAdmitted = Count < Capacity && await WaitAsync(flow: null, mayOvertake, cancellation);
+        var isAdmitted = Count < Capacity && await WaitAsync(flow: null, cancellation);
         if (isAdmitted)
         {
             Leave();
@@ -117,7 +116,7 @@ public sealed class AdmissionQueue(BufferBudget budget)
             for (var node = _waiters.First; node is not null;)
             {
                 (var current, node) = (node, node.Next);
-                if (MayOvertake(current.Value.Flow) || current.Value.MayOvertake?.Invoke() is true)
+                if (MayOvertake(current.Value.Flow))
                 {
                     EndWait(current, isAdmitted: true);
                 }
@@ -167,13 +166,13 @@ public sealed class AdmissionQueue(BufferBudget budget)
         node.Value.SetResult(isAdmitted);
     }
 
-    private async ValueTask<bool> WaitAsync(RequestFlow? flow, Func<bool>? mayOvertake, CancellationToken cancellation)
+    private async ValueTask<bool> WaitAsync(RequestFlow? flow, CancellationToken cancellation)
     {
         var loop = EventLoop.Current;
         LinkedListNode<Waiter> node;
         lock (_waiters)
         {
-            node = _waiters.AddLast(new Waiter(_now, flow, mayOvertake));
+            node = _waiters.AddLast(new Waiter(_now, flow));
         }
 
         var registration = cancellation.UnsafeRegister(_ => Cancel(node), null);
@@ -194,13 +193,11 @@ public sealed class AdmissionQueue(BufferBudget budget)
         }
     }
 
-    private sealed class Waiter(TimeSpan since, RequestFlow? flow, Func<bool>? mayOvertake)
+    private sealed class Waiter(TimeSpan since, RequestFlow? flow)
         : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public TimeSpan Since => since;
 
         public RequestFlow? Flow => flow;
-
-        public Func<bool>? MayOvertake => mayOvertake;
     }
 }

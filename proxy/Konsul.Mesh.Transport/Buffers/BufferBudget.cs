@@ -17,6 +17,9 @@ public sealed class BufferBudget
     /// <summary>About what TLS adds to that. Most of it is OpenSSL's.</summary>
     public const int TlsCost = 40 * 1024;
 
+    /// <summary>The kernel's inode, file and epoll entry of a socket.</summary>
+    public const int KernelSocketCost = 4 * 1024;
+
     /// <summary>Set aside for each new socket, and twice for each new request, until its real usage shows.</summary>
     private const int StartCost = 64 * 1024;
 
@@ -29,6 +32,7 @@ public sealed class BufferBudget
     private long _held;
     private long _credit;
     private long _receiveGrowth;
+    private long _parked;
     private int _starting;
     private int _sockets;
     private int _tlsSessions;
@@ -76,6 +80,12 @@ public sealed class BufferBudget
     /// <summary>Whether connections, however idle, have left only the least that their calls need. More would end the process.</summary>
     public bool IsFull => Size < MemoryLimit / 12 && ConnectionBytes > MemoryLimit / 8;
 
+    /// <summary>Whether the rest of the process has taken the whole budget, so that only its floor is left.</summary>
+    public bool IsSpent => Volatile.Read(ref _size) < 0;
+
+    /// <summary>Whether one more connection may be parked. Parked ones must leave the others enough to finish, or all would wait.</summary>
+    public bool HasRoomToPark => !IsOverdrawn && Excess < -MemoryLimit / 32 && Size > MemoryLimit / 10;
+
     /// <summary>Whether connections should move data in small chunks, so that a stalled one holds little.</summary>
     public bool IsConstrained => Held + Expected > Size / 2;
 
@@ -115,13 +125,10 @@ public sealed class BufferBudget
     /// <summary>The part of <see cref="ReceiveAllowance"/> that is taken.</summary>
     internal long ReceiveGrowth => Volatile.Read(ref _receiveGrowth);
 
-    /// <summary>An estimate of page tables and thread stacks, and of each socket's inode, file and epoll entry.</summary>
-    internal long KernelOverhead => (1024 + (4L * Volatile.Read(ref _sockets))) * 1024;
+    /// <summary>An estimate of page tables, thread stacks and sockets. It includes the unread data of parked connections.</summary>
+    internal long KernelOverhead => (1024 * 1024) + ((long)KernelSocketCost * Volatile.Read(ref _sockets)) + Volatile.Read(ref _parked);
 
     internal long Expected => (long)Math.Max(0, Volatile.Read(ref _starting)) * StartCost;
-
-    /// <summary>Whether the rest of the process has taken the whole budget, so that only its floor is left.</summary>
-    internal bool IsSpent => Volatile.Read(ref _size) < 0;
 
     /// <summary>An estimate of the part of the process's memory that its connections hold besides their buffers.</summary>
     private long ConnectionBytes => ((long)Volatile.Read(ref _sockets) * SocketCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsCost);
@@ -158,6 +165,13 @@ public sealed class BufferBudget
     {
         Interlocked.Add(ref _held, bytes);
         Activity.Set();
+    }
+
+    /// <summary>Counts the kernel's memory for parked connections; negative to release it. It shrinks the budget at once.</summary>
+    public void AddParked(long bytes)
+    {
+        Interlocked.Add(ref _parked, bytes);
+        Interlocked.Add(ref _size, -bytes);
     }
 
     internal void AddCredit(long bytes) => Interlocked.Add(ref _credit, bytes);

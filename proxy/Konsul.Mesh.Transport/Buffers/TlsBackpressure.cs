@@ -10,7 +10,6 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
 
     /// <summary>About what a stalled upload holds: OpenSSL's state, records, and a full receive buffer or HTTP/2 window.</summary>
     private const int Cost = 384 * 1024;
-    private const int OvertakingHandshakes = 4;
 
     /// <summary>Longer than the monitor takes to reset a stalled socket, and shorter than the timeout of Kestrel's pings.</summary>
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(2);
@@ -19,13 +18,13 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
     private readonly SemaphoreSlim _turn = new(1);
     private long _reserved;
 
-    /// <summary>Whether the connections carry requests, which queue by themselves. TCP connections do not.</summary>
-    public bool HasRequests { get; init; } = true;
+    /// <summary>The bytes that are set aside for handshakes. They delay only other handshakes, never requests on open connections.</summary>
+    public long Reserved => Volatile.Read(ref _reserved);
 
-    /// <summary>
-    /// Waits for room, in order of arrival, and reserves it until <paramref name="firstRequest"/> completes. Reservations delay only other
-    /// handshakes, never requests on open connections.
-    /// </summary>
+    /// <summary>Whether the budget has room for another reservation.</summary>
+    public bool HasRoom => Reserved is var reserved && (reserved == 0 || budget.HasRoomFor(budget.Expected + reserved));
+
+    /// <summary>Waits for room, in order of arrival, and reserves it as <see cref="Reserve"/> does.</summary>
     /// <exception cref="OperationCanceledException">There was no room for <see cref="AdmissionQueue.Timeout"/>.</exception>
     public async Task BeginHandshakeAsync(Task firstRequest)
     {
@@ -33,18 +32,22 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
         await _turn.WaitAsync(timeout.Token);
         try
         {
-            while (!await HasRoomAsync(timeout.Token))
+            // It passes through the admission queue, so that stalled streams are reset for a handshake as they are for a request.
+            while (!await budget.Admission.PassAsync(timeout.Token) || !HasRoom)
             {
                 await Task.Delay(PollInterval, time, timeout.Token);
             }
 
-            _ = ReserveAsync(firstRequest);
+            Reserve(firstRequest);
         }
         finally
         {
             _turn.Release();
         }
     }
+
+    /// <summary>Sets memory aside for a handshake, until <paramref name="firstRequest"/> completes or the reservation times out.</summary>
+    public void Reserve(Task firstRequest) => _ = ReserveAsync(firstRequest);
 
     /// <summary>Pauses a reader while the budget is overdrawn. Its data then stays in the socket, which the monitor can reset.</summary>
     public async ValueTask ThrottleAsync(CancellationToken cancellation)
@@ -58,22 +61,6 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
     }
 
     public void Dispose() => _turn.Dispose();
-
-    /// <summary>Passes through the admission queue, so that stalled streams are reset for a handshake as they are for a request.</summary>
-    private async ValueTask<bool> HasRoomAsync(CancellationToken cancellation)
-    {
-        if (!await budget.Admission.PassAsync(MayOvertake, cancellation))
-        {
-            return false;
-        }
-
-        var reserved = Volatile.Read(ref _reserved);
-        return reserved == 0 || budget.HasRoomFor(budget.Expected + reserved) || MayOvertake();
-    }
-
-    /// <summary>A few handshakes go on while requests queue, because only its request shows whether a client needs much.</summary>
-    private bool MayOvertake() =>
-        HasRequests && Volatile.Read(ref _reserved) < OvertakingHandshakes * Cost && budget.Admission.HasRoomForWaiter;
 
     private async Task ReserveAsync(Task firstRequest)
     {

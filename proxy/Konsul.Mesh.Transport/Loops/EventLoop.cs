@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Transport.Loops;
 
 /// <summary>
 /// A thread that waits for descriptors and runs their continuations inline. Each turn runs the ready handlers, their batched system calls,
-/// posted work and then end-of-turn work. Code on it must not block or run for long.
+/// posted work, end-of-turn work and then some background work. Code on it must not block or run for long.
 /// </summary>
 /// <remarks>
 /// It sets no <see cref="SynchronizationContext"/>, so continuations run inline, on the thread that completes the operation.
@@ -62,13 +62,16 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
 
     public bool IsCurrent => ReferenceEquals(_current, this);
 
+    /// <summary>Only for code that runs on this loop.</summary>
+    public BackgroundQueue Background { get; } = new();
+
+    /// <summary>Counts turns.</summary>
+    public int Turn => _turn;
+
     internal LoopStallMonitor Watch { get; }
 
     /// <summary>CPU time that its thread had used when it last ran after <see cref="RequestCpuTime"/>.</summary>
     internal TimeSpan CpuTime { get; private set; }
-
-    /// <summary>Counts turns.</summary>
-    internal int Turn => _turn;
 
     /// <summary>Queues work to run on the loop in order, never inline. Thread-safe.</summary>
     public void Post(IThreadPoolWorkItem work) => Add(_posted, work);
@@ -178,6 +181,8 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
             handler.Abort();
         }
 
+        Background.Close();
+        RunBackground();
         Execute(_posted.Close());
         Execute(_atTurnEnd.Close());
         _current = null;
@@ -192,6 +197,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         var count = _epoll.Wait(MayBlock());
         Volatile.Write(ref _isAsleep, 0);
         _turn++;
+        Background.BeginTurn();
         if (_slices.CountTurn(Watch.Begin()))
         {
             Libc.SetShortSlices(_slices.WantsShortSlices);
@@ -215,6 +221,8 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         }
         while (!_calls.IsEmpty && ++waves < MaxBatchRounds);
 
+        Background.CountEvents(count);
+        RunBackground();
         if (_isCpuTimeRequested)
         {
             (_isCpuTimeRequested, CpuTime) = (false, Libc.ThreadTime());
@@ -223,9 +231,17 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         Watch.End();
     }
 
+    private void RunBackground()
+    {
+        while (Background.Take() is { } work)
+        {
+            Execute(new ReadOnlySpan<IThreadPoolWorkItem>(in work));
+        }
+    }
+
     private bool MayBlock()
     {
-        if (!_posted.IsEmpty || !_atTurnEnd.IsEmpty || !_calls.IsEmpty)
+        if (!_posted.IsEmpty || !_atTurnEnd.IsEmpty || !_calls.IsEmpty || !Background.IsEmpty)
         {
             return false;
         }

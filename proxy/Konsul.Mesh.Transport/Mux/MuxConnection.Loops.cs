@@ -15,6 +15,9 @@ public sealed partial class MuxConnection
 
     private static bool IsConnectionFailure(Exception e) => e is IOException or SocketException or ObjectDisposedException or InvalidOperationException;
 
+    /// <summary>Whether the client has canceled a new stream, and left nothing on it to serve.</summary>
+    private static bool IsCanceled(MuxStreamState stream) => stream is { IsOver: true, HasPeerEnded: false, Received.Count: 0 };
+
     private async Task ReceiveAsync()
     {
         try
@@ -117,14 +120,13 @@ public sealed partial class MuxConnection
         {
             switch (item.Type)
             {
-                case MuxEventType.Opened when item.Stream is { IsOver: true, HasPeerEnded: false, Received.Count: 0 }:
-                    // The client has already canceled it.
+                case MuxEventType.Opened when IsCanceled(item.Stream!):
                     break;
                 case MuxEventType.Opened:
                     var stream = new MuxStream(this, item.Stream!);
                     if (item.Count == Kind)
                     {
-                        _accept!(stream);
+                        Accept(stream);
                     }
                     else if (item.Count == MuxStream.Renewal && AcceptRenewal is { } accept)
                     {
@@ -150,6 +152,32 @@ public sealed partial class MuxConnection
         }
 
         events.Clear();
+    }
+
+    /// <summary>New streams start in the loop's background, so that a burst of them does not hold up the link's open streams.</summary>
+    private void Accept(MuxStream stream)
+    {
+        if (EventLoop.Current?.Background is { } background && !background.TryStart(BackgroundQueue.ConnectionCost))
+        {
+            background.Add(AcceptLate, stream, BackgroundQueue.ConnectionCost);
+        }
+        else
+        {
+            _accept!(stream);
+        }
+    }
+
+    private void AcceptLate(object? opened)
+    {
+        var stream = (MuxStream)opened!;
+        if (_isClosed || IsCanceled(stream.State))
+        {
+            stream.Dispose();
+        }
+        else
+        {
+            _accept!(stream);
+        }
     }
 
     private void Flush()

@@ -29,6 +29,9 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     private volatile LoopOperation? _relayInput;
     private volatile LoopOperation? _relayOutput;
     private EndPoint? _local;
+
+    /// <summary>Received bytes that no read has returned yet; null if there are none.</summary>
+    private byte[]? _readAhead;
     private int? _number;
     private bool _isDialed;
     private volatile bool _isShutDown;
@@ -88,9 +91,9 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     internal LoopOperation? RelayOutput { get => _relayOutput; set => _relayOutput = value; }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        cancellationToken.IsCancellationRequested
-            ? ValueTask.FromCanceled<int>(cancellationToken)
-            : _receive.ReceiveAsync(buffer, cancellationToken);
+        cancellationToken.IsCancellationRequested ? ValueTask.FromCanceled<int>(cancellationToken)
+        : _readAhead is not null ? new ValueTask<int>(TakeReadAhead(buffer.Span))
+        : _receive.ReceiveAsync(buffer, cancellationToken);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
         cancellationToken.IsCancellationRequested
@@ -116,7 +119,21 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
 
     void ITlsCarrier.OnSecured() => Buffers?.OnSecured();
 
-    public override int Peek(Span<byte> buffer) => _receive.Peek(buffer);
+    public override int Peek(Span<byte> buffer)
+    {
+        if (_readAhead is not { } ahead)
+        {
+            return _receive.Peek(buffer);
+        }
+
+        var count = Math.Min(ahead.Length, buffer.Length);
+        ahead.AsSpan(0, count).CopyTo(buffer);
+        return count == buffer.Length ? count : count + Math.Max(0, _receive.Peek(buffer[count..]));
+    }
+
+    public override void SetParked(bool isParked) => Buffers?.SetParked(isParked);
+
+    public override void ReadAhead(int count) => _readAhead ??= _receive.TakeArrived(count);
 
     public override void ShutdownSend()
     {
@@ -149,7 +166,10 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     /// <returns>False when it stays.</returns>
     public bool TryRebalance() => _loop.IsCurrent && MoveTo(_loop.All.For(Number));
 
-    /// <summary>The same, and posts <paramref name="then"/> to the new loop.</summary>
+    /// <summary>For a reader that takes over the descriptor.</summary>
+    internal byte[]? TakeReadAhead() => Interlocked.Exchange(ref _readAhead, null);
+
+    /// <summary>Like <see cref="TryRebalance"/>, and posts <paramref name="then"/> to the new loop.</summary>
     internal bool TryMove(IThreadPoolWorkItem then)
     {
         if (!TryRebalance())
@@ -320,6 +340,14 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
         }
 
         return true;
+    }
+
+    private int TakeReadAhead(Span<byte> buffer)
+    {
+        var count = Math.Min(_readAhead!.Length, buffer.Length);
+        _readAhead.AsSpan(0, count).CopyTo(buffer);
+        _readAhead = count == _readAhead.Length ? null : count == 0 ? _readAhead : _readAhead[count..];
+        return count;
     }
 
     private EndPoint? FindLocalEndPoint()

@@ -20,11 +20,13 @@ internal sealed class ReceiveBuffer(SocketStream socket, BufferBudget budget)
     /// <summary>Linux's initial size (tcp_rmem), below which no buffer is capped.</summary>
     public const int DefaultSize = 128 * 1024;
 
+    /// <summary>The SO_BUF_LOCK that turns off the autotuning of the receive buffer.</summary>
+    public const int Locked = 2;
+
     private const int SolSocket = 1;
     private const int SoReceiveBuffer = 8;
     private const int SoReceiveLowWater = 18;
     private const int SoBufferLock = 72;
-    private const int ReceiveBufferLock = 2;
 
     private readonly Lock _lock = new();
     private long _countedGrowth;
@@ -145,7 +147,7 @@ internal sealed class ReceiveBuffer(SocketStream socket, BufferBudget budget)
     /// <summary>Before Linux 5.15, a cap could never be lifted.</summary>
     private bool CanLock() => socket.TryGetOption(SolSocket, SoBufferLock, stackalloc byte[sizeof(int)]);
 
-    private void UpdateAutotuning() => socket.TrySetOption(SolSocket, SoBufferLock, _isFrozen || _cap is not null ? ReceiveBufferLock : 0);
+    private void UpdateAutotuning() => socket.TrySetOption(SolSocket, SoBufferLock, _isFrozen || _cap is not null ? Locked : 0);
 
     private void Count(int size)
     {

@@ -19,6 +19,7 @@ internal sealed class SocketBuffers : BufferHolder
     private const int SoMemoryInfo = 55;
     private const int SoBufferLock = 72;
     private const int SolTcp = 6;
+    private const int TcpWindowClamp = 10;
     private const int TcpNotSentLowWater = 25;
     private const int DefaultReceiveBuffer = ReceiveBuffer.DefaultSize;
 
@@ -36,6 +37,8 @@ internal sealed class SocketBuffers : BufferHolder
     private int _maxUnsent;
     private int _tlsSessions;
     private bool? _isLocal;
+    private bool _isDialed;
+    private Phase _phase;
 
     public SocketBuffers(SocketStream socket, BufferBudget budget)
     {
@@ -44,31 +47,67 @@ internal sealed class SocketBuffers : BufferHolder
         budget.AddSockets(1);
     }
 
+    private enum Phase
+    {
+        Served,
+        Parked,
+        Closed,
+    }
+
     public ReceiveBuffer Receive { get; }
 
     /// <summary>Whether writes must not be merged into one segment, which can exceed the limit on unsent data by 64 KiB.</summary>
     public bool SeparatesWrites => _maxUnsent == BufferBudget.MinChunk;
 
     /// <summary>
-    /// Every upload fills its receive buffer before the proxy can react, so accepted sockets inherit a small one. Setting a size turns
-    /// autotuning off, which remote peers need; they keep the default where it cannot be turned on again (before Linux 5.15).
+    /// Every upload fills its receive buffer before the proxy can react, even one that is then parked. Accepted sockets therefore inherit a
+    /// small buffer, which grows once they are read. Setting a size turns autotuning off, which remote peers need. Where it cannot be
+    /// turned on again (before Linux 5.15), they keep the default, and local ones start with their final size.
     /// </summary>
     public static void LimitListener(Socket listening, BufferBudget budget)
     {
-        var isLoopback = listening.LocalEndPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address);
-        var size = budget.InitialWindow(DefaultReceiveBuffer, divisor: 2048, minimum: DefaultReceiveBuffer / 4);
-        if (budget.IsLimited && (isLoopback || (size < DefaultReceiveBuffer / 2 && TryUnlock())))
+        if (!budget.IsLimited)
         {
-            Libc.TrySetOption(listening.SafeHandle, SolSocket, SoReceiveBuffer, size);
-            _ = isLoopback || TryUnlock();
+            return;
+        }
+
+        var isLoopback = listening.LocalEndPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address);
+        var firstSize = budget.InitialWindow(DefaultReceiveBuffer, divisor: 8192, minimum: BufferBudget.MinChunk);
+        if (firstSize < DefaultReceiveBuffer / 2 && TryUnlock())
+        {
+            Libc.TrySetOption(listening.SafeHandle, SolSocket, SoReceiveBuffer, firstSize);
+            _ = TryUnlock();
+        }
+        else if (isLoopback)
+        {
+            Libc.TrySetOption(listening.SafeHandle, SolSocket, SoReceiveBuffer, ServedSize(budget));
         }
 
         bool TryUnlock() => Libc.TrySetOption(listening.SafeHandle, SolSocket, SoBufferLock, 0);
     }
 
+    /// <inheritdoc cref="SocketStream.UnreadMemory"/>
+    public static int UnreadMemoryOf(SocketStream socket)
+    {
+        // SK_MEMINFO_RMEM_ALLOC, and FWD_ALLOC for the rest of its pages.
+        Span<int> info = stackalloc int[5];
+        return socket.TryGetOption(SolSocket, SoMemoryInfo, MemoryMarshal.AsBytes(info)) ? info[0] + info[4] : 0;
+    }
+
+    /// <inheritdoc cref="SocketStream.SetParked"/>
+    public void SetParked(bool isParked)
+    {
+        var (from, to) = isParked ? (Phase.Served, Phase.Parked) : (Phase.Parked, Phase.Served);
+        if (Interlocked.CompareExchange(ref _phase, to, from) == from)
+        {
+            _budget.AddSockets(isParked ? -1 : 1);
+        }
+    }
+
     /// <summary>A receive buffer below two loopback segments stalls the sender, unless it is set before the handshake.</summary>
     public void OnConnecting()
     {
+        _isDialed = true;
         if (_budget.IsConstrained && _socket.RemoteEndPoint is IPEndPoint peer && IPAddress.IsLoopback(peer.Address))
         {
             _socket.TrySetOption(SolSocket, SoReceiveBuffer, 2 * BufferBudget.MinChunk);
@@ -91,7 +130,13 @@ internal sealed class SocketBuffers : BufferHolder
 
         _transferred = 0;
         Track(_budget);
-        _isLocal ??= TryFixLocalReceiveBuffer();
+        if (_isLocal is null)
+        {
+            _isLocal = _socket is not { RemoteEndPoint: IPEndPoint peer, LocalEndPoint: IPEndPoint own }
+                || IPAddress.IsLoopback(own.Address) || own.Address.Equals(peer.Address);
+            SizeReceiveBuffer(_isLocal.Value);
+        }
+
         var maxUnsent = _budget.IsConstrained ? BufferBudget.MinChunk : (_isLocal is true ? 1 : 4) * BlockPool.BulkBlock;
         if (maxUnsent != _maxUnsent)
         {
@@ -111,7 +156,7 @@ internal sealed class SocketBuffers : BufferHolder
 
     public void OnClosed()
     {
-        _budget.AddSockets(-1);
+        _budget.AddSockets(Interlocked.Exchange(ref _phase, Phase.Closed) == Phase.Served ? -1 : 0);
         _budget.AddTlsSessions(-Interlocked.Exchange(ref _tlsSessions, int.MinValue));
         Receive.OnClosed();
     }
@@ -138,6 +183,10 @@ internal sealed class SocketBuffers : BufferHolder
         return _counted = unread + unacknowledged;
     }
 
+    /// <summary>The SO_RCVBUF of an accepted socket that is being read. The kernel doubles the value.</summary>
+    private static int ServedSize(BufferBudget budget) =>
+        budget.InitialWindow(DefaultReceiveBuffer, divisor: 2048, minimum: DefaultReceiveBuffer / 4);
+
     /// <summary>Once its reader resumes, a TLS stream allocates outside the pool. New requests must leave room for that.</summary>
     private void ReserveForTls(bool isBacklogged)
     {
@@ -146,20 +195,31 @@ internal sealed class SocketBuffers : BufferHolder
         _reserved = reserved;
     }
 
-    /// <summary>Autotuning grows a buffer to megabytes, which a peer on this host does not need. The kernel doubles the value.</summary>
-    private bool TryFixLocalReceiveBuffer()
+    /// <summary>
+    /// Enlarges the small first buffer of an accepted socket. It also fixes the size of a buffer for a peer on this host, which does not
+    /// need the megabytes of autotuning.
+    /// </summary>
+    private void SizeReceiveBuffer(bool isLocal)
     {
-        var isLocal = _socket is not { RemoteEndPoint: IPEndPoint peer, LocalEndPoint: IPEndPoint own }
-            || IPAddress.IsLoopback(own.Address) || own.Address.Equals(peer.Address);
-        Span<byte> size = stackalloc byte[sizeof(int)];
-        if (isLocal && _socket.TryGetOption(SolSocket, SoReceiveBuffer, size))
+        Span<byte> value = stackalloc byte[sizeof(int)];
+        if (!_socket.TryGetOption(SolSocket, SoReceiveBuffer, value))
         {
-            var current = BitConverter.ToInt32(size);
-            var isSmall = current <= DefaultReceiveBuffer / 2;
-            var fixedSize = isSmall ? current / 2 : _budget.InitialWindow(DefaultReceiveBuffer, divisor: 1024);
-            _socket.TrySetOption(SolSocket, SoReceiveBuffer, fixedSize);
+            return;
         }
 
-        return isLocal;
+        var current = BitConverter.ToInt32(value) / 2;
+        var served = Math.Min(ServedSize(_budget), isLocal ? int.MaxValue : DefaultReceiveBuffer / 2);
+        if (!_isDialed && current < served)
+        {
+            _socket.TrySetOption(SolSocket, SoReceiveBuffer, served);
+            _socket.TrySetOption(SolTcp, TcpWindowClamp, 2 * served);
+            _socket.TrySetOption(SolSocket, SoBufferLock, isLocal ? ReceiveBuffer.Locked : 0);
+        }
+        else if (isLocal)
+        {
+            var isSmall = current <= DefaultReceiveBuffer / 4;
+            var size = isSmall ? current : _budget.InitialWindow(DefaultReceiveBuffer, divisor: 1024);
+            _socket.TrySetOption(SolSocket, SoReceiveBuffer, size);
+        }
     }
 }

@@ -29,7 +29,8 @@ public sealed class SocketRelayReader : IRelayReader
     public SocketRelayReader(LoopStream source, LoopStream? destination, bool isClient, bool maySplice, ReadOnlyMemory<byte> prefix)
     {
         ArgumentNullException.ThrowIfNull(source);
-        (_source, _destination, _prefix) = (source, destination, prefix);
+        (_source, _destination) = (source, destination);
+        _prefix = source.TakeReadAhead() is { } ahead ? (byte[])[.. prefix.Span, .. ahead] : prefix;
         _number = destination is null ? 0 : (isClient ? source : destination).Number;
         var splices = maySplice && source.RemoteEndPoint is IPEndPoint && destination?.RemoteEndPoint is IPEndPoint;
         source.RelayInput = _receive = new Receive(source, splices) { StaysOnLoop = true };

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Streams;
@@ -34,6 +35,12 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     /// <summary>The remote end, unless that is a load balancer that has named its own client.</summary>
     public EndPoint? ClientEndPoint { get => field ?? RemoteEndPoint; set; }
 
+    /// <summary>Whether it was served ahead of connections that wait for memory.</summary>
+    public bool HasOvertaken { get; set; }
+
+    /// <summary>The memory that received data takes in the kernel, in bytes; 0 if that is unknown.</summary>
+    public int UnreadMemory => Platform.IsLinux ? SocketBuffers.UnreadMemoryOf(this) : 0;
+
     /// <exception cref="IOException">The connection is broken.</exception>
     public bool IsDataAvailable => Peek(stackalloc byte[1]) > 0;
 
@@ -44,6 +51,21 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     /// <returns>0 at the end of the stream; -1 if nothing has arrived.</returns>
     /// <exception cref="IOException">The connection is broken.</exception>
     public abstract int Peek(Span<byte> buffer);
+
+    /// <summary>A parked connection is not served yet. It does not count as one of the budget's sockets, so its owner must count it.</summary>
+    public virtual void SetParked(bool isParked)
+    {
+        // Only event loops count their sockets.
+    }
+
+    /// <summary>
+    /// Moves received bytes out of the kernel, which charges a whole page for even a few. Reads still return them. No read may be pending.
+    /// </summary>
+    /// <param name="count">As many as <see cref="Peek"/> has found.</param>
+    public virtual void ReadAhead(int count)
+    {
+        // On the runtime's engine they stay in the kernel.
+    }
 
     /// <summary>Sends FIN. No write may be pending.</summary>
     /// <exception cref="ObjectDisposedException">The stream is closed.</exception>

@@ -15,7 +15,7 @@ internal sealed class DialQueue(BufferBudget buffers, TimeProvider time) : IDisp
     /// <summary>How long after its handshake a connection's buffers take to show in the budget.</summary>
     private static readonly TimeSpan SettleTime = TimeSpan.FromMilliseconds(100);
 
-    private readonly TlsBackpressure _backpressure = new(buffers, time) { HasRequests = false };
+    private readonly TlsBackpressure _backpressure = new(buffers, time);
 
     /// <summary>Holds an item for each dial in progress. Unlike a semaphore, it promises to serve its waiters in order.</summary>
     private readonly Channel<bool> _dialing = Channel.CreateBounded<bool>(MaxConcurrent);
@@ -24,10 +24,16 @@ internal sealed class DialQueue(BufferBudget buffers, TimeProvider time) : IDisp
     private volatile DialException? _failure;
 
     /// <param name="hasLeft">Whether the client has reset its connection. Asked only after a wait.</param>
+    /// <param name="overtakes">Whether the client has overtaken its listener's queue, and so must not wait in this one.</param>
     /// <exception cref="DialException">The dial failed, or the one that it waited for did.</exception>
     /// <exception cref="OperationCanceledException">The client has left, or no memory became free.</exception>
-    public async ValueTask<Stream> DialAsync(Func<Task<Stream>> dial, Func<bool> hasLeft)
+    public async ValueTask<Stream> DialAsync(Func<Task<Stream>> dial, Func<bool> hasLeft, bool overtakes = false)
     {
+        if (overtakes)
+        {
+            return await RecordAsync(dial());
+        }
+
         var turn = _dialing.Writer.WriteAsync(true);
         var hasWaited = !turn.IsCompleted;
         await turn;

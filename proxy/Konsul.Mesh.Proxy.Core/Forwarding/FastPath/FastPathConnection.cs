@@ -51,6 +51,7 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     private IMemoryOwner<byte>? _head;
     private bool _isStreaming;
     private bool _isLast;
+    private bool _hasServed;
 
     /// <summary>Once Kestrel has the connection, it must see a request by this timestamp, or it would take the client for idle.</summary>
     private long _kestrelDeadline = long.MaxValue;
@@ -101,6 +102,8 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
             return Decline(refusal);
         }
 
+        request.IsFromNewClient = !_hasServed;
+        _hasServed = true;
         StopTimers();
         _client.BeginRequest(plain.Head.Closes ? ConnectionState.HalfCloseGrace : TimeSpan.Zero);
         request.Serve(isWhole ? received.Slice(plain.Head.Read, (int)plain.BodyLength) : default(ReadOnlyMemory<byte>?));

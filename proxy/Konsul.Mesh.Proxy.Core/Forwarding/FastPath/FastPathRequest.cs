@@ -31,6 +31,9 @@ internal sealed class FastPathRequest : FastPathRequestView
     /// <summary>The whole body, if it arrived with the head.</summary>
     public ReadOnlyMemory<byte>? Body { get; private set; }
 
+    /// <summary>Whether it is the first request of an HTTP/1.1 connection.</summary>
+    public bool IsFromNewClient { get; set; }
+
     public override bool IsStreamed => Body is null;
 
     public override bool CanReplay => Sender.CanReplay;

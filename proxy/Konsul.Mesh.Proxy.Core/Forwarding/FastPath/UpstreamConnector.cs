@@ -22,7 +22,8 @@ internal readonly struct UpstreamConnector(
 
     private IUpstreamExchange? TryBegin(HttpMessageHandler? pool) => pool switch
     {
-        Http1ConnectionPool http1 when !isFresh && http1.TryBegin(request.Plain.IsOnlyOnce, request.Aborted) is { } begun => Wrap(begun),
+        Http1ConnectionPool http1 when !isFresh
+            && http1.TryBegin(request.Plain.IsOnlyOnce, request.IsFromNewClient, request.Aborted) is { } begun => Wrap(begun),
         Http2ConnectionPool http2 when http2.TryBegin(head.Head, !request.Plain.HasBody, hints is not null) is { } stream => Wrap(stream),
         _ => null,
     };

@@ -3,6 +3,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -13,12 +14,17 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 /// <summary>One HTTP/2 connection from the local app or an ingress client, served on an event loop without Kestrel.</summary>
 internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificationFeature, IDisposable
 {
+    /// <summary>So many of its new streams start in each turn of the loop, whatever waits in the loop's background.</summary>
+    private const int ForegroundStreams = 4;
+
     private readonly Http2Socket _socket;
     private readonly ConnectionState _state;
     private readonly TimeProvider _time;
     private readonly Http2ServerConnection _connection;
     private readonly Http2Fallback _fallback;
     private readonly FastPathStreams _fastPath;
+    private int _turn;
+    private int _streamsInTurn;
 
     public Http2DownstreamConnection(
         Http2Socket socket, ConnectionState state, RequestPipeline pipeline, IHttpApplication<RequestContext> application,
@@ -67,6 +73,39 @@ internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificatio
     private void Accept(Http2ServerStream stream)
     {
         _state.Pending.Dispose();
+        if (EventLoop.Current is { } loop && !TryStartOn(loop))
+        {
+            loop.Background.Add(ServeLate, stream, BackgroundQueue.RequestCost);
+        }
+        else
+        {
+            Serve(stream);
+        }
+    }
+
+    private bool TryStartOn(EventLoop loop)
+    {
+        _streamsInTurn = loop.Turn == _turn ? _streamsInTurn + 1 : 1;
+        _turn = loop.Turn;
+        return _streamsInTurn <= ForegroundStreams || loop.Background.TryStart(BackgroundQueue.RequestCost);
+    }
+
+    private void ServeLate(object? accepted)
+    {
+        var stream = (Http2ServerStream)accepted!;
+        if (stream.Aborted.IsCancellationRequested)
+        {
+            _state.RequestEnded(isCanceled: true);
+            stream.Dispose();
+        }
+        else
+        {
+            Serve(stream);
+        }
+    }
+
+    private void Serve(Http2ServerStream stream)
+    {
         if (!_fastPath.TryServe(stream))
         {
             _ = _fallback.RunAsync(stream);

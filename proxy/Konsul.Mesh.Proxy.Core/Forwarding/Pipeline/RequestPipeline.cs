@@ -62,6 +62,7 @@ internal abstract class RequestPipeline(ForwardingServices services)
         var flow = buffers.Admission.FlowOf(FlowHash(request));
         if (!await buffers.Admission.EnterAsync(flow, request.IsStreamed && !request.IsGrpc, request.Aborted))
         {
+            request.Connection.Pending.Gated?.EndRequest();
             return Reject(request, LocalReply.Overloaded(request, request.BodyLength != 0, buffers));
         }
 
@@ -73,6 +74,7 @@ internal abstract class RequestPipeline(ForwardingServices services)
         {
             flow.IsSmall = request.BytesRelayed is { } bytes ? bytes <= RequestFlow.SmallResponse : flow.IsSmall;
             buffers.Admission.Leave(flow);
+            request.Connection.Pending.Gated?.EndRequest();
         }
     }
 }

@@ -13,6 +13,7 @@ using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Mux;
 using Konsul.Mesh.Transport.Sockets;
+using Konsul.Mesh.Transport.Streams;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
@@ -144,9 +145,11 @@ internal sealed class TcpProxy(
         endpoint.Reachability.Watch();
         try
         {
+            var overtakes = (client is TlsStream tls ? tls.Transport : client) is SocketStream { HasOvertaken: true };
             stream = traffic?.UpstreamSni is { } sni && endpoint.Cluster == traffic.Cluster
-                ? await link.Dedicated.DialAsync(() => endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sni: sni), HasLeft)
-                : await link.ConnectTcpAsync(endpoint.Volume.IsLarge, HasLeft);
+                ? await link.Dedicated.DialAsync(
+                    () => endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sni: sni), HasLeft, overtakes)
+                : await link.ConnectTcpAsync(endpoint.Volume.IsLarge, HasLeft, overtakes);
             var isConfirmed = await ConnectReply.ReceiveAsync(stream, time);
             traffic?.MayBeDenied = !isConfirmed;
             return stream;

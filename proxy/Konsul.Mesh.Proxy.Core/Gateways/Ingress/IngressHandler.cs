@@ -21,23 +21,22 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 /// </summary>
 internal sealed class IngressHandler(
     OutboundHandler outbound, ConnectionRouter router, TrustedBalancers balancers, RefusedClientLog refusals, IdentityState identity,
-    ProxyEngineOptions options, TimeProvider time)
+    TlsBackpressure backpressure, ProxyEngineOptions options, TimeProvider time)
     : IConnectionHandler, IDisposable
 {
     private readonly HandshakeLimiter _handshakes = new(options, time);
-    private readonly TlsBackpressure _backpressure = new(options.Buffers, time);
 
-    public bool QueuesItsRequest(ListenerModel model, SocketStream client) => outbound.QueuesItsRequest(model, client);
+    public bool IsRelayed(SocketStream connection) => balancers.Include(connection);
+
+    public Task ReadClientAsync(SocketStream connection) => balancers.ReadClientAsync(connection);
+
+    public FlowKey FlowOf(ListenerModel model, SocketStream client, ReadOnlySpan<byte> firstBytes) =>
+        outbound.FlowOf(model, client, model.TerminatesTls ? [] : firstBytes) with { Client = ClientKey.Of(client).Address };
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         // TCP_USER_TIMEOUT would also reset a client that pauses reading.
         SocketTuning.DetectVanishedPeer(client, ackTimeout: TimeSpan.Zero);
-        if (balancers.Include(client))
-        {
-            await balancers.ReadClientAsync(client);
-        }
-
         var model = listener.Model;
         if (model.Ingress is { HasRelays: true } withRelays)
         {
@@ -60,18 +59,14 @@ internal sealed class IngressHandler(
             return;
         }
 
-        await using var tls = await HandshakeAsync(ingress, model.IsHttp, client, pending);
+        await using var tls = await HandshakeAsync(ingress, model.IsHttp, client);
         var protocol = !model.IsHttp ? DetectedProtocol.Unknown
             : tls.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2 ? DetectedProtocol.Http2 : DetectedProtocol.Http1;
         await LoopAffinity.Enter(client);
         await outbound.ServeAsync(listener, client, tls, protocol, pending);
     }
 
-    public void Dispose()
-    {
-        _handshakes.Dispose();
-        _backpressure.Dispose();
-    }
+    public void Dispose() => _handshakes.Dispose();
 
     private async Task RelayAsync(
         ListenerState listener, IngressModel port, IngressService? service, SocketStream client, PendingConnections.Entry pending,
@@ -88,40 +83,37 @@ internal sealed class IngressHandler(
         }
         else
         {
-            await using var tls = await HandshakeAsync(port, isHttp: false, client, pending);
+            await using var tls = await HandshakeAsync(port, isHttp: false, client);
             await LoopAffinity.Enter(client);
             await router.RelayAsync(listener, client, tls, cluster, pending, serverName, isEncrypted: false);
         }
     }
 
-    private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client, PendingConnections.Entry pending)
+    private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client)
     {
-        if (options.Buffers.IsLimited)
-        {
-            // A client that sends nothing reserves nothing.
-            using var timeout = new CancellationTokenSource(options.HandshakeTimeout, time);
-            _ = await client.ReadAsync(Memory<byte>.Empty, timeout.Token);
-            await _backpressure.BeginHandshakeAsync(pending.WhenDisposed());
-        }
-
         var choosesByKey = ingress.Listeners.Any(listener => listener.HasEcdsaAndRsa);
         var offer = choosesByKey ? await CipherOffer.PeekAsync(client, options.HandshakeTimeout, time) : null;
         using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
-        using var place = await _handshakes.AcquireAsync(client, limit.Token);
-        var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
-        var tls = new IngressTlsStream(client) { Throttle = options.Buffers.IsLimited ? _backpressure.ThrottleAsync : null };
+        IngressTlsStream? tls = null;
         try
         {
-            await tls.AuthenticateAsServerAsync((_, hello, _, _) => ValueTask.FromResult(OptionsFor(hello)), null, limit.Token);
-            return tls;
+            await _handshakes.RunAsync(client, client.ClientEndPoint, AuthenticateAsync, limit.Token);
+            return tls!;
         }
-        catch
+        catch when (tls is not null)
         {
             await tls.DisposeAsync();
             throw;
         }
 
-        SslServerAuthenticationOptions OptionsFor(SslClientHelloInfo hello)
+        Task AuthenticateAsync()
+        {
+            var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
+            tls = new IngressTlsStream(client) { Throttle = options.Buffers.IsLimited ? backpressure.ThrottleAsync : null };
+            return tls.AuthenticateAsServerAsync((_, hello, _, _) => ValueTask.FromResult(OptionsFor(hello, own)), null, limit.Token);
+        }
+
+        SslServerAuthenticationOptions OptionsFor(SslClientHelloInfo hello, PeerCredentials own)
         {
             var serverName = HostSpelling.ToAscii(hello.ServerName);
             var certificate = ingress.CertificateOf(serverName, offer is null ? null : leaf => offer.Accepts(leaf, ingress.Tls!.Versions));
@@ -129,7 +121,7 @@ internal sealed class IngressHandler(
             if (ingress.GatewayVerifiesClients)
             {
                 var validation = ingress.ClientsOf(ingress.Hosts.Find(HostName.Of(serverName)));
-                validation?.Configure(server, verified => tls.Client = verified, reason => refusals.Write(client, reason));
+                validation?.Configure(server, verified => tls!.Client = verified, reason => refusals.Write(client, reason));
             }
 
             return server;

@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.TestKit;
@@ -6,21 +7,65 @@ namespace Konsul.Mesh.Proxy.Core.Tests.RateLimiting;
 
 public sealed class HandshakeLimiterTests
 {
+    private static readonly IPEndPoint Hoarder = IPEndPoint.Parse("192.0.2.1:1");
+    private static readonly IPEndPoint Bystander = IPEndPoint.Parse("192.0.2.2:1");
+    private readonly ManualTimeProvider _time = new();
+
     [Fact]
-    public async Task Enter_BeyondTheRate_WaitsAndCanceledWaitersUseNoToken()
+    public async Task Handshakes_BeyondTheRate_WaitAndCanceledWaitersUseNoToken()
     {
-        var time = new ManualTimeProvider();
-        using var places = new HandshakeLimiter(new ProxyEngineOptions { MaxHandshakesPerSecond = 2 }, time);
+        using var limiter = new HandshakeLimiter(new ProxyEngineOptions { MaxHandshakesPerSecond = 2 }, _time);
         using var limit = new CancellationTokenSource();
 
-        var storm = Enumerable.Range(0, 100).Select(_ => places.AcquireAsync(Stream.Null, limit.Token).AsTask()).ToList();
+        var storm = Enumerable.Range(0, 100).Select(_ => RunAsync(limiter, Hoarder, limit.Token)).ToList();
         Assert.Equal(2, storm.Count(t => t.IsCompleted));
         await limit.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(storm));
 
-        var next = places.AcquireAsync(Stream.Null, default).AsTask();
+        var next = RunAsync(limiter, Hoarder, default);
         Assert.False(next.IsCompleted);
-        time.Advance(TimeSpan.FromSeconds(0.5));
+        _time.Advance(TimeSpan.FromSeconds(0.5));
         await next.WaitAsync(Eventually.DefaultTimeout);
     }
+
+    [Fact]
+    public async Task Handshake_BehindAStormFromAnotherAddress_TakesTurnsWithIt()
+    {
+        using var limiter = new HandshakeLimiter(new ProxyEngineOptions { MaxHandshakesPerSecond = 1 }, _time);
+        var started = 0;
+        var storm = Enumerable.Range(0, 100).Select(_ => limiter.RunAsync(Stream.Null, Hoarder, CountAsync, default)).ToList();
+        var startedBefore = 0;
+
+        var own = limiter.RunAsync(Stream.Null, Bystander, () => Task.FromResult(startedBefore = started), default);
+        await _time.AdvanceUntilAsync("its handshake ends", TimeSpan.FromSeconds(1), () => own.IsCompletedSuccessfully);
+
+        Assert.Equal(3, startedBefore);
+
+        Task CountAsync() => Task.FromResult(Interlocked.Increment(ref started));
+    }
+
+    [Fact]
+    public async Task Permit_IsHeldWhileAHandshakeComputes_AndNotWhileItWaitsForItsClient()
+    {
+        using var limiter = new HandshakeLimiter(new ProxyEngineOptions { MaxConcurrentHandshakes = 1 }, _time);
+        var client = new TaskCompletionSource();
+        Task? second = null;
+        var hadToWait = false;
+
+        var first = limiter.RunAsync(Stream.Null, Hoarder, Compute, default);
+        await second!.WaitAsync(Eventually.DefaultTimeout);
+
+        Assert.True(hadToWait);
+        Assert.False(first.IsCompleted);
+
+        Task Compute()
+        {
+            second = RunAsync(limiter, Hoarder, default);
+            hadToWait = !second.IsCompleted;
+            return client.Task;
+        }
+    }
+
+    private static Task RunAsync(HandshakeLimiter limiter, EndPoint client, CancellationToken limit) =>
+        limiter.RunAsync(Stream.Null, client, () => Task.CompletedTask, limit);
 }

@@ -69,14 +69,13 @@ public sealed class FairAdmissionTests
     }
 
     [Fact]
-    public async Task Connection_WhoseRequestWouldQueue_OvertakesOnceThatIsKnown()
+    public async Task Connection_ThatHasHadItsTurn_TakesNoRoom()
     {
-        var hasRequest = false;
         _budget.AddHeld(25 * MiB);
-        var passing = Queue.PassAsync(() => hasRequest, default);
+        var passing = Queue.PassAsync(default);
         Assert.False(passing.IsCompleted);
 
-        hasRequest = true;
+        _budget.AddHeld(-25 * MiB);
         Queue.Advance(TimeSpan.Zero);
 
         Assert.True(await passing);

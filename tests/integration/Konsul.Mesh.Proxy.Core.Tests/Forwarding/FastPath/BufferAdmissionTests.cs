@@ -87,7 +87,7 @@ public sealed class BufferAdmissionTests
             await QueuedAsync(1);
         }
 
-        Assert.Equal(0, _budget.Admission.Count);
+        await QueuedAsync(0);
     }
 
     [Theory]

@@ -1,0 +1,83 @@
+using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Buffers;
+
+namespace Konsul.Mesh.Proxy.Core.Listeners;
+
+/// <summary>What the connections of all listeners may take of the memory limit (docs/internals/memory.md). Thread-safe.</summary>
+/// <param name="handshakes">The reservations of an ingress gateway's TLS clients.</param>
+internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure handshakes, BoundMetrics bounds)
+{
+    private readonly ConnectionShares _clients = new();
+
+    /// <summary>Apart from the others, so that a client without a certificate can never displace one that has shown its own.</summary>
+    private readonly ConnectionShares _unauthenticated = new();
+
+    private bool IsCrowded => buffers.StopsAccepting || buffers.IsFull;
+
+    /// <summary>Whether a listener's new connection can be served without a turn in the admission queue.</summary>
+    /// <remarks>A peer's handshake would time out in that queue, and its requests queue by themselves.</remarks>
+    public bool HasRoom(ListenerModel model) => model.AcceptsPeers ? !buffers.IsExhausted : buffers.Admission.IsOpen && Fits(model);
+
+    /// <summary>Whether one that has had its turn can be served. The app has no share to be held to, so its connections wait.</summary>
+    public bool Fits(ListenerModel model) => IsLocal(model) ? !IsCrowded : !model.TerminatesTls || handshakes.HasRoom;
+
+    /// <summary>Lets a connection get ahead of those that wait, if its flow may.</summary>
+    /// <param name="isArriving">Whether it has not waited yet.</param>
+    public bool TryOvertake(ListenerModel model, GatedConnection connection, ConnectionFlow flow, bool isArriving)
+    {
+        var isCrowded = IsLocal(model) && IsCrowded;
+        if (isCrowded && buffers.IsSpent)
+        {
+            return false;
+        }
+
+        connection.Slot = flow.TryTakeSlot(connection.IsLight, handshakes.Reserved);
+        return connection.Client.HasOvertaken = connection.Slot is not null
+            || (isArriving && !isCrowded && flow.TryOvertakeOnArrival(connection.IsLight, handshakes.Reserved));
+    }
+
+    /// <summary>Charges a connection to its client, and reserves memory for its handshake.</summary>
+    /// <returns>False if the client has used up its share.</returns>
+    public bool TryCharge(ListenerModel model, GatedConnection connection)
+    {
+        if (IsLocal(model))
+        {
+            return true;
+        }
+
+        var (client, abort) = (ClientKey.Of(connection.Client), (Action)connection.Client.Reset);
+        if (model is { AcceptsPeers: true, IsSniPassthrough: false })
+        {
+            var areMany = buffers.Size < buffers.MemoryLimit / 4 && _unauthenticated.Total > buffers.MemoryLimit / 16;
+            connection.HandshakeShare = TryAdd(_unauthenticated, client, ConnectionShares.TlsCost, areMany, abort);
+            return connection.HandshakeShare is not null;
+        }
+
+        var cost = model.TerminatesTls ? ConnectionShares.TlsCost : ConnectionShares.PlainCost;
+        connection.Share = TryAdd(_clients, client, cost, model.IsSniPassthrough ? buffers.IsFull : IsCrowded, abort);
+        if (connection.Share is not null && model.TerminatesTls)
+        {
+            handshakes.Reserve(connection.Pending.WhenDisposed());
+        }
+
+        return connection.Share is not null;
+    }
+
+    /// <summary>For a peer's connection after its handshake, or for a TCP stream of its link.</summary>
+    /// <inheritdoc cref="ConnectionShares.TryAdd"/>
+    public IDisposable? TryAddPeer(ClientKey client, int cost, Action abort)
+    {
+        var share = buffers.IsLimited ? TryAdd(_clients, client, cost, buffers.IsFull, abort) : ConnectionShares.Untracked;
+        bounds.Memory.Inc(share is null ? 1 : 0);
+        return share;
+    }
+
+    private static bool IsLocal(ListenerModel model) => model is { AcceptsPeers: false, Ingress: null };
+
+    private IDisposable? TryAdd(ConnectionShares shares, ClientKey client, int cost, bool isShort, Action abort) =>
+        shares.TryAdd(client, cost, isShort, () =>
+        {
+            bounds.Memory.Inc();
+            abort();
+        });
+}

@@ -1,0 +1,46 @@
+using Konsul.Mesh.Transport.Sockets;
+
+namespace Konsul.Mesh.Proxy.Core.Listeners;
+
+/// <summary>An accepted connection on its way through a <see cref="MemoryGate"/>, and what it holds once it is served.</summary>
+/// <param name="hasInherited">Whether the socket has its listener's options.</param>
+internal sealed class GatedConnection(SocketStream client, IConnectionHandler handler, PendingConnections.Entry pending, bool hasInherited)
+    : IDisposable
+{
+    public SocketStream Client => client;
+
+    public IConnectionHandler Handler => handler;
+
+    public PendingConnections.Entry Pending => pending;
+
+    public bool HasInherited => hasInherited;
+
+    /// <summary>Whether serving it takes little memory at first: it begins with a handshake, or with a short request.</summary>
+    public bool IsLight { get; set; }
+
+    /// <summary>Whether its flow is a guess, because it has sent nothing.</summary>
+    public bool IsSilent { get; set; }
+
+    /// <summary>Its place in <see cref="ParkedConnections"/>; null unless it is parked.</summary>
+    public ParkedConnections.Place? Parked { get; set; }
+
+    /// <summary>Its part of its client's share.</summary>
+    public IDisposable? Share { get; set; }
+
+    /// <summary>The same for a peer, which has only an address until its handshake ends.</summary>
+    public IDisposable? HandshakeShare { get; set; }
+
+    /// <summary>The slot of its flow with which it has overtaken the others.</summary>
+    public IDisposable? Slot { get; set; }
+
+    public void EndHandshake() => HandshakeShare?.Dispose();
+
+    public void EndRequest() => Slot?.Dispose();
+
+    public void Dispose()
+    {
+        Share?.Dispose();
+        HandshakeShare?.Dispose();
+        Slot?.Dispose();
+    }
+}
