@@ -29,7 +29,9 @@ public abstract partial class Http2Connection
         DeferredWork after;
         lock (Sync)
         {
-            if (stream.HasPeerEnded)
+            // An upload that waits for admission has not stalled, and a reset would free only its small first window.
+            var isQueued = IsPublic && !stream.WasRead && stream.Received.Count <= InitialStreamWindow;
+            if (stream.HasPeerEnded || isQueued)
             {
                 return false;
             }

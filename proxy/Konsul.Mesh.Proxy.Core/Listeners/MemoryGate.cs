@@ -332,7 +332,10 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
                 continue;
             }
 
-            if (TcpInfo.Of(connection.Client).IsClosed || connection.Client.Handle.IsClosed)
+            // A client that has sent FIN may still await its response, but it cannot finish a handshake.
+            var state = TcpInfo.Of(connection.Client);
+            var hasLeft = model.TerminatesTls ? state.HasPeerEnded : state.IsClosed;
+            if (hasLeft || connection.Client.Handle.IsClosed)
             {
                 _parked.Remove(connection);
                 listener.Drop(connection, isRefused: false);

@@ -1,5 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
@@ -20,7 +21,7 @@ internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider 
     public async Task RunAsync(Stream connection, EndPoint? client, Func<Task> handshake, CancellationToken limit)
     {
         _ = await connection.ReadAsync(Memory<byte>.Empty, limit);
-        await AcquireAsync((client as IPEndPoint)?.Address ?? IPAddress.None, limit);
+        await AcquireAsync(connection, (client as IPEndPoint)?.Address ?? IPAddress.None, limit);
         Task rest;
         try
         {
@@ -36,11 +37,19 @@ internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider 
 
     public void Dispose() => _permits.Dispose();
 
-    private async ValueTask AcquireAsync(IPAddress client, CancellationToken limit)
+    private async ValueTask AcquireAsync(Stream connection, IPAddress client, CancellationToken limit)
     {
-        await _turn.EnterAsync(client, limit);
+        var turn = _turn.EnterAsync(client, limit);
+        var hasWaited = !turn.IsCompleted;
+        await turn;
         try
         {
+            // Clients that give up and reconnect would otherwise keep the queue full of handshakes that nobody awaits.
+            if (hasWaited && connection is SocketStream socket && TcpInfo.Of(socket).HasPeerEnded)
+            {
+                throw new IOException("The client left before its handshake began.");
+            }
+
             while (_rate.Take(_budget, 1, time.GetElapsedTime(_began).TotalSeconds) is > 0 and var wait)
             {
                 await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(wait * 1000)), time, limit);

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Model.Traffic;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Transport.Buffers;
@@ -13,6 +14,9 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 /// </summary>
 internal abstract class RequestPipeline(ForwardingServices services)
 {
+    /// <summary>So many first windows leave most of an HTTP/2 connection's window to its admitted streams.</summary>
+    private const int MaxQueuedUploads = 16;
+
     public ForwardingServices Services => services;
 
     /// <summary>Has no side effects.</summary>
@@ -56,11 +60,16 @@ internal abstract class RequestPipeline(ForwardingServices services)
             string.GetHashCode(route));
     }
 
+    /// <summary>Whether it is an upload that cannot wait. HTTP/2 at an ingress gateway can, because its first window is small.</summary>
+    private bool HoldsData(ProxyRequest request) => request is { IsStreamed: true, IsGrpc: false }
+        && !(request is { Protocol: "HTTP/2", Connection: { Listener.Model.Ingress: not null, Requests.Count: <= MaxQueuedUploads } }
+            && services.Options.FastestLane == Lane.Fast);
+
     private async PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
     {
         var buffers = services.Options.Buffers;
         var flow = buffers.Admission.FlowOf(FlowHash(request));
-        if (!await buffers.Admission.EnterAsync(flow, request.IsStreamed && !request.IsGrpc, request.Aborted))
+        if (!await buffers.Admission.EnterAsync(flow, HoldsData(request), request.Aborted))
         {
             request.Connection.Pending.Gated?.EndRequest();
             return Reject(request, LocalReply.Overloaded(request, request.BodyLength != 0, buffers));

@@ -3,6 +3,7 @@ using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -66,10 +67,19 @@ internal sealed class SniPassthroughHandler(
     private async ValueTask<(string Name, byte[] Bytes)> ReadAsync(SocketStream client)
     {
         using var deadline = new CancellationTokenSource(handshakeTimeout, time.OnCurrentLoop());
-        using var block = client.Budget.Pool.Rent(ClientHello.MaxLength);
-        var buffer = block.Memory[..ClientHello.MaxLength];
-        for (var length = 0; length < buffer.Length;)
+
+        // A client that stalls keeps its buffer until the deadline, so only one that has sent a long ClientHello gets a large buffer.
+        using var usual = client.Budget.Pool.Rent(BlockPool.SmallBlock);
+        var buffer = usual.Memory[..BlockPool.SmallBlock];
+        for (var length = 0; length < ClientHello.MaxLength;)
         {
+            if (length == buffer.Length)
+            {
+                var larger = new byte[ClientHello.MaxLength];
+                buffer.CopyTo(larger);
+                buffer = larger;
+            }
+
             var count = await client.ReadAsync(buffer[length..], deadline.Token);
             if (count == 0)
             {

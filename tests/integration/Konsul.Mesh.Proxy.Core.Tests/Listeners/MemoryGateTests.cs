@@ -193,6 +193,34 @@ public sealed class MemoryGateTests : IAsyncLifetime
         static string HeaderOf(string client) => $"PROXY TCP4 {client} 192.0.2.9 1000 80\r\n";
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task LoadBalancer_ThatStallsInItsHeaders_DelaysNoOtherConnection(bool isLimited)
+    {
+        var options = (isLimited ? Limited : Sidecar.LongTimeouts) with { ProxyProtocolFrom = [IPNetwork.Parse("127.0.0.0/8")] };
+        var (gateway, _) = await StartCallerAsync(options);
+        var port = await gateway.AddIngressAsync(usesTls: false);
+        await SendAsync(port, Crowd, "PROXY TCP4 192.0.2.1 ");
+
+        var whole = Assert.Single(await SendAsync(port, 1, "PROXY TCP4 192.0.2.2 192.0.2.9 1000 80\r\n" + Small));
+
+        Assert.Equal(200, (await whole.ReadAsync())?.Status);
+    }
+
+    [Fact]
+    public async Task QueuedHandshakes_WhoseClientsHaveLeft_TakeNoTurn()
+    {
+        var (gateway, _) = await StartCallerAsync(Sidecar.LongTimeouts with { MaxHandshakesPerSecond = 1 });
+        var port = await gateway.AddIngressAsync(usesTls: true);
+        (await UnfinishedHandshakes.OpenAsync(Hoarder, port, 200, helloPercent: 100)).Dispose();
+
+        await using var tls = new SslStream(await ConnectAsync(Hoarder, port), false, (_, _, _, _) => true);
+        await tls.AuthenticateAsClientAsync("app").WaitAsync(Eventually.DefaultTimeout);
+
+        Assert.Equal(200, (await new MessageStream(tls).RequestAsync(Small))?.Status);
+    }
+
     private static ListenerDescription ListenerOf(Sidecar proxy) => proxy.Engine.Describe().Listeners.Single();
 
     private async Task SampleAsync(BufferMonitor monitor)
