@@ -60,7 +60,7 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, int mebibytes
 
     public Task WaitForRouteAsync(Uri proxy, CancellationToken cancel) => Poll.UntilAsync(
         $"a call to {proxy}",
-        async token => await CallAsync(proxy, token) is not Complete and var outcome ? outcome : null,
+        async token => await CallAsync(proxy, source: null, token) is not Complete and var outcome ? outcome : null,
         TimeSpan.FromSeconds(30), time, cancel);
 
     /// <returns>The outcome of each: <see cref="Complete"/>, "broken", or the response flag.</returns>
@@ -98,14 +98,16 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, int mebibytes
     }
 
     /// <summary>Makes one call without a body after the other, each on a new connection, until the transfers have ended.</summary>
-    public async Task<(string Outcome, TimeSpan Duration)[]> CallBesideAsync(Uri proxy, Task transfers, CancellationToken cancel)
+    /// <param name="source">Null for the address that the transfers come from.</param>
+    public async Task<(string Outcome, TimeSpan Duration)[]> CallBesideAsync(
+        Uri proxy, IPAddress? source, Task transfers, CancellationToken cancel)
     {
         List<(string, TimeSpan)> calls = [];
         do
         {
             await Task.Delay(PauseBetweenCalls, time, cancel);
             var start = time.GetTimestamp();
-            var outcome = await CallAsync(proxy, cancel);
+            var outcome = await CallAsync(proxy, source, cancel);
             calls.Add((outcome, time.GetElapsedTime(start)));
         }
         while (!transfers.IsCompleted);
@@ -130,12 +132,17 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, int mebibytes
         }
     }
 
-    private static HttpMessageInvoker CreateClient() => new(new SocketsHttpHandler
+    private static HttpMessageInvoker CreateClient(IPAddress? source = null) => new(new SocketsHttpHandler
     {
         UseProxy = false,
         ConnectCallback = async (context, connecting) =>
         {
-            var socket = LimitSendBuffer(new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true });
+            var socket = LimitSendBuffer(new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true });
+            if (source is not null)
+            {
+                socket.Bind(new IPEndPoint(source, 0));
+            }
+
             await socket.ConnectAsync(context.DnsEndPoint, connecting);
             return new NetworkStream(socket, ownsSocket: true);
         },
@@ -149,11 +156,11 @@ internal sealed class LateTransfers(bool isHttp2, bool isAppHttp2, int mebibytes
         return socket;
     }
 
-    private async Task<string> CallAsync(Uri proxy, CancellationToken cancel)
+    private async Task<string> CallAsync(Uri proxy, IPAddress? source, CancellationToken cancel)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         deadline.CancelAfter(Deadline);
-        using var client = CreateClient();
+        using var client = CreateClient(source);
         using var request = CreateRequest(HttpMethod.Get, proxy);
         return await SendAsync(client, request, Task.CompletedTask, deadline.Token);
     }

@@ -22,8 +22,9 @@ internal static class BudgetFigures
             Row("proxies killed", "", proxies.Count(proxy => proxy.ExitCode is not null), "0"),
             .. result.Transfers.CountBy(outcome => outcome)
                 .Select(o => Row(o.Key, "transfers", o.Value, o.Key == LateTransfers.Complete ? $"{test.Count}" : "0")),
-            Row("small calls failed", "", result.SmallCalls.Count(call => call.Outcome != LateTransfers.Complete), "0"),
+            Row("small calls failed", "", result.SmallOutcomes.Count(outcome => outcome != LateTransfers.Complete), "0"),
             Row("slowest small call", "s", result.SmallCalls.Max(call => call.Duration.TotalSeconds), "<= 1"),
+            Row("slowest lookalike", "s", result.Lookalikes.Max(call => call.Duration.TotalSeconds), null),
             Row("source peak, with sockets", "MiB", result.Source.PeakBytes / Mebibyte, $"< {limit}"),
             Row("destination peak, with sockets", "MiB", result.Destination.PeakBytes / Mebibyte, $"< {limit}"),
             Row("CPU of both", "s", proxies.Sum(proxy => proxy.CpuSeconds), null),

@@ -95,7 +95,7 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
             .. ProblemsOf(test.IsIngress ? "the gateway" : "the source sidecar", result.Source),
             .. ProblemsOf("the destination sidecar", result.Destination),
             .. FailuresOf("transfers", result.Transfers),
-            .. FailuresOf("small calls", result.SmallCalls.Select(call => call.Outcome)),
+            .. FailuresOf("small calls", result.SmallOutcomes),
         ];
         if (CountTcpMemoryPressures() > pressuresBefore)
         {

@@ -2,10 +2,16 @@ namespace Konsul.Mesh.Bench.SlowReaders;
 
 /// <summary>What the clients saw in one <see cref="SlowReaderCase"/>, and what the two proxies used.</summary>
 /// <param name="Transfers">The outcome of each.</param>
-/// <param name="SmallCalls">The outcome and duration of each call that was made beside the transfers.</param>
+/// <param name="SmallCalls">The outcome and duration of each call of another flow that was made beside the transfers.</param>
 /// <param name="Source">The caller's sidecar or the ingress gateway.</param>
 internal sealed record SlowReaderResult(
-    string[] Transfers, (string Outcome, TimeSpan Duration)[] SmallCalls, ProxyUsage Source, ProxyUsage Destination, TimeSpan Duration);
+    string[] Transfers, (string Outcome, TimeSpan Duration)[] SmallCalls, ProxyUsage Source, ProxyUsage Destination, TimeSpan Duration)
+{
+    /// <summary>Small calls that have the transfers' own client address and destination.</summary>
+    public required (string Outcome, TimeSpan Duration)[] Lookalikes { get; init; }
+
+    public IEnumerable<string> SmallOutcomes => SmallCalls.Concat(Lookalikes).Select(call => call.Outcome);
+}
 
 /// <summary>One proxy under a memory limit.</summary>
 internal sealed record ProxyUsage

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
@@ -14,8 +15,11 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
     /// <summary>A proxy can also die of the cleanup after its clients have failed.</summary>
     private static readonly TimeSpan CleanupTime = TimeSpan.FromSeconds(3);
 
+    private static readonly IPAddress OtherClient = IPAddress.Parse("127.0.0.2");
+
     private readonly int _appPort = FreePorts.Next();
     private readonly int _entryPort = FreePorts.Next();
+    private readonly int _otherEntryPort = FreePorts.Next();
 
     public required int SidecarMebibytes { get; init; }
 
@@ -28,6 +32,17 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
 
     private string Caller => $"web-{test.Name}";
 
+    private string OtherCallee => $"other-{test.Name}";
+
+    /// <summary>A sidecar tells its app's connections apart by their route. Without HTTP/1.1 only the destination is left.</summary>
+    private bool HasOtherCallee => !test.IsIngress && test.Protocol != "http";
+
+    private string[] Upstreams =>
+    [
+        "--upstream", $"{Callee}:{_entryPort}",
+        .. HasOtherCallee ? (string[])["--upstream", $"{OtherCallee}:{_otherEntryPort}"] : [],
+    ];
+
     public async Task<SlowReaderResult> MeasureAsync(CancellationToken cancel)
     {
         var load = new LateTransfers(test.IsClientHttp2, isAppHttp2: test.Protocol == "http2", run.Options.TransferMebibytes, run.Time)
@@ -38,15 +53,19 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
         };
         await using var app = await load.StartAppAsync(_appPort, cancel);
         await using var destination = await StartSidecarAsync(Callee, _appPort, [], cancel);
+        await using var other = HasOtherCallee ? await StartSidecarAsync(OtherCallee, _appPort, [], cancel) : null;
         await using var source = test.IsIngress
             ? await StartIngressAsync(cancel)
-            : await StartSidecarAsync(Caller, FreePorts.Next(), ["--upstream", $"{Callee}:{_entryPort}"], cancel);
+            : await StartSidecarAsync(Caller, FreePorts.Next(), Upstreams, cancel);
         var entry = new Uri($"{(test.IsClientTls ? "https" : "http")}://{(test.IsIngress ? PeerAddress : "127.0.0.1")}:{_entryPort}");
+        var otherEntry = HasOtherCallee ? new UriBuilder(entry) { Port = _otherEntryPort }.Uri : entry;
         await load.WaitForRouteAsync(entry, cancel);
+        await load.WaitForRouteAsync(otherEntry, cancel);
 
         var start = run.Time.GetTimestamp();
         var transfers = load.RunAsync(entry, test.Count, test.IsUpload, cancel);
-        var smallCalls = load.CallBesideAsync(entry, transfers, cancel);
+        var smallCalls = load.CallBesideAsync(otherEntry, test.IsIngress ? OtherClient : null, transfers, cancel);
+        var lookalikes = load.CallBesideAsync(entry, source: null, transfers, cancel);
         while (!transfers.IsCompleted)
         {
             source.Sample();
@@ -56,7 +75,10 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
 
         var duration = run.Time.GetElapsedTime(start);
         await Task.Delay(CleanupTime, run.Time, cancel);
-        return new(await transfers, await smallCalls, source.ReadUsage(), destination.ReadUsage(), duration);
+        return new(await transfers, await smallCalls, source.ReadUsage(), destination.ReadUsage(), duration)
+        {
+            Lookalikes = await lookalikes,
+        };
     }
 
     private Task<LimitedProxy> StartSidecarAsync(string service, int port, string[] more, CancellationToken cancel)

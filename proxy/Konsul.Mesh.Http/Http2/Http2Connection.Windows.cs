@@ -26,12 +26,14 @@ public abstract partial class Http2Connection
     /// <inheritdoc cref="IResettable.TryReset"/>
     internal bool TryShed(Http2Stream stream)
     {
+        var isOverdrawn = _buffers.IsOverdrawn;
         DeferredWork after;
         lock (Sync)
         {
-            // An upload that waits for admission has not stalled, and a reset would free only its small first window.
-            var isQueued = IsPublic && !stream.WasRead && stream.Received.Count <= InitialStreamWindow;
-            if (stream.HasPeerEnded || isQueued)
+            // An upload that waits for admission has not stalled. It is worth a reset only if it came before the small window applied.
+            var isQueued = IsPublic && !stream.WasRead;
+            var isWorthIt = isOverdrawn && stream.Received.Count > InitialStreamWindow;
+            if (stream.HasPeerEnded || (isQueued && !isWorthIt))
             {
                 return false;
             }

@@ -22,7 +22,7 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
     public bool Fits(ListenerModel model) => IsLocal(model) ? !IsCrowded : !model.TerminatesTls || handshakes.HasRoom;
 
     /// <summary>Lets a connection get ahead of those that wait, if its flow may.</summary>
-    /// <param name="isArriving">Whether it has not waited yet.</param>
+    /// <param name="isArriving">Whether it has only just arrived.</param>
     public bool TryOvertake(ListenerModel model, GatedConnection connection, ConnectionFlow flow, bool isArriving)
     {
         var isCrowded = IsLocal(model) && IsCrowded;

@@ -34,6 +34,12 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
     /// <summary>A listener may always park this part of the memory limit, so that a flood on another does not cost it its clients.</summary>
     private const int OwnPartOfLimit = 128;
 
+    /// <summary>A flow with no more parked connections than this is not the cause of a shortage.</summary>
+    private const int FewConnections = 16;
+
+    /// <summary>For so long, a flow's newest connection may still overtake as one that has just arrived.</summary>
+    private static readonly TimeSpan ArrivalTime = TimeSpan.FromSeconds(1);
+
     private static readonly byte[] Overloaded = Encoding.ASCII.GetBytes(
         "HTTP/1.1 503 Service Unavailable\r\nx-konsul-response-flags: OM\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
 
@@ -217,7 +223,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
 
     private void Park(GatedConnection connection, ParkedConnections.Flow flow)
     {
-        MakeRoom(_parked.Add(connection, flow));
+        MakeRoom(_parked.Add(connection, flow), isForSmallFlow: flow.Queue.Count <= FewConnections);
         _reviewing ??= time.CreateTimer(static gate => ((MemoryGate)gate!).Review(), this, ReviewInterval, ReviewInterval);
         if (_parked.Waiting > 0 && _releasing is null)
         {
@@ -227,9 +233,9 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
     }
 
     /// <summary>Makes up for parked connections that have grown, if there is no room for that.</summary>
-    private void MakeRoom(int growth)
+    private void MakeRoom(int growth, bool isForSmallFlow)
     {
-        while (growth > 0 && _parked.Bytes > _buffers.MemoryLimit / OwnPartOfLimit && !_buffers.HasRoomToPark)
+        while (growth > 0 && _parked.Bytes > _buffers.MemoryLimit / OwnPartOfLimit && !_buffers.HasRoomToPark(isForSmallFlow))
         {
             var newest = _parked.NewestOfLargestFlow()!;
             growth -= newest.Parked!.Bytes;
@@ -305,18 +311,24 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
                 Sweep(model);
             }
 
-            foreach (var flow in _parked.WaitingFlows())
-            {
-                var goesOn = true;
-                while (goesOn && flow.Queue.First?.Value is { } oldest)
-                {
-                    var mayPass = (model.AcceptsPeers && memory.HasRoom(model))
-                        || memory.TryOvertake(model, oldest, flow.Overtaking, isArriving: false);
-                    goesOn = mayPass && TryServe(oldest, flow, model);
-                }
-            }
-
+            Array.ForEach(_parked.WaitingFlows(), flow => LetOvertake(flow, model));
             StopIfIdle();
+        }
+    }
+
+    private void LetOvertake(ParkedConnections.Flow flow, ListenerModel model)
+    {
+        var goesOn = true;
+        while (goesOn && flow.Queue.First?.Value is { } oldest)
+        {
+            var needsNoTurn = model.AcceptsPeers && memory.HasRoom(model);
+            goesOn = (needsNoTurn || memory.TryOvertake(model, oldest, flow.Overtaking, isArriving: false)) && TryServe(oldest, flow, model);
+        }
+
+        if (flow.Queue.Last?.Value is { } newest && time.GetElapsedTime(newest.Parked!.Since) < ArrivalTime
+            && memory.TryOvertake(model, newest, flow.Overtaking, isArriving: true))
+        {
+            TryServe(newest, flow, model);
         }
     }
 
@@ -347,7 +359,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
             }
         }
 
-        MakeRoom(growth);
+        MakeRoom(growth, isForSmallFlow: false);
     }
 
     private void StopIfIdle()

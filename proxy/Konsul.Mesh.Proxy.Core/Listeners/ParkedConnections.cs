@@ -67,7 +67,7 @@ internal sealed class ParkedConnections(BufferBudget buffers, TimeProvider time)
             (flow.Key.IsUnheard ? _unheard : _rotation).AddLast(flow.Turn);
         }
 
-        connection.Parked = new Place(flow, flow.Queue.AddLast(connection));
+        connection.Parked = new Place(flow, flow.Queue.AddLast(connection), time.GetTimestamp());
         connection.Client.SetParked(true);
         Waiting += flow.Key.IsUnheard ? 0 : 1;
         return Measure(connection);
@@ -142,7 +142,8 @@ internal sealed class ParkedConnections(BufferBudget buffers, TimeProvider time)
         public (long First, long Last)? LackedShare { get; set; }
     }
 
-    internal sealed record Place(Flow Flow, LinkedListNode<GatedConnection> Node)
+    /// <param name="Since">A timestamp.</param>
+    internal sealed record Place(Flow Flow, LinkedListNode<GatedConnection> Node, long Since)
     {
         public int Bytes { get; set; }
     }

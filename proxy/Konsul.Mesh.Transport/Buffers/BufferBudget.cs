@@ -26,6 +26,10 @@ public sealed class BufferBudget
     /// <summary>With fewer, a small budget has another cause, such as a large configuration.</summary>
     private const int ManySockets = 1024;
 
+    /// <summary>So many parked connections begin a burst. The budget then leaves room to park a whole listen backlog.</summary>
+    private const int ParkedInBurst = 64 * KernelSocketCost;
+    private const int ParkedBacklog = 20 * 1024 * 1024;
+
     private const long Unlimited = long.MaxValue / 8;
 
     private long _size = Unlimited;
@@ -72,7 +76,8 @@ public sealed class BufferBudget
     }
 
     /// <summary>Whether many connections have left so little for buffers that each should close after its response.</summary>
-    public bool DisablesKeepAlive => Size < MemoryLimit / 3 && Volatile.Read(ref _sockets) > ManySockets / 2;
+    public bool DisablesKeepAlive =>
+        Size < MemoryLimit / 3 && Volatile.Read(ref _sockets) + (Volatile.Read(ref _parked) / KernelSocketCost) > ManySockets / 2;
 
     /// <summary>Whether further connections would take the memory that the open ones need to finish.</summary>
     public bool StopsAccepting => Size < MemoryLimit / 6 && Volatile.Read(ref _sockets) > ManySockets;
@@ -82,9 +87,6 @@ public sealed class BufferBudget
 
     /// <summary>Whether the rest of the process has taken the whole budget, so that only its floor is left.</summary>
     public bool IsSpent => Volatile.Read(ref _size) < 0;
-
-    /// <summary>Whether one more connection may be parked. Parked ones must leave the others enough to finish, or all would wait.</summary>
-    public bool HasRoomToPark => !IsOverdrawn && Excess < -MemoryLimit / 32 && Size > MemoryLimit / 10;
 
     /// <summary>Whether connections should move data in small chunks, so that a stalled one holds little.</summary>
     public bool IsConstrained => Held + Expected > Size / 2;
@@ -133,8 +135,22 @@ public sealed class BufferBudget
     /// <summary>An estimate of the part of the process's memory that its connections hold besides their buffers.</summary>
     private long ConnectionBytes => ((long)Volatile.Read(ref _sockets) * SocketCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsCost);
 
-    /// <summary>A small budget keeps a larger part free, for the garbage of busy transfers.</summary>
-    private long AdmissionLimit => Math.Max(Size / 2, Math.Min(Size - (MemoryLimit / 8), Size * 3 / 4));
+    /// <summary>A small budget keeps a larger part free, for the garbage of busy transfers and for parked connections.</summary>
+    private long AdmissionLimit
+    {
+        get
+        {
+            var (size, parked) = (Size, Volatile.Read(ref _parked));
+            var usual = Math.Max(size / 2, Math.Min(size - (MemoryLimit / 8), size * 3 / 4));
+            if (parked < ParkedInBurst)
+            {
+                return usual;
+            }
+
+            var least = Math.Clamp(MemoryLimit / 16, size / 4, size / 2);
+            return Math.Clamp(size - (ParkedBacklog - parked), least, usual);
+        }
+    }
 
     /// <summary>The memory limit, less everything but buffers.</summary>
     private long Free => Volatile.Read(ref _size) + (MemoryLimit / 8);
@@ -144,6 +160,14 @@ public sealed class BufferBudget
 
     /// <summary>Whether a copy of a request body, for retries or a mirror, may grow to this size.</summary>
     public bool AllowsCopy(long bytes) => bytes <= BlockPool.SmallBlock || Held + bytes < Size / 2;
+
+    /// <summary>Whether more connections may be parked. They must leave the others enough to finish, or all would wait.</summary>
+    /// <param name="mayUseMargin">Set for a flow that has parked only a few. The margin is kept for those.</param>
+    public bool HasRoomToPark(bool mayUseMargin)
+    {
+        var margin = mayUseMargin ? 0 : MemoryLimit / 32;
+        return !IsOverdrawn && Excess + margin <= 0 && Size > (MemoryLimit / 16) + margin;
+    }
 
     /// <summary>Whether new requests may take this many bytes.</summary>
     public bool HasRoomFor(long bytes) => Used + bytes < AdmissionLimit;
