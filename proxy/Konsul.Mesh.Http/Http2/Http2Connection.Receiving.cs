@@ -178,6 +178,7 @@ public abstract partial class Http2Connection
                 ReceiveReset(stream, (Http2ErrorCode)BinaryPrimitives.ReadInt32BigEndian(payload));
                 break;
             case FrameType.Settings when frame.Has(FrameHeader.Ack):
+                _lastEarlyStream ??= LastId;
                 _roundTrip ??= Time.GetElapsedTime(CreatedAt, HeardAt);
                 break;
             case FrameType.Settings:
@@ -249,8 +250,10 @@ public abstract partial class Http2Connection
             throw Violation("DATA frame before the response headers.");
         }
 
-        // Until the peer has acknowledged the settings, it may assume the default window (RFC 9113 section 6.9.3).
-        stream.Window.Receive(payload.Length, overdraft: _roundTrip is null ? Math.Max(0, InitialWindow - InitialStreamWindow) : 0);
+        // Until the peer has acknowledged the settings, it may assume the default window (RFC 9113 section 6.9.3). Its acknowledgment
+        // can overtake data for which it has already taken that credit.
+        var isEarly = !(stream.Id > _lastEarlyStream);
+        stream.Window.Receive(payload.Length, overdraft: isEarly ? Math.Max(0, InitialWindow - InitialStreamWindow) : 0);
         if (stream.Promised >= 0 && (stream.Promised -= data.Length) < 0)
         {
             GiveCredit(null, payload.Length);

@@ -17,6 +17,9 @@ public abstract partial class Http2Connection
     /// <summary>From SETTINGS to their acknowledgement. PINGs would be more exact, but gRPC servers limit them.</summary>
     private TimeSpan? _roundTrip;
 
+    /// <summary>The last stream that was opened before that acknowledgement; null until it arrives.</summary>
+    private int? _lastEarlyStream;
+
     /// <summary>Bytes by which the streams' windows may still grow, in total.</summary>
     private protected int WindowGrowthBudget { get; set; }
 

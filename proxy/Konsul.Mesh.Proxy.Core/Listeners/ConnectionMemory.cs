@@ -7,6 +7,8 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <param name="handshakes">The reservations of an ingress gateway's TLS clients.</param>
 internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure handshakes, BoundMetrics bounds)
 {
+    private const int FewHandshakes = 8;
+
     private readonly ConnectionShares _clients = new();
 
     /// <summary>Apart from the others, so that a client without a certificate can never displace one that has shown its own.</summary>
@@ -48,8 +50,7 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
         var (client, abort) = (ClientKey.Of(connection.Client), (Action)connection.Client.Reset);
         if (model is { AcceptsPeers: true, IsSniPassthrough: false })
         {
-            var areMany = buffers.Size < buffers.MemoryLimit / 4 && _unauthenticated.Total > buffers.MemoryLimit / 16;
-            connection.HandshakeShare = TryAdd(_unauthenticated, client, ConnectionShares.TlsCost, areMany, abort);
+            connection.HandshakeShare = TryAddHandshake(client, abort);
             return connection.HandshakeShare is not null;
         }
 
@@ -73,6 +74,22 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
     }
 
     private static bool IsLocal(ListenerModel model) => model is { AcceptsPeers: false, Ingress: null };
+
+    /// <summary>
+    /// Goes by what the handshakes will take, because most of a burst has yet to begin and does not show in the budget. An address with
+    /// many has to wait early on, so that the others seldom need to displace any of them.
+    /// </summary>
+    private IDisposable? TryAddHandshake(ClientKey client, Action abort)
+    {
+        var (total, limit) = (_unauthenticated.Total, buffers.MemoryLimit);
+        if (total > limit / 8 && _unauthenticated.TotalOf(client) >= FewHandshakes * ConnectionShares.TlsCost)
+        {
+            return null;
+        }
+
+        var isShort = total > limit / 4 || (total > limit / 16 && buffers.Size < limit / 8);
+        return TryAdd(_unauthenticated, client, ConnectionShares.TlsCost, isShort, abort);
+    }
 
     private IDisposable? TryAdd(ConnectionShares shares, ClientKey client, int cost, bool isShort, Action abort) =>
         shares.TryAdd(client, cost, isShort, () =>

@@ -29,6 +29,15 @@ internal sealed class ConnectionShares
     /// <summary>What all connections cost, in bytes.</summary>
     public long Total => Volatile.Read(ref _total);
 
+    /// <summary>What one client's connections cost, in bytes.</summary>
+    public long TotalOf(ClientKey client)
+    {
+        lock (_lock)
+        {
+            return _holders.GetValueOrDefault(client)?.Total ?? 0;
+        }
+    }
+
     /// <param name="cost">In bytes.</param>
     /// <param name="isShort">Whether memory is short.</param>
     /// <param name="abort">Closes the connection when it is displaced.</param>

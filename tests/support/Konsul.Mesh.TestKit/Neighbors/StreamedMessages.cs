@@ -3,7 +3,7 @@ using System.Net;
 namespace Konsul.Mesh.TestKit.Neighbors;
 
 /// <summary>A request body that its owner writes while it reads the response.</summary>
-internal sealed class StreamedMessages(Func<Stream, CancellationToken, Task> write) : HttpContent
+public sealed class StreamedMessages(Func<Stream, CancellationToken, Task> write) : HttpContent
 {
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => write(stream, CancellationToken.None);
 

@@ -17,8 +17,8 @@ public sealed partial class Http2ServerTests
     {
         using var rig = new ServerRig(Public with { Buffers = Budget(otherMiB: 0) });
         using var early = await rig.OpenAsync(1, endStream: false);
-        Assert.Equal("", await rig.ExchangeAsync(Times(5, _ => Frame(Data, 0, 1, new byte[65_535 / 5]))));
-        Assert.Equal("", await rig.ExchangeAsync([.. Frame(Settings, 1, 0), .. Frame(Data, EndStream, 1)]));
+        Assert.Equal("", await rig.ExchangeAsync(Times(4, _ => Frame(Data, 0, 1, new byte[65_535 / 5]))));
+        Assert.Equal("", await rig.ExchangeAsync([.. Frame(Settings, 1, 0), .. Frame(Data, EndStream, 1, new byte[65_535 / 5])]));
         Assert.Equal(65_535, (await ReadToEndAsync(early)).Length);
 
         using var late = await rig.OpenAsync(3, endStream: false);
