@@ -1,13 +1,15 @@
+using System.Net;
+
 namespace Konsul.Mesh.Raft.Host.Peers.Handshake;
 
 /// <summary>
-/// Limits concurrent unauthenticated connections. At the limit the oldest is closed: a real peer finishes its handshake in milliseconds, so
-/// idle connections cannot lock it out.
+/// Limits concurrent unauthenticated connections. At the limit, the address that has the most of them loses its oldest. However many
+/// connections one host opens and leaves unfinished, the handshake of a peer on another host keeps its place.
 /// </summary>
 internal sealed class HandshakeLimiter(int capacity)
 {
     private readonly Lock _lock = new();
-    private readonly LinkedList<CancellationTokenSource> _inside = [];
+    private readonly LinkedList<Entry> _inside = [];
 
     public int Count
     {
@@ -22,19 +24,20 @@ internal sealed class HandshakeLimiter(int capacity)
 
     /// <param name="handshake">Canceled on eviction.</param>
     /// <returns>Releases the slot when disposed.</returns>
-    public IDisposable Enter(CancellationTokenSource handshake)
+    public IDisposable Enter(IPAddress client, CancellationTokenSource handshake)
     {
         CancellationTokenSource? evicted = null;
-        LinkedListNode<CancellationTokenSource> place;
+        LinkedListNode<Entry> place;
         lock (_lock)
         {
-            if (_inside.Count >= capacity)
+            place = _inside.AddLast(new Entry(client, handshake));
+            if (_inside.Count > capacity)
             {
-                evicted = _inside.First!.Value;
-                _inside.RemoveFirst();
+                // Groups keep the order of arrival, so of equally large ones the first has the oldest connection.
+                var oldest = _inside.GroupBy(entry => entry.Client).MaxBy(group => group.Count())!.First();
+                _inside.Remove(oldest);
+                evicted = oldest.Handshake;
             }
-
-            place = _inside.AddLast(handshake);
         }
 
         try
@@ -49,7 +52,9 @@ internal sealed class HandshakeLimiter(int capacity)
         return new Place(this, place);
     }
 
-    private sealed class Place(HandshakeLimiter gate, LinkedListNode<CancellationTokenSource> node) : IDisposable
+    private sealed record Entry(IPAddress Client, CancellationTokenSource Handshake);
+
+    private sealed class Place(HandshakeLimiter gate, LinkedListNode<Entry> node) : IDisposable
     {
         public void Dispose()
         {

@@ -98,7 +98,7 @@ public sealed partial class PeerTransport
     {
         using var deadline = new CancellationTokenSource(_options.HandshakeTimeout, _parts.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, deadline.Token);
-        using var place = _gate.Enter(either);
+        using var place = _gate.Enter(connection.RemoteEndPoint.Address, either);
         try
         {
             return await _handshake.AcceptAsync(connection, either.Token);

@@ -8,6 +8,7 @@ using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
 using Konsul.Mesh.Raft.Host.Peers.Network;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Raft.Host.Tests.Peers;
@@ -218,6 +219,24 @@ public sealed class HostilePeerTests
 
         Assert.InRange(target.Transport.Handshakes, 0, 8);
         silent.ForEach(s => s.Dispose());
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(50)]
+    [InlineData(100)]
+    public async Task Slowloris_FromAnotherAddress_DoesNotEvictAHandshakeThatBeganEarlier(int helloPercent)
+    {
+        await using var target = PeerNode.Start(2, time: new ManualTimeProvider(), options: o => o with { MaxHandshakes = 8 });
+        await using var slowPeer = await RawPeer.DialAsync(target.Address);
+        using var stalled = new StalledTlsClients();
+
+        await stalled.OpenAsync(target.Address.Port, 40, helloPercent, "konsul-raft/1");
+        await Eventually.TrueAsync(() => stalled.Answered >= 32, () => $"{stalled.Answered} were answered or closed");
+
+        await slowPeer.SendAsync(FrameKind.Hello, RawPeer.Hello(1).Encode());
+        Assert.Equal(FrameKind.Hello, (await slowPeer.ReadAsync())?.Kind);
+        Assert.InRange(target.Transport.Handshakes, 0, 8);
     }
 
     [Fact]

@@ -8,6 +8,7 @@ using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Webhooks;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Network;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Webhooks;
@@ -168,6 +169,24 @@ public sealed class InjectionWebhookTests(WebhookFixture webhook) : IClassFixtur
         using var after = await replica.PostAsync(review);
 
         Assert.Equal((null, true), (before.Headers.ConnectionClose, after.EnsureSuccessStatusCode().Headers.ConnectionClose));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(50)]
+    [InlineData(100)]
+    public async Task Review_ManyHandshakesAreNeverFinished_IsServedOnANewConnection(int helloPercent)
+    {
+        await using var replica = new WebhookFixture();
+        await replica.InitializeAsync();
+        using var stalled = new StalledTlsClients();
+        await stalled.OpenAsync(replica.Port, 160, helloPercent);
+        var expected = helloPercent == 100 ? 160 : 0;
+        await Eventually.TrueAsync(() => stalled.WithServerHello == expected, () => $"{stalled.WithServerHello} got a ServerHello");
+
+        using var response = await replica.PostAsync(Review("job").ToJsonString());
+
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
     }
 
     private static JsonNode Review(string name) => JsonNode.Parse(File.ReadAllText(Golden($"{name}.review.json")))!;

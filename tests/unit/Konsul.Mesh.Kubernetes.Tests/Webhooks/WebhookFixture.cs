@@ -34,6 +34,8 @@ public sealed class WebhookFixture : IAsyncLifetime
 
     internal WebhookListener Listener { get; private set; } = null!;
 
+    internal int Port => _http.BaseAddress!.Port;
+
     internal ClusterCache Cache { get; } = new();
 
     public async ValueTask InitializeAsync()
