@@ -7,6 +7,7 @@ using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Overload;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Microsoft.Extensions.Logging;
@@ -35,6 +36,8 @@ internal sealed class ServerContext
         (ApiMetrics, Timers, Presence) = (new(parts.Metrics), new(Time), new(Time));
         Pace = new FleetPace(() => State.View.Catalog, Time);
         Heartbeats = new Heartbeats(Presence, Pace);
+        var shedding = new SheddingRecord(new OverloadMetrics(parts.Metrics), Time);
+        Shedder = new LoadShedder(parts.Pool, shedding, Time, Logger<LoadShedder>());
         Queries = new BlockingQueries(State, ApiMetrics, Timers, parts.Random, clients.Closing);
     }
 
@@ -64,6 +67,8 @@ internal sealed class ServerContext
     public FleetPace Pace { get; }
 
     public Heartbeats Heartbeats { get; }
+
+    public LoadShedder Shedder { get; }
 
     public BlockingQueries Queries { get; }
 

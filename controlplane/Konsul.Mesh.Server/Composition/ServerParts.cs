@@ -3,6 +3,7 @@ using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Server.Http.Overload;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;
@@ -18,6 +19,8 @@ internal sealed record ServerParts(
 
     /// <summary>The definitions last read from the configuration files.</summary>
     public Func<StaticDefinitions> Declared { get; init; } = static () => StaticDefinitions.Empty;
+
+    public PoolAccess Pool { get; init; } = PoolAccess.Shared;
 
     public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
 

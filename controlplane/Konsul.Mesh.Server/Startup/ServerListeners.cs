@@ -12,6 +12,7 @@ using Konsul.Mesh.Server.Features.Audit;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Overload;
 using Konsul.Mesh.Server.Http.Protection;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -32,9 +33,6 @@ namespace Konsul.Mesh.Server.Startup;
 /// </summary>
 internal sealed class ServerListeners : IAsyncDisposable
 {
-    /// <summary>A handshake holds its permit for a round trip, which a proxy under a CPU limit stretches to 100 ms or more.</summary>
-    private const int HandshakesPerCore = 16;
-
     private static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(30);
     private readonly WebApplication _app;
     private readonly ClosableTransport _transport;
@@ -59,8 +57,8 @@ internal sealed class ServerListeners : IAsyncDisposable
 
     public static async Task<ServerListeners> StartAsync(
         ServerSettings settings, ServerParts parts, ServerCertificate certificate, HttpsCredentials? credentials,
-        ProtectionMetrics protection, RequestGate gate, ApiMiddleware api, Wire.V1.Certificates.CertificatesBase certificates,
-        Wire.V1.Discovery.DiscoveryBase discovery, Wire.V1.Traffic.TrafficBase traffic,
+        ProtectionMetrics protection, RequestGate gate, LoadShedder shedder, ApiMiddleware api,
+        Wire.V1.Certificates.CertificatesBase certificates, Wire.V1.Discovery.DiscoveryBase discovery, Wire.V1.Traffic.TrafficBase traffic,
         Wire.PeeringV1.PeerStream.PeerStreamBase peering, ConnectionDrain clients,
         MisdirectedClients misdirected, AuditLog? audit, CancellationToken cancellationToken)
     {
@@ -92,7 +90,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                 {
                     clients.Watch(secure = listen);
                     listen.Protocols = HttpProtocols.Http1AndHttp2;
-                    listen.UseHttps(Tls(settings, () => credentials!.Handshake(() => certificate.Current), WarnThrough(listen)));
+                    listen.UseHttps(Tls(settings, () => credentials!.Handshake(() => certificate.Current), WarnThrough(listen), shedder));
 
                     // Inside TLS, where the client can read the 429.
                     connections.Watch(listen);
@@ -129,13 +127,7 @@ internal sealed class ServerListeners : IAsyncDisposable
             {
                 clients.Watch(listen);
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
-                var handshakes = new HandshakeLimiter(HandshakesPerCore * Environment.ProcessorCount, parts.Time);
-                listen.UseHttps(Tls(settings, certificate.Handshake, WarnThrough(listen), handshakes));
-                listen.Use(next => connection =>
-                {
-                    handshakes.Leave(connection);
-                    return next(connection);
-                });
+                listen.UseHttps(Tls(settings, certificate.Handshake, WarnThrough(listen), shedder));
                 return listen;
             }
         });
@@ -203,18 +195,18 @@ internal sealed class ServerListeners : IAsyncDisposable
     }
 
     private static TlsHandshakeCallbackOptions Tls(
-        ServerSettings settings, Func<SslServerAuthenticationOptions> handshake, Action<string> warn,
-        HandshakeLimiter? limiter = null) => new()
+        ServerSettings settings, Func<SslServerAuthenticationOptions> handshake, Action<string> warn, LoadShedder shedder) => new()
         {
             OnConnection = async context =>
             {
-                if (limiter is not null)
-                    await limiter.EnterAsync(context.Connection, context.CancellationToken);
+                var connection = context.Connection;
+                using var either = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, connection.ConnectionClosed);
+                await shedder.WaitForHandshakeAsync((connection.RemoteEndPoint as IPEndPoint)?.Address, either.Token);
                 var options = handshake();
                 options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : TlsVersions.Available;
                 options.ApplicationProtocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
                 if (SharedTlsContext.Lease(options, warn) is { } lease)
-                    context.Connection.Features.GetRequiredFeature<IConnectionCompleteFeature>().OnCompleted(Release, lease);
+                    connection.Features.GetRequiredFeature<IConnectionCompleteFeature>().OnCompleted(Release, lease);
                 return options;
             },
         };

@@ -186,9 +186,9 @@ internal sealed class ServerModules
         var (settings, parts, identity) = (_server.Settings, _server.Parts, _server.Identity);
         var protection = new ProtectionMetrics(parts.Metrics);
         bool IsLeader() => _server.State.Log.Status.Role == LogRole.Leader;
-        var gate = new RequestGate(settings.Protection, IsLeader, protection, parts.Time, _server.Logger<RequestGate>());
+        var gate = new RequestGate(settings.Protection, IsLeader, _server.Shedder, protection, parts.Time, _server.Logger<RequestGate>());
         Listeners = _server.Own(await ServerListeners.StartAsync(
-            settings, parts, _ca.Certificate, _https, protection, gate, Api,
+            settings, parts, _ca.Certificate, _https, protection, gate, _server.Shedder, Api,
             new CertificatesService(_ca.Issuer, _callers, _ca.Certificate),
             _server.Acl.Enabled ? new AuthorizedDiscovery(_discovery, _callers) : _discovery, Traffic.Reports, _peering.Acceptor,
             _server.Clients,

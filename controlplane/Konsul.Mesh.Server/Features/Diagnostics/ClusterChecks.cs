@@ -64,6 +64,13 @@ internal sealed class ClusterChecks(MeshFacts facts)
         from finding in new StorageFindings(server.Status!.Storage).All()
         select finding.About(server.Name);
 
+    public IEnumerable<Finding> Load() =>
+        from server in facts.Servers
+        where server.Status is { ShedsLoad: true }
+        select Finding.Warning(
+            "The server was short of CPU in the last minute, so it delayed or refused reads, TLS handshakes or new proxies.",
+            "Give it more CPU, or slow down the busiest client, which its log names.").About(server.Name);
+
     public IEnumerable<Finding> Versions()
     {
         var versions = facts.View.Cluster.Servers.Where(s => s.Version.Length > 0).GroupBy(s => s.Version)

@@ -58,6 +58,7 @@ internal sealed class DiagnosticsEndpoints(
         [
             new("cluster", "quorum", "There is a leader, and every server is healthy", Operator(() => cluster.Quorum(servers))),
             new("cluster", "server-storage", "The servers' disks respond and have room", Operator(cluster.Storage)),
+            new("cluster", "server-load", "No server sheds load", Operator(cluster.Load)),
             new("cluster", "server-versions", "The servers run one version", Operator(cluster.Versions)),
             new("cluster", "server-clocks", "The servers' clocks agree", Operator(cluster.Clocks)),
             new("cluster", "ca", "The CA and the servers have valid certificates", Operator(() => cluster.Authority(ca))),

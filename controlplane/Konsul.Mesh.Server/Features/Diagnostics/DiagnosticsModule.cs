@@ -19,7 +19,8 @@ internal sealed class DiagnosticsModule(
     public void Map(TrafficStore traffic, DatacenterLinks links, Func<CancellationToken, Task<ClusterHealth>> health)
     {
         var (state, time) = (server.State, server.Time);
-        var statuses = new StatusCollector(state, discovery, certificate, Misdirected, storage.Read, () => server.Peers, time);
+        var statuses = new StatusCollector(
+            state, discovery, certificate, Misdirected, server.Shedder.Record, storage.Read, () => server.Peers, time);
         server.Map(new DiagnosticsEndpoints(state, statuses, traffic, links, discovery.Options, server.Settings.Ca, health, time));
         server.Map(new PlatformReportEndpoints(state, time));
         server.PeerCalls.Add(PeerCallKind.GetStatus, statuses.OnCall);

@@ -6,6 +6,7 @@ using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Http;
+using Konsul.Mesh.Server.Http.Overload;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.Wire.Mapping;
@@ -16,7 +17,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <summary>Asks every server of the datacenter about itself and its discovery streams.</summary>
 internal sealed class StatusCollector(
     ReplicatedState state, DiscoveryService discovery, ServerCertificate certificate, MisdirectedClients misdirected,
-    Func<StorageStatus> storage, Func<IServerPeers?> peers, TimeProvider time)
+    SheddingRecord shedding, Func<StorageStatus> storage, Func<IServerPeers?> peers, TimeProvider time)
 {
     private const int MaxUnreadable = 50;
 
@@ -51,6 +52,7 @@ internal sealed class StatusCollector(
             MisdirectedClients = { misdirected.Recent },
             Streams = { streams },
             Storage = storage(),
+            ShedsLoad = shedding.IsRecent,
         };
     }
 

@@ -8,7 +8,8 @@ internal sealed class FleetModule
     public FleetModule(ServerContext server, Func<bool> hasLeader)
     {
         var (metrics, pace, time) = (new FleetMetrics(server.Parts.Metrics), server.Pace, server.Time);
-        Admission = new(StreamAdmission.PerSecondPerCore * Environment.ProcessorCount, pace, metrics, time, server.Parts.Random);
+        var streamsPerSecond = StreamAdmission.PerSecondPerCore * Environment.ProcessorCount;
+        Admission = new(streamsPerSecond, pace, server.Shedder, metrics, time, server.Parts.Random);
         Balancer = new(pace, metrics, time);
         Keepalives = new(server.State, server.Heartbeats, pace, Balancer, hasLeader, time);
     }

@@ -2,20 +2,26 @@ using System.Net;
 using System.Text;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Http.Overload;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Http.Protection;
 
-/// <summary>Enforces blocked paths, allowed write sources and rate limits before routing, for all callers.</summary>
+/// <summary>Enforces blocked paths, allowed write sources and rate limits before routing, and paces reads under overload.</summary>
 /// <param name="leads">Whether this server is the leader, in which case retrying a write on another server would not help.</param>
 /// <param name="log">Logs the requests that exceed a permissive limit.</param>
-internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, ProtectionMetrics metrics, TimeProvider time, ILogger<RequestGate> log)
+internal sealed class RequestGate(
+    ProtectionOptions options, Func<bool> leads, LoadShedder shedder, ProtectionMetrics metrics, TimeProvider time,
+    ILogger<RequestGate> log)
 {
+    private const string Overloaded = "server is overloaded, try again later or against a different server";
+
     /// <summary>Paths that an operator needs to diagnose and repair an overloaded server.</summary>
     private static readonly string[] Exempt = ["/v1/status/", "/v1/operator/", "/v1/agent/metrics", "/v1/agent/self", "/v1/internal/peer/"];
 
@@ -29,7 +35,36 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
     {
         foreach (var (name, value) in options.Headers)
             http.Response.Headers[name] = value;
-        return Refusal(http) is var (status, text) ? RefuseAsync(http, status, text) : next(http);
+        if (Refusal(http) is var (status, text))
+            return RefuseAsync(http, status, text);
+        return shedder.ReadsTakeTurns() && IsOrdinaryRead(http) ? InvokeInTurnAsync(http, next) : next(http);
+    }
+
+    private static bool IsRead(string method) => HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method);
+
+    private static bool IsOrdinaryRead(HttpContext http)
+    {
+        var path = PathOf(http);
+        return IsRead(http.Request.Method) && IsLimited(path) && path != DiagnosisRoutes.Check.Path;
+    }
+
+    private static string PathOf(HttpContext http)
+    {
+        var raw = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget).Path;
+        return RequestTarget.Decode(raw, plusIsSpace: false, printable: false) ?? raw;
+    }
+
+    private async Task InvokeInTurnAsync(HttpContext http, RequestDelegate next)
+    {
+        if (await shedder.WaitForReadAsync(http.Connection.RemoteIpAddress, http.RequestAborted))
+        {
+            await next(http);
+        }
+        else if (!http.RequestAborted.IsCancellationRequested)
+        {
+            http.Response.Headers.RetryAfter = "1";
+            await RefuseAsync(http, StatusCodes.Status429TooManyRequests, Overloaded);
+        }
     }
 
     private (int Status, string Text)? Refusal(HttpContext http)
@@ -42,12 +77,10 @@ internal sealed class RequestGate(ProtectionOptions options, Func<bool> leads, P
 
         if (options is { Blocked.IsEmpty: true, WriteFrom.IsEmpty: true, Mode: RequestLimitMode.Disabled })
             return null;
-        var raw = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget).Path;
-        var path = RequestTarget.Decode(raw, plusIsSpace: false, printable: false) ?? raw;
+        var path = PathOf(http);
         if (options.Blocked.Any(b => path.StartsWith(b, StringComparison.Ordinal)))
             return (StatusCodes.Status403Forbidden, "Endpoint is blocked by agent configuration");
-        var method = http.Request.Method;
-        var isRead = HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method);
+        var isRead = IsRead(http.Request.Method);
         if (!isRead && !options.WriteFrom.IsEmpty && !MayWrite(http.Connection.RemoteIpAddress))
             return (StatusCodes.Status403Forbidden, "Access is restricted");
         return options.Mode == RequestLimitMode.Disabled || !IsLimited(path) ? null : RateRefusal(isRead);

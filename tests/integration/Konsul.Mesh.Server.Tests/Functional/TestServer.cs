@@ -9,6 +9,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Http.Overload;
 using Konsul.Mesh.Server.Startup;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Logging;
@@ -56,7 +57,12 @@ internal sealed class TestServer : IAsyncDisposable
         var data = directory ?? NewDirectory();
         var metrics = new MetricRegistry(clock);
         var logging = new LoggingSetup(Stream.Null, LogFormat.Text, LogLevel.Information, clock, metrics);
-        var parts = new ServerParts(clock, metrics, new MeshMetrics(metrics), logging, new Readiness(), new Drain(clock), SystemRandom.Instance);
+        var parts = new ServerParts(
+            clock, metrics, new MeshMetrics(metrics), logging, new Readiness(), new Drain(clock), SystemRandom.Instance)
+        {
+            // Other tests share the thread pool, so its queue says nothing about this server.
+            Pool = PoolAccess.Shared with { ScheduleProbe = probe => probe() },
+        };
         var settings = new ServerSettings
         {
             NodeName = "node-1",

@@ -1,4 +1,6 @@
 using Konsul.Mesh.Server.Features.Fleet;
+using Konsul.Mesh.Server.Http.Overload;
+using Konsul.Mesh.Server.Tests.Http.Overload;
 
 namespace Konsul.Mesh.Server.Tests.Features.Fleet;
 
@@ -15,6 +17,24 @@ public sealed class StreamAdmissionTests
         Assert.All(Enumerable.Range(1, TestFleet.AdmittedPerSecond), i => Assert.Null(admission.Admit(TestFleet.Key(i), true)));
 
         Assert.Equal(seconds, admission.Admit(TestFleet.Key(0), honorsPushback)?.TotalSeconds);
+    }
+
+    [Theory]
+    [InlineData(500, null)]
+    [InlineData(1500, 1.0)]
+    public void Admit_WithinTheRateButOverloaded_DelaysAProxyOfALargeFleetOnce(int proxies, double? seconds)
+    {
+        var probes = new ManualPool();
+        var fleet = new TestFleet(proxies) { ScheduleProbe = probes.Schedule };
+        var admission = fleet.NewServer().Admission;
+        Assert.Null(admission.Admit(TestFleet.Key(1), mayRefuse: true));
+        fleet.Time.Advance(PoolDelay.Period);
+        probes.RunRound();
+        fleet.Time.Advance(PoolDelay.Period);
+
+        Assert.Equal(seconds, admission.Admit(TestFleet.Key(0), mayRefuse: true)?.TotalSeconds);
+        fleet.Time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Null(admission.Admit(TestFleet.Key(0), mayRefuse: true));
     }
 
     [Fact]

@@ -3,11 +3,13 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Features.Fleet;
 using Konsul.Mesh.Server.Features.Liveness;
+using Konsul.Mesh.Server.Http.Overload;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Server.Tests.Features.Fleet;
 
@@ -38,12 +40,17 @@ internal sealed class TestFleet
 
     public FleetPace Pace { get; }
 
+    public Action<Action> ScheduleProbe { get; init; } = probe => probe();
+
     public static ProxyKey Key(int proxy) => new($"n{proxy}", "proxy");
 
     public (LocalPresence Streams, PresenceSet Presence, StreamAdmission Admission, StreamBalancer Balancer) NewServer()
     {
         var (metrics, presence) = (new FleetMetrics(new MetricRegistry(Time)), new PresenceSet(Time));
-        var admission = new StreamAdmission(AdmittedPerSecond, Pace, metrics, Time, new Half());
+        var pool = PoolAccess.Shared with { ScheduleProbe = ScheduleProbe };
+        var shedding = new SheddingRecord(new OverloadMetrics(new MetricRegistry(Time)), Time);
+        var shedder = new LoadShedder(pool, shedding, Time, NullLogger<LoadShedder>.Instance);
+        var admission = new StreamAdmission(AdmittedPerSecond, Pace, shedder, metrics, Time, new Half());
         var balancer = new StreamBalancer(Pace, metrics, Time);
         return (new LocalPresence(() => _store.View.Catalog, presence, Pace, admission, balancer, Time), presence, admission, balancer);
     }
