@@ -48,7 +48,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
         servers.Keepalive.Acknowledged += _ =>
         {
             discovery.Pacer.Spread = servers.Keepalive.ReconnectSpread;
-            discovery.RecordContact();
+            discovery.RecordContact(nextWithin: servers.Keepalive.Interval + Interval);
         };
         while (true)
         {

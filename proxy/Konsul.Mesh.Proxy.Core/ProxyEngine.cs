@@ -152,6 +152,9 @@ public sealed class ProxyEngine : IAsyncDisposable
     /// <summary>Returns the traffic since the previous call.</summary>
     public CollectedTraffic CollectTraffic() => _parts.Reporting.Collect(_paths.Connections);
 
+    /// <summary>Counts the calls that hang, as <see cref="CollectTraffic"/> does, but leaves all counts for its next call.</summary>
+    public void CountOverdueCalls() => _parts.Reporting.CountOverdueCalls(_paths.Connections);
+
     public EngineDescription Describe() => EngineDescriber.Describe(
         _parts.Model.Current, _parts.Identity.Current?.Identity, _parts.Authorization.Intentions.OpenConnections, _lock.IsDraining, _time);
 

@@ -21,8 +21,17 @@ internal sealed record TrafficSettings
 
     public long MemoryBytes { get; init; } = 96L << 20;
 
+    /// <summary>In a very large mesh a report sums up to four intervals, as long as they take no more than 20 s.</summary>
+    public int MaxIntervalsPerReport => Math.Clamp((int)(TimeSpan.FromSeconds(20) / ReportInterval), 1, 4);
+
+    public TimeSpan LongestReportPeriod => MaxIntervalsPerReport * ReportInterval;
+
+    /// <summary>The <see cref="SilenceAfter"/> of a proxy that reports every interval.</summary>
+    public TimeSpan Silence => SilenceAfter(ReportInterval);
+
     /// <summary>After this long without a report a proxy is silent. It allows for a reconnect and for the hop between servers.</summary>
-    public TimeSpan Silence => (3 * ReportInterval) + TimeSpan.FromSeconds(5);
+    /// <param name="period">The time between the proxy's reports.</param>
+    public static TimeSpan SilenceAfter(TimeSpan period) => (3 * period) + TimeSpan.FromSeconds(5);
 
     /// <exception cref="StartupException">Usage (64): a duration is out of range.</exception>
     public static TrafficSettings From(OptionValues values) => new()

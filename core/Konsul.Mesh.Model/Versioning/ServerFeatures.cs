@@ -57,6 +57,9 @@ public static class ServerFeatures
     /// <summary>Regular expressions that RE2 accepts and .NET does not.</summary>
     public const string Re2Patterns = "re2_patterns";
 
+    /// <summary>Traffic reports that sum several intervals. An older server would take their proxies for silent.</summary>
+    public const string ReportPacing = "report_pacing";
+
     /// <summary>Calls that hang, are retried or are redirected, in the baselines of rollouts.</summary>
     public const string RolloutOutcomes = "rollout_outcomes";
 
@@ -71,7 +74,7 @@ public static class ServerFeatures
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
             .AddRange(CaIssuer, ConfigSets, Edge, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
-            .Add(BasicAuth)
+            .AddRange(BasicAuth, ReportPacing)
             .Order(StringComparer.Ordinal),
     ];
 }

@@ -39,7 +39,8 @@ internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, Delta
         return await echo;
     }
 
-    public void PostponeProbe() => _idle?.Change(options.ProbeInterval, Timeout.InfiniteTimeSpan);
+    public void PostponeProbe(TimeSpan atLeast) =>
+        _idle?.Change(atLeast > options.ProbeInterval ? atLeast : options.ProbeInterval, Timeout.InfiniteTimeSpan);
 
     /// <summary>Sends <see cref="DiscoveryClientOptions.SettingErrors"/> whenever they change, until cancelled.</summary>
     public async Task ReportSettingsAsync(CancellationToken cancellation)

@@ -62,9 +62,10 @@ public sealed class DiscoveryClient
     public ReconnectPacer Pacer { get; }
 
     /// <summary>The server has responded on the stream's connection, which makes a probe unnecessary.</summary>
-    public void RecordContact()
+    /// <param name="nextWithin">When it is expected to do so again.</param>
+    public void RecordContact(TimeSpan nextWithin = default)
     {
-        _call?.PostponeProbe();
+        _call?.PostponeProbe(nextWithin);
         Publish(s => s with { LastContact = _options.Time.GetUtcNow() });
     }
 

@@ -38,6 +38,16 @@ internal sealed class ReportingModule : IDisposable
         }
     }
 
+    public void CountOverdueCalls(IEnumerable<ConnectionState> connections)
+    {
+        lock (_collecting)
+        {
+            // Only the end of the interval counts the requests that were open throughout it.
+            Reporter.RecordOpenRequests(connections, intervalStart: long.MinValue);
+            Reporter.Edges?.CountUnanswered();
+        }
+    }
+
     public IEnumerable<SettingError> FindSettingErrors() => _accessLog.FindError() is { } error ? [error] : [];
 
     public void Dispose() => _accessLog.Dispose();

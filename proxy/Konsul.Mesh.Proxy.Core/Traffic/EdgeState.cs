@@ -126,6 +126,15 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
         }
     }
 
+    /// <summary>Counts the connections that have waited for a response since before the last call or <see cref="Take"/>.</summary>
+    public void CountUnanswered()
+    {
+        lock (_lock)
+        {
+            Stats.Outcomes = Stats.Outcomes.Plus(_unanswered.EndInterval());
+        }
+    }
+
     /// <summary>Ends the interval.</summary>
     public EdgeStats Take()
     {

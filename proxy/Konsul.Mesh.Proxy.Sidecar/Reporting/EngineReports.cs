@@ -9,6 +9,8 @@ internal sealed class EngineReports(ProxyEngine engine) : ITapSource
 
     public TrafficInterval Collect() => ReportMapping.ToWire(engine.CollectTraffic());
 
+    public void CountOverdueCalls() => engine.CountOverdueCalls();
+
     public void UseTaps(IEnumerable<TapRequest> taps) => engine.Taps.Use(taps.Select(ReportMapping.ToFilter));
 
     public TapEvent? ReadTap() => engine.Taps.Records.TryRead(out var record) ? ReportMapping.ToWire(record) : null;

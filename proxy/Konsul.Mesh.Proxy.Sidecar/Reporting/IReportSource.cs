@@ -9,4 +9,12 @@ internal interface IReportSource
 
     /// <summary>The traffic since the last call.</summary>
     TrafficInterval Collect();
+
+    /// <summary>
+    /// Ends an interval that has no report of its own. Whether a slow call counts as overdue depends on how often that is checked, and a
+    /// rollout compares long reports with short ones.
+    /// </summary>
+    void CountOverdueCalls()
+    {
+    }
 }

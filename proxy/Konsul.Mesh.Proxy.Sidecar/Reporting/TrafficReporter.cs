@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Wire.Streaming;
@@ -31,12 +32,14 @@ internal sealed class TrafficReporter : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly IntervalBuffer _buffer;
+    private readonly ReportSchedule _schedule = new(SystemRandom.Instance.Next(ReportSchedule.MaxIntervalsPerReport));
     private readonly PeriodicTimer _timer;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _collecting;
     private readonly Task _streaming;
     private volatile Task _stream = Task.CompletedTask;
     private TaskCompletionSource _targetChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource _keepaliveDue = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _stopping;
     private int _failures;
     private TimeSpan _interval = DefaultInterval;
@@ -77,6 +80,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
 
     private async Task CollectAsync()
     {
+        var quietIntervals = 0;
         while (_source is not null && await _timer.WaitForNextTickAsync())
         {
             if (_keepalive.ReconnectSpread > TimeSpan.Zero && _interval.TotalMilliseconds % SlotMs == 0)
@@ -89,7 +93,21 @@ internal sealed class TrafficReporter : IAsyncDisposable
                 SetPeriod(_interval);
             }
 
-            Collect(isLast: false);
+            if (_schedule.EndInterval())
+            {
+                Collect(isLast: false);
+                quietIntervals = 0;
+                continue;
+            }
+
+            _source.CountOverdueCalls();
+            quietIntervals++;
+            var canWaitAnother = (quietIntervals + 1) * _interval <= _keepalive.Interval;
+            if (!canWaitAnother)
+            {
+                _keepaliveDue.TrySetResult();
+                quietIntervals = 0;
+            }
         }
     }
 
@@ -109,6 +127,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
     {
         var interval = _source!.Collect();
         interval.Last = isLast;
+        interval.NextDurationMs = _schedule.Promised > 1 ? (uint)(_schedule.Promised * _interval.TotalMilliseconds) : 0;
         _buffer.Add(interval);
     }
 
@@ -201,6 +220,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
                 SetPeriod(_interval = interval);
             }
 
+            _schedule.IntervalsPerReport = (int)control.IntervalsPerReport;
             if (control.Taps is { } taps)
             {
                 Taps?.UseTaps(taps.Taps);
@@ -210,7 +230,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
             {
                 _keepalive.Acknowledge(ack);
 
-                // Reports that are frequent enough carry every keepalive.
+                // Where intervals are short enough, every keepalive goes with the end of one.
                 var period = _source is not null && _interval <= _keepalive.Interval ? Timeout.InfiniteTimeSpan : _keepalive.Interval;
                 if (idle.Period != period)
                 {
@@ -263,6 +283,12 @@ internal sealed class TrafficReporter : IAsyncDisposable
                 (report.Keepalive, due) = (Keepalive(), idle.WaitForNextTickAsync(cancellation).AsTask());
             }
 
+            if (_keepaliveDue.Task.IsCompleted)
+            {
+                _keepaliveDue = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                report.Keepalive = Keepalive();
+            }
+
             if (report.Taps.Count > 0 || report.Keepalive is not null)
             {
                 await reports.WriteAsync(report, cancellation);
@@ -270,7 +296,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
             }
 
             tapped = tapped.IsCompleted ? Taps?.WaitForTapAsync(cancellation) ?? due : tapped;
-            await await Task.WhenAny(added, tapped, due);
+            await await Task.WhenAny(added, tapped, due, _keepaliveDue.Task);
         }
     }
 

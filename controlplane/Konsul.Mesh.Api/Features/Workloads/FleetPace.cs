@@ -9,6 +9,9 @@ public sealed class FleetPace(Func<CatalogView> catalog, TimeProvider time)
     /// <summary>Up to this many proxies, nothing is slowed, refused or shed.</summary>
     public const int SmallFleet = 500;
 
+    /// <summary>More proxies than this send fewer keepalives and reports, which would take over a quarter of a core.</summary>
+    public const int VeryLargeFleet = 2000;
+
     private const int SpreadMsPerProxy = 2;
     private const int MaxSpreadMs = 30_000;
 
@@ -18,7 +21,15 @@ public sealed class FleetPace(Func<CatalogView> catalog, TimeProvider time)
 
     public bool IsLarge => Excess() > 0;
 
-    public TimeSpan KeepaliveInterval => TimeSpan.FromSeconds(IsLarge ? 5 : 2);
+    public bool IsVeryLarge => Excess() > VeryLargeFleet - SmallFleet;
+
+    /// <summary>It stays below the 15 s of silence after which a proxy's connection sends a ping.</summary>
+    public TimeSpan KeepaliveInterval => TimeSpan.FromSeconds(Excess() switch
+    {
+        0 => 2,
+        <= VeryLargeFleet - SmallFleet => 5,
+        _ => 10,
+    });
 
     /// <summary>How much longer than in a small fleet a proxy may wait before it reconnects.</summary>
     public TimeSpan ReconnectSpread => TimeSpan.FromMilliseconds(Math.Min(Excess() * SpreadMsPerProxy, MaxSpreadMs));

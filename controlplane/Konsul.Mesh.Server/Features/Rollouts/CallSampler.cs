@@ -50,13 +50,19 @@ internal sealed class CallSampler(
         WithoutDestination,
     }
 
+    /// <summary>The time between the reports of the period, if that is longer than one report interval.</summary>
+    public TimeSpan ReportPeriod { get; init; } = reportInterval;
+
+    /// <summary>The services whose reports count or would count. <see cref="Take"/> adds those that have calls.</summary>
+    public HashSet<string> Concerned { get; } = [.. request.Scopes.SelectMany(scope => NamedBy(scope, traffic.Aliases))];
+
     private long From => _now - request.AgeMs;
 
     /// <param name="routes">The breakdown of the calls to some services.</param>
     /// <param name="nacks">The streams that rejected their last update.</param>
     public Sample Take(Func<HashSet<string>, List<BreakdownState.Row>> routes, IEnumerable<StreamStatus> nacks)
     {
-        var intervalMs = Math.Max(_reportIntervalMs, request.AgeMs / MaxIntervals);
+        var intervalMs = Math.Max((long)ReportPeriod.TotalMilliseconds, request.AgeMs / MaxIntervals);
         var hasOldDenials = false;
         foreach (var (index, scope) in request.Scopes.Index())
         {
@@ -80,6 +86,7 @@ internal sealed class CallSampler(
 
         var groups = _groups.Select(group => SeriesOf(group.Key, group.Value, intervalMs));
         var reporters = _reporters.Select(r => r.Service).ToHashSet();
+        Concerned.UnionWith(reporters);
         List<string> notes = hasOldDenials
             ? ["A destination of the routes already denied a caller, whose calls to it are not judged."]
             : [];
@@ -89,6 +96,9 @@ internal sealed class CallSampler(
             notes.Add("Some calls of proxyless clients are judged without their routes and exact latency, which no proxy reports.");
         return new([.. groups], [.. nacks.SelectMany(EvidenceOf).DistinctBy(nack => nack.Group.Source)], notes) { IncludesOutcomes = true };
     }
+
+    private static IEnumerable<string> NamedBy(CallScope scope, ServiceAliases aliases) => scope.Services
+        .Append(scope.Source ?? scope.Subject).Where(name => !Model.Intentions.Intention.IsWildcard(name)).SelectMany(aliases.IdentitiesOf);
 
     private Sample.Series SeriesOf(CallGroup group, SortedDictionary<long, TrafficStats> intervals, long intervalMs)
     {

@@ -102,9 +102,18 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
         var snapshot = traffic.Snapshot(TimeSpan.FromMilliseconds(request.AgeMs) + BaselinePeriod);
         var peers = await Task.WhenAll(view.Cluster.Servers.Where(s => s.Name != server.State.NodeName).Select(NacksAsync));
         var policy = new MeshPolicy(view, server.Settings.DefaultIntention == IntentionAction.Allow);
-        return new CallSampler(request, snapshot, policy, server.Datacenter, traffic.Settings.ReportInterval).Take(
+
+        // Before the change, the proxies reported at their usual pace. Each sample keeps them in focus from then on.
+        var isBaseline = request.ChangeAgeMs == 0;
+        var sampler = new CallSampler(request, snapshot, policy, server.Datacenter, traffic.Settings.ReportInterval)
+        {
+            ReportPeriod = isBaseline ? traffic.Pace.UsualPeriod : traffic.Settings.ReportInterval,
+        };
+        var sample = sampler.Take(
             services => traffic.Breakdown(Dimension.Route, services, snapshot.Window.From).Rows,
             peers.Append(OwnNacks()).SelectMany(status => status.Streams));
+        traffic.Pace.Focus(sampler.Concerned);
+        return sample;
 
         // The proxies of a lost server reconnect to another, and repeat their NACKs there.
         async Task<ServerStatus> NacksAsync(ServerMember member)

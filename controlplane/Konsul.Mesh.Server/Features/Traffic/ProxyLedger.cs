@@ -23,7 +23,6 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
 
     private readonly Dictionary<(string Node, string Id), TrackedProxy> _proxies = [];
     private readonly ProxylessServers _proxylessServers = new();
-    private readonly long _silence = (long)settings.Silence.TotalMilliseconds;
 
     /// <summary>Proxies that have not been compared with the catalog, or not since their node changed.</summary>
     private readonly HashSet<(string Node, string Id)> _unverified = [];
@@ -38,7 +37,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
     }
 
     public bool IsReporting(TrackedProxy proxy, long now) =>
-        proxy.Runs.Any(r => IsLive(r, now)) || (proxy.AwaitedSinceMs > 0 && now - proxy.AwaitedSinceMs <= _silence);
+        proxy.Runs.Any(r => IsLive(r, now)) || (proxy.AwaitedSinceMs > 0 && now - proxy.AwaitedSinceMs <= SilenceMs(proxy));
 
     /// <returns>The period of the entry's interval; null if it has none, or if that was counted before.</returns>
     public (long Start, long End)? Accept(TrafficEntry entry)
@@ -73,6 +72,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
             else if (Math.Abs(start - run.EndMs) < JitterMs && run.EndMs < end)
                 start = run.EndMs;
             (run.Highest, run.EndMs, run.Ended) = (interval.Sequence, Math.Max(run.EndMs, end), interval.Last);
+            run.NextDurationMs = interval.NextDurationMs;
         }
         else if (!Fill(run, interval.Sequence, start, end))
         {
@@ -171,7 +171,16 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         _ => null,
     };
 
-    private bool IsLive(TrackedRun run, long now) => !run.Ended && now - run.EndMs <= _silence;
+    private bool IsLive(TrackedRun run, long now) => !run.Ended && now - run.EndMs <= SilenceMs(run);
+
+    /// <summary>The time until the next report, as the process has promised it, but within what a server may ask for.</summary>
+    private TimeSpan PeriodOf(TrackedRun? run) => TimeSpan.FromMilliseconds(
+        Math.Clamp(run?.NextDurationMs ?? 0, settings.ReportInterval.TotalMilliseconds, settings.LongestReportPeriod.TotalMilliseconds));
+
+    private long SilenceMs(TrackedRun? run) => (long)TrafficSettings.SilenceAfter(PeriodOf(run)).TotalMilliseconds;
+
+    /// <summary>A new process reports after one interval, so only the newest, if it still runs, can have a longer period.</summary>
+    private long SilenceMs(TrackedProxy proxy) => SilenceMs(proxy.Runs is [.., { Ended: false } newest] ? newest : null);
 
     private TrackedProxy Track(string node, string id, string service, long now)
     {
@@ -225,7 +234,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
     {
         foreach (var run in proxy.Runs)
             FindMissing(proxy, run, now, add);
-        if (proxy is { AwaitedSinceMs: > 0, DeregisteredMs: > 0 } && now - proxy.AwaitedSinceMs > _silence)
+        if (proxy is { AwaitedSinceMs: > 0, DeregisteredMs: > 0 } && now - proxy.AwaitedSinceMs > SilenceMs(proxy))
             add(GapKind.MissingReports, proxy.Service, proxy.AwaitedSinceMs, Math.Max(proxy.AwaitedSinceMs, proxy.DeregisteredMs));
     }
 
@@ -237,7 +246,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         if (run.Ended || IsLive(run, now))
             return;
         var replaced = proxy.Runs.Where(r => r.StartMs > run.StartMs).Min(r => (long?)r.StartMs) ?? proxy.DeregisteredMs;
-        var nextReport = run.EndMs + (long)settings.ReportInterval.TotalMilliseconds;
+        var nextReport = run.EndMs + (long)PeriodOf(run).TotalMilliseconds;
         if (replaced > 0)
             add(GapKind.MissingReports, proxy.Service, run.EndMs, Math.Max(replaced, nextReport));
     }
@@ -257,7 +266,7 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         var healthy = catalog.StatusOf(proxy.Node, proxy.Id) != CheckStatus.Critical;
         if (healthy)
             proxy.UnreportedSinceMs = unreported > 0 ? unreported : now;
-        var overdue = healthy && now - proxy.UnreportedSinceMs > _silence;
+        var overdue = healthy && now - proxy.UnreportedSinceMs > SilenceMs(proxy);
         if (overdue)
             gaps.Add(GapKind.NotReporting, proxy.Service, proxy.UnreportedSinceMs, now);
         return last is null ? proxy.FirstSeenMs : overdue || proxy.AwaitedSinceMs > 0 ? last.EndMs : null;

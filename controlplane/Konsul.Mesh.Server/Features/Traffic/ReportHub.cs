@@ -55,6 +55,13 @@ internal sealed class ReportHub(TimeProvider time)
         }
     }
 
+    /// <summary>Tells the proxies of a service now how often to report, instead of with their next acknowledgment.</summary>
+    public void AnnouncePace(string service)
+    {
+        lock (_lock)
+            _streams.GetValueOrDefault(service)?.ForEach(stream => stream.Wake());
+    }
+
     /// <returns>Null if there are too many.</returns>
     public Tap? Open(string service, TapRequest request)
     {

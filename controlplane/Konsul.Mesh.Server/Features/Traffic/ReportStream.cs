@@ -54,6 +54,9 @@ internal sealed class ReportStream(string node, string proxyId, string service, 
         _due.Writer.TryWrite(true);
     }
 
+    /// <summary>Sends a message even if nothing is to be acknowledged.</summary>
+    public void Wake() => _due.Writer.TryWrite(true);
+
     /// <summary>Makes <see cref="NextAsync"/> throw <paramref name="error"/>, or return null without one.</summary>
     public void End(Exception? error) => _due.Writer.TryComplete(error);
 

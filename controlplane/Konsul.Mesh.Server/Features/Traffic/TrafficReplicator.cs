@@ -79,6 +79,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
         var response = store.ReadOutbox(cursor);
         (response.Run, response.NowMs, response.SinceMs) = (_run, store.Now, store.Since);
         response.Lost &= request.Run == _run;
+        response.Focus.Add(store.Pace.OwnFocus());
         return response.ToByteArray();
     }
 
@@ -159,6 +160,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
             store.SetUnreachable(server.Name, response is null ? peer.RespondedAt : null);
             if (response is null)
                 return;
+            store.Pace.Follow(response.Focus);
             var offset = ((sent + store.Now) / 2) - response.NowMs;
             offset = Math.Abs(offset) < MinOffsetMs ? 0 : offset;
             if (response.Lost)

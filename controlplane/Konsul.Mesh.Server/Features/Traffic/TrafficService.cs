@@ -94,7 +94,10 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
             var control = stream.Take();
             control.IntervalMs = (uint)_store.Settings.ReportInterval.TotalMilliseconds;
             for (; control is not null; control = await stream.NextAsync(ended.Token))
+            {
+                control.IntervalsPerReport = (uint)_store.Pace.IntervalsPerReport(stream.Service);
                 await controls.WriteAsync(control, ended.Token);
+            }
         }
         finally
         {

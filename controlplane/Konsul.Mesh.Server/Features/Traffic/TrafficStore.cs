@@ -18,6 +18,8 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
     public TrafficSettings Settings => settings;
 
+    public ReportPace Pace { get; init; } = new(settings, static () => false, time);
+
     public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     public long Since => Locked(() => _state.Since);
@@ -63,12 +65,16 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
     /// <summary>The statistics of a window, which is limited to an hour.</summary>
     public TrafficSnapshot Snapshot(TimeSpan window)
     {
+        // Where reports sum several intervals, a short window could fall between two of them.
+        var period = Pace.UsualPeriod;
+        if (period > settings.ReportInterval && window < period * 1.5)
+            window = period * 1.5;
         lock (_lock)
         {
             var (now, length) = (Now, Math.Min((long)window.TotalMilliseconds, EdgeSeries.RetentionMs));
 
             // Rates and steps may begin a little before the window.
-            var oldest = now - length - EdgeSeries.StepMs(length) - (long)settings.Silence.TotalMilliseconds;
+            var oldest = now - length - EdgeSeries.StepMs(length) - (long)TrafficSettings.SilenceAfter(period).TotalMilliseconds;
             var isOnEdge = _state.Series.Where(s => s.Value.End > oldest)
                 .Select(s => new TrafficSnapshot.Series(s.Key, s.Value.Account.Service, s.Value.Records, s.Value.BaseMs))
                 .ToLookup(s => s.Key.Destination.Length > 0);
@@ -130,6 +136,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
     /// <summary>Call every few seconds, so that a proxy that comes and goes without reporting leaves a gap.</summary>
     public void Maintain()
     {
+        Pace.RemoveExpired();
         lock (_lock)
         {
             var now = Now;

@@ -58,6 +58,25 @@ public sealed class RequestOutcomeTests : IAsyncDisposable
 
     [Theory]
     [MemberData(nameof(LanesAndResponses))]
+    public async Task Request_ThatHangsAndEndsWithinALongReport_CountsAsInShortOnes(Lane lane, bool hasResponse)
+    {
+        await StartAsync(lane);
+        var call = await HangAsync(hasResponse, CancellationToken.None);
+        for (var interval = 0; interval < 2; interval++)
+        {
+            _time.Advance(RequestReporter.OverdueAfter);
+            _api.Engine.CountOverdueCalls();
+            _web.Engine.CountOverdueCalls();
+        }
+
+        _release.SetResult();
+        await call;
+
+        await AssertBothReportAsync(Incomplete(hasResponse) with { Overdue = 1, Late = 1 });
+    }
+
+    [Theory]
+    [MemberData(nameof(LanesAndResponses))]
     public async Task Request_WhoseClientGivesUp_IsIncomplete(Lane lane, bool hasResponse)
     {
         await StartAsync(lane);

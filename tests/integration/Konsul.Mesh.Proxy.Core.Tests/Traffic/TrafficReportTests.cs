@@ -237,6 +237,25 @@ public sealed class TrafficReportTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Tcp_AnsweredAfterAWholeIntervalOfALongReport_IsUnansweredAsInShortOnes()
+    {
+        using var slow = new TcpListener(IPAddress.Loopback, 0);
+        slow.Start();
+        await StartAsync(((IPEndPoint)slow.LocalEndpoint).Port, ServiceProtocol.Tcp);
+        using var client = new TcpClient("127.0.0.1", _port);
+        await client.GetStream().WriteAsync("hello"u8.ToArray());
+        using var accepted = await slow.AcceptTcpClientAsync();
+        await accepted.GetStream().ReadExactlyAsync(new byte[5]);
+        await _web.EdgeAsync(s => s.RequestBytes == 5);
+
+        _web.Engine.CountOverdueCalls();
+        await accepted.GetStream().WriteAsync("late"u8.ToArray());
+        await client.GetStream().ReadExactlyAsync(new byte[4]);
+
+        Assert.Equal(1, Assert.Single(_web.Engine.CollectTraffic().Edges).Value.Outcomes.Unanswered);
+    }
+
+    [Fact]
     public async Task Tcp_Denied_BothEndsCountEachConnectionOnce()
     {
         const int Connections = 20;

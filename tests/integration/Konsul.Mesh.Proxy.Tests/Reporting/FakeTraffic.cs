@@ -12,6 +12,9 @@ internal sealed class FakeTraffic : Traffic.TrafficBase
 
     public ConcurrentQueue<string?> Tokens { get; } = new();
 
+    /// <summary>Replaces the responses: it is sent for every message.</summary>
+    public ReportControl? Control { get; init; }
+
     public IEnumerable<TrafficInterval> Intervals => Reports.SelectMany(r => r.Intervals);
 
     public override async Task Report(
@@ -24,6 +27,7 @@ internal sealed class FakeTraffic : Traffic.TrafficBase
                 ? new ReportControl { IntervalMs = 100, Taps = new() { Taps = { new TapRequest { Id = 9 } } } }
                 : report.Intervals is [{ Sequence: 1 }] ? new ReportControl { Acknowledged = 1 }
                 : null;
+            control = Control ?? control;
             if (control is not null)
             {
                 await responseStream.WriteAsync(control, context.CancellationToken);

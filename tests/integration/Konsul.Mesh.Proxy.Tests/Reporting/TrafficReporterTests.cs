@@ -58,6 +58,25 @@ public sealed class TrafficReporterTests : IDisposable
         Assert.Equal(["secret", "secret"], first.Tokens.Concat(next.Tokens));
     }
 
+    [Theory]
+    [InlineData(1000, "RKRKR")]
+    [InlineData(2000, "RRRRR")]
+    public async Task Run_AskedForFourIntervalsPerReport_SendsOnlyTheKeepalivesThatReportsCannotCarry(uint keepaliveMs, string expected)
+    {
+        var ack = new KeepaliveAck { HasLeader = true, IntervalMs = keepaliveMs };
+        var traffic = new FakeTraffic { Control = new() { IntervalMs = 400, IntervalsPerReport = 4, Keepalive = ack } };
+        await using var server = await StartServerAsync(traffic);
+        await using var proxy = await StartProxyAsync(server);
+
+        // The first reports find the proxy's phase.
+        IEnumerable<ProxyReport> Steady() => traffic.Reports.SkipWhile(report => report.Intervals is not [{ Sequence: 2 }]).Take(5);
+        await traffic.WaitAsync(() => Steady().Count() == 5);
+
+        Assert.Equal(expected, string.Concat(Steady().Select(report => report.Intervals.Count > 0 ? 'R' : 'K')));
+        Assert.All(Steady(), report => Assert.NotNull(report.Keepalive));
+        Assert.All(traffic.Intervals, interval => Assert.Equal(1600U, interval.NextDurationMs));
+    }
+
     [Fact]
     public async Task Run_WithALogin_SendsItsLastIntervalBeforeItLogsOut()
     {

@@ -205,16 +205,7 @@ public sealed class QuietHarmTests : GuardedServer
     [Fact]
     public async Task Guard_AServerOfTheLastRelease_StoresNothingThatItLacks_AndIsInconclusive()
     {
-        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.2.0" };
-        var meta = View.Catalog.Instance("node-1", "consul")!.Meta.SetItem("version", old.Version)
-            .Remove($"ft_{ServerFeatures.RolloutOutcomes}");
-        var announcement = new Register
-        {
-            Node = new() { Name = old.Name, Address = "127.0.0.1" },
-            Services = [new() { Node = old.Name, Id = "consul", Name = "consul", Meta = meta }],
-        };
-        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(new RegisterServer { Server = old }));
-        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(announcement));
+        await AddServerWithoutAsync(ServerFeatures.RolloutOutcomes);
         await PassAsync(20, Harmed["unanswered"]);
 
         await GuardAsync(Router);
