@@ -18,6 +18,7 @@ internal static class ControlParts
         new("audit", ["h2load"], SecretFigures.RunAuditAsync),
         new("directory", ["nginx"], DirectoryFigures.RunAsync),
         new("services", [], FleetFigures.RunNewServiceAsync),
+        new("subscribe", [], FleetFigures.RunSubscribeAsync),
         new("sidecars", [], FleetFigures.RunAsync),
     ];
 }

@@ -17,6 +17,8 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
     private static readonly int[] Servers = [.. Enumerable.Range(0, IStoreCluster.Servers)];
     private static readonly string Popular = ResourceNames.ClusterOf(SimulatedMesh.QualifiedNameOf(SimulatedMesh.Popular), "dc1");
 
+    private static readonly TimeSpan LongestReportPeriod = TimeSpan.FromSeconds(20);
+
     /// <summary>Twice the report interval.</summary>
     private static readonly TimeSpan IdleWindow = TimeSpan.FromSeconds(10);
 
@@ -29,11 +31,36 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
 
     private readonly List<FigureRow> _rows = [];
     private Usage _idle;
+    private long _firstTerm;
     private bool _hasExtraInstance;
     private int _changes;
 
     public static Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel) =>
         RunAsync(run, run.Options.Sidecars.Large, 0, figures => figures.MeasureFleetAsync(), cancel);
+
+    /// <summary>The start of a fleet and its idle cost. With another build, each runs in turn, and the last row compares them.</summary>
+    public static async Task<IReadOnlyList<FigureRow>> RunSubscribeAsync(PartRun run, CancellationToken cancel)
+    {
+        List<double> idleCosts = [];
+        var rows = await MeasureAsync(run.Options.KonsulBin, "now");
+        if (run.Options.Before.Length == 0)
+            return rows;
+
+        var earlier = await MeasureAsync(run.Options.Before, "before");
+        var ratio = new FigureRow("idle CPU per sidecar, against before", "", Spread.Of([idleCosts[0] / idleCosts[1]]), null);
+        return [.. rows, .. earlier.Select(row => row with { Name = $"before: {row.Name}" }), ratio];
+
+        Task<IReadOnlyList<FigureRow>> MeasureAsync(string bin, string name)
+        {
+            var own = run with { Options = run.Options with { KonsulBin = bin }, Folder = Path.Combine(run.Folder, name) };
+            return RunAsync(own, run.Options.Sidecars.Large, 0, async figures =>
+            {
+                await figures.MeasureStartAsync();
+                await Task.Delay(LongestReportPeriod, run.Time, cancel);
+                idleCosts.Add(await figures.MeasureIdleAsync());
+            }, cancel);
+        }
+    }
 
     public static Task<IReadOnlyList<FigureRow>> RunNewServiceAsync(PartRun run, CancellationToken cancel) =>
         RunAsync(run, run.Options.Sidecars.Small, ManyServices, figures => figures.MeasureNewServiceAsync(), cancel);
@@ -51,26 +78,47 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         await mesh.CreateAsync(cancel);
         await mesh.RegisterAsync(Enumerable.Range(0, minServices).Skip(mesh.Services), 2, cancel);
 
+        var firstTerm = await ReadTermAsync(cluster, mesh, cancel);
         using var timers = new CoarseTimeProvider();
         await using var fleet = new Fleet(timers);
         var roots = RootsFile.Parse(await Pairs.Http.Client.GetStringAsync(new Uri(mesh.Api, "connect/ca/roots?pem=true"), cancel));
         await fleet.StartAsync(mesh, [.. Servers.Select(s => new HostPort("127.0.0.1", cluster.GrpcPort(s)))], roots, run.Output, cancel);
         await run.Output.WriteLineAsync($"{fleet.Sidecars.Count} sidecars started in {run.Time.GetElapsedTime(started).TotalSeconds:0} s");
 
-        var figures = new FleetFigures(run, cluster, mesh, fleet, cancel);
+        var figures = new FleetFigures(run, cluster, mesh, fleet, cancel) { _firstTerm = firstTerm };
         await figures.UntilAllAsync("report", s => s.IsReporting);
         await measure(figures);
         return fleet.Sidecars.Any(s => s.State.Rejected > 0) ? throw new BenchException("a sidecar rejected an update") : figures._rows;
     }
 
+    /// <summary>The highest Raft term of any server. Each election raises it.</summary>
+    private static async Task<long> ReadTermAsync(KonsulCluster cluster, SimulatedMesh mesh, CancellationToken cancel) =>
+        (await Task.WhenAll(Servers.Select(server => mesh.ReadGaugeAsync(cluster.Api(server), "konsul_raft_term", cancel)))).Max();
+
+    private async Task MeasureStartAsync()
+    {
+        Add("after they subscribed, all have a change within", "s", [(await ToggleEndpointAsync()).TotalSeconds]);
+        Add("elections until then", "", [await ReadTermAsync(cluster, mesh, cancel) - _firstTerm], "0");
+        Add("streams that ended or were refused until then", "", [fleet.Disconnects]);
+    }
+
+    /// <returns>The servers' CPU time per sidecar and second, in microseconds.</returns>
+    private async Task<double> MeasureIdleAsync()
+    {
+        _idle = await UsageOfAsync(() => Task.Delay(2 * LongestReportPeriod, run.Time, cancel));
+        var perSidecar = _idle.Servers.TotalMicroseconds / _idle.Elapsed.TotalSeconds / fleet.Sidecars.Count;
+        Add("idle, CPU of all servers", "cores", [_idle.Servers / _idle.Elapsed]);
+        Add("idle, CPU of all servers per sidecar and second", "µs", [perSidecar], "< 50 µs");
+        Add("idle, CPU of the simulator", "cores", [_idle.Simulator / _idle.Elapsed]);
+        return perSidecar;
+    }
+
     private async Task MeasureFleetAsync()
     {
-        await ToggleEndpointAsync();
+        await MeasureStartAsync();
         await ToggleIntentionAsync();
         await WarmUpAsync();
-        _idle = await UsageOfAsync(() => Task.Delay(3 * IdleWindow, run.Time, cancel));
-        Add("idle, CPU of all servers", "cores", [_idle.Servers / _idle.Elapsed], "< 0.4");
-        Add("idle, CPU of the simulator", "cores", [_idle.Simulator / _idle.Elapsed]);
+        await MeasureIdleAsync();
         Add("private memory of a server", "MB", Servers.Select(s => ProcStat.PrivateBytes(cluster.Process(s).Id) / 1e6));
         var disconnects = fleet.Disconnects;
         await MeasureAsync("an endpoint that all call", ToggleEndpointAsync);

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -105,6 +106,17 @@ internal sealed class SimulatedMesh(int services) : IDisposable
         (await SendAsync(HttpMethod.Get, $"health/state/any?ns={Namespace}", null, cancel))!.AsArray()
             .Where(c => (string?)c!["ServiceID"] is { Length: > 0 })
             .ToDictionary(c => ((string)c!["Node"]!, (string)c["CheckID"]!), c => (long)c!["ModifyIndex"]!);
+
+    /// <summary>The value of a metric that has one series.</summary>
+    public async Task<long> ReadGaugeAsync(Uri server, string name, CancellationToken cancel)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(server, "/metrics"));
+        request.Headers.Add("X-Consul-Token", ManagementToken);
+        using var response = await _client.SendAsync(request, cancel);
+        var lines = (await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancel)).Split('\n');
+        var sample = lines.Single(line => line.Split(' ', '{')[0] == name);
+        return long.Parse(sample.Split(' ')[^1], CultureInfo.InvariantCulture);
+    }
 
     public void Dispose() => _client.Dispose();
 
