@@ -36,7 +36,8 @@ internal sealed class MemberRun : IAsyncDisposable
         _services = services;
         _log = services.GetRequiredService<ILogger<KonsulMesh>>();
 
-        // The member's loops run for the life of the app, so they must not inherit the context of whoever started them.
+        // StartAsync starts the member's loops, which run for the life of the app. SuppressFlow keeps them from inheriting the caller's
+        // async locals, such as the Activity of a request.
         using (ExecutionContext.SuppressFlow())
         {
             Starting = Task.Run(() => StartAsync(upstreams, predecessor));

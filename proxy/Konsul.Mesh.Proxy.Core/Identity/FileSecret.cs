@@ -15,10 +15,11 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read, Func
     /// <summary>Refreshes are a second apart, so this many in a row mean more than a slow read.</summary>
     internal const int SkipsUntilStalled = 10;
 
+    private readonly Lock _refreshing = new();
     private byte[] _seen = [];
 
-    /// <summary>The refresh in progress, and those that were skipped meanwhile.</summary>
-    private int _refreshes;
+    /// <summary>The refreshes that were skipped since the last one that finished.</summary>
+    private int _skips;
     private volatile string _lastError = "";
     private volatile T? _current;
 
@@ -56,14 +57,9 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read, Func
     /// <summary>Reloads changed files, unless an earlier call is still reading them. Each error is logged once.</summary>
     public void Refresh(ILogger log)
     {
-        if (Interlocked.Increment(ref _refreshes) - 1 is var skips and > 0)
+        if (!_refreshing.TryEnter())
         {
-            if (skips == SkipsUntilStalled)
-            {
-                _lastError = "Reading it does not finish; its disk may be frozen.";
-                log.LogWarning("Reading {Path} does not finish; its disk may be frozen.", paths[0]);
-            }
-
+            CountSkip(log);
             return;
         }
 
@@ -87,7 +83,17 @@ internal sealed class FileSecret<T>(string[] paths, Func<string[], T> read, Func
         }
         finally
         {
-            Volatile.Write(ref _refreshes, 0);
+            Volatile.Write(ref _skips, 0);
+            _refreshing.Exit();
+        }
+    }
+
+    private void CountSkip(ILogger log)
+    {
+        if (Interlocked.Increment(ref _skips) == SkipsUntilStalled)
+        {
+            _lastError = "Reading it does not finish; its disk may be frozen.";
+            log.LogWarning("Reading {Path} does not finish; its disk may be frozen.", paths[0]);
         }
     }
 }

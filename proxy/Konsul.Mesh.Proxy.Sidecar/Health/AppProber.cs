@@ -18,7 +18,6 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
 {
     private const int MaxRedirects = 10;
     private const int Serving = 1;
-    private const string NotListening = "the app has not started, or has stopped";
 
     /// <summary>The request and response of grpc.health.v1 are encoded like these wrappers: a string and an enum in field 1.</summary>
     private static readonly Method<StringValue, Int32Value> HealthCheck = new(
@@ -43,10 +42,10 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
                 _ => ConnectAsync(probe, either.Token),
             });
         }
-        catch (Exception e) when (e.GetBaseException() is SocketException { Message: NotListening })
+        catch (Exception e) when (e.GetBaseException() is AppNotListeningException notListening)
         {
             // The HTTP client would add a port, which an app in this process does not have.
-            return NotListening;
+            return notListening.Message;
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or RpcException or OperationCanceledException
             or FormatException)
@@ -111,14 +110,14 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
         return $"stopped after {MaxRedirects} redirects";
     }
 
-    /// <exception cref="SocketException">The app is not serving.</exception>
+    /// <exception cref="AppNotListeningException">The app is not serving.</exception>
     private MemorySocket ConnectInMemory(ProbeOptions probe)
     {
         var (own, appEnd) = MemorySocket.CreatePair(
             new IPEndPoint(IPAddress.Loopback, 0), new IPEndPoint(IPAddress.Loopback, probe.Target.Port), buffers!);
         return hosted!.TryAccept(appEnd, isHttp2: probe.Kind == ProbeOptions.Grpc, isFromPeers: false)
             ? own
-            : throw new SocketException((int)SocketError.ConnectionRefused, NotListening);
+            : throw new AppNotListeningException();
     }
 
     /// <summary>Like the kubelet, it does not verify the app's certificate. An app serves HTTPS only on a socket of its own.</summary>
@@ -134,4 +133,7 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
             RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
         },
     };
+
+    private sealed class AppNotListeningException()
+        : SocketException((int)SocketError.ConnectionRefused, "the app has not started, or has stopped");
 }
