@@ -12,6 +12,9 @@ internal sealed class AttachedHandler
     private readonly MeshConnector _connector;
     private readonly Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? _own;
     private readonly ConcurrentDictionary<string, bool> _directHosts = new(StringComparer.Ordinal);
+
+    /// <summary>Inserted at the first HTTP/2 connection, because the handler builds its stages only when it sends.</summary>
+    private readonly Lazy<UnframedStage?> _unframed;
     private volatile bool _hasDirectHosts;
 
     private AttachedHandler(SocketsHttpHandler handler, MeshConnector connector)
@@ -19,6 +22,7 @@ internal sealed class AttachedHandler
         _handler = handler;
         _connector = connector;
         _own = handler.ConnectCallback;
+        _unframed = new(() => UnframedStage.TryInsertInto(handler));
     }
 
     /// <exception cref="InvalidOperationException">The handler is not attached yet, and has sent a request.</exception>
@@ -82,7 +86,9 @@ internal sealed class AttachedHandler
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
-        var (stream, isMeshed) = await _connector.ConnectAsync(context, _own, cancellation).ConfigureAwait(false);
+        var isHttp2 = context.InitialRequestMessage.Version.Major == 2;
+        var unframed = isHttp2 ? _unframed.Value?.SendersFor(context) : null;
+        var (stream, isMeshed) = await _connector.ConnectAsync(context, _own, unframed, cancellation).ConfigureAwait(false);
         var host = HostName.Of(context.DnsEndPoint.Host);
         if (!isMeshed && ServiceHosts.MayNameService(host) && _directHosts.Count < MaxDirectHosts)
         {

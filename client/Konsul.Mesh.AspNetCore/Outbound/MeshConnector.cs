@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
@@ -41,15 +42,16 @@ internal sealed class MeshConnector(Func<InProcessDialer?> joined, Func<Task<InP
     public bool ReadsRequestsTo(Uri target) => _meshed.ContainsKey((ServiceHosts.Of(target), target.Port));
 
     /// <param name="own">The app's own connect callback, if it has one.</param>
+    /// <param name="unframed">Lists the connection if it leads into the engine and speaks HTTP/2.</param>
     public async ValueTask<(Stream Stream, bool IsMeshed)> ConnectAsync(
         SocketsHttpConnectionContext context, Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? own,
-        CancellationToken cancellation)
+        UnframedSenders? unframed, CancellationToken cancellation)
     {
         var (host, port) = (HostName.Of(context.DnsEndPoint.Host), context.DnsEndPoint.Port);
         var isHttp = CarriesPlainHttp(context);
         var isLoopback = host == "localhost" || (IPAddress.TryParse(host, out var literal) && IPAddress.IsLoopback(literal));
         var dialer = isLoopback ? null : joined() ?? await WaitForDialerAsync(cancellation).ConfigureAwait(false);
-        if (dialer is not null && await dialer.ConnectAsync(host, port, isHttp).ConfigureAwait(false) is { } named)
+        if (dialer is not null && await dialer.ConnectAsync(host, port, isHttp, unframed).ConfigureAwait(false) is { } named)
         {
             var stream = Remember(host, port, named);
             return (named.StandsInForTls ? await _tls.Value.WrapAsync(stream, cancellation).ConfigureAwait(false) : stream, true);
@@ -65,7 +67,7 @@ internal sealed class MeshConnector(Func<InProcessDialer?> joined, Func<Task<InP
         var addresses = await OwnLookups.ResolveAsync(context.DnsEndPoint.Host, cancellation).ConfigureAwait(false);
         foreach (var address in dialer is null ? [] : addresses)
         {
-            if (await dialer!.ConnectAsync(new IPEndPoint(address, port), isHttp).ConfigureAwait(false) is { } addressed)
+            if (await dialer!.ConnectAsync(new IPEndPoint(address, port), isHttp, unframed).ConfigureAwait(false) is { } addressed)
             {
                 return (Remember(host, port, addressed), true);
             }

@@ -61,9 +61,10 @@ public sealed class InProcessDialer
 
     /// <summary>Connects to the service or the Destination that has this host.</summary>
     /// <param name="isHttp">Whether the app sends plain HTTP, rather than its own TLS.</param>
+    /// <param name="unframed">Lists the connection while it speaks HTTP/2 to the engine.</param>
     /// <returns>Null if there is none.</returns>
     /// <exception cref="IOException">The host belongs to the mesh, but cannot be served.</exception>
-    public async ValueTask<InProcessConnection?> ConnectAsync(string host, int port, bool isHttp)
+    public async ValueTask<InProcessConnection?> ConnectAsync(string host, int port, bool isHttp, UnframedSenders? unframed = null)
     {
         if (!await LoadAsync(host))
         {
@@ -81,20 +82,23 @@ public sealed class InProcessDialer
 
             // Another port, or a service whose protocol is tcp, means that the app behind it speaks TLS itself.
             var standsInForTls = !isHttp && port == HttpsPort && protocol != ServiceProtocol.Tcp;
-            return Open(new InProcessTarget(host, Address: null, isHttp || standsInForTls) { StandsInForTls = standsInForTls }, protocol);
+            var target = new InProcessTarget(host, Address: null, isHttp || standsInForTls) { StandsInForTls = standsInForTls };
+            return Open(target with { Unframed = unframed }, protocol);
         }
 
         return !ExternalHost.IsAddress(host) && capture?.FindDestination(host, port) is { } route
             ? Open(
-                new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp), capture.ClusterOf(route)?.Model.Config.Protocol)
+                new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp) { Unframed = unframed },
+                capture.ClusterOf(route)?.Model.Config.Protocol)
             : null;
     }
 
     /// <summary>Connects to the service, the instance or the Destination that has this address, such as a Kubernetes cluster IP.</summary>
     /// <param name="isHttp">Whether the app sends plain HTTP, rather than its own TLS.</param>
+    /// <param name="unframed">Lists the connection while it speaks HTTP/2 to the engine.</param>
     /// <returns>Null if the app may dial the address itself. If the mesh forbids that, the connection is reported and reset.</returns>
     /// <exception cref="IOException">The address belongs to the mesh, but cannot be served.</exception>
-    public async ValueTask<InProcessConnection?> ConnectAsync(IPEndPoint address, bool isHttp)
+    public async ValueTask<InProcessConnection?> ConnectAsync(IPEndPoint address, bool isHttp, UnframedSenders? unframed = null)
     {
         ArgumentNullException.ThrowIfNull(address);
         if (IPAddress.IsLoopback(address.Address))
@@ -115,7 +119,8 @@ public sealed class InProcessDialer
         var route = capture.FindDestination(ExternalHost.Of(address.Address), address.Port);
         var service = capture.FindForConnection(address) ?? (route is null ? null : capture.ClusterOf(route));
         var passesThrough = service is null && route is null && !capture.MeshOnly;
-        return passesThrough ? null : Open(new InProcessTarget(Host: null, address, isHttp), service?.Model.Config.Protocol);
+        var target = new InProcessTarget(Host: null, address, isHttp) { Unframed = unframed };
+        return passesThrough ? null : Open(target, service?.Model.Config.Protocol);
     }
 
     /// <summary>Reports a connection that the app has made outside the mesh, as a sidecar reports one that passes through.</summary>
