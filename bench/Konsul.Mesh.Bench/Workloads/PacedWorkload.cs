@@ -22,6 +22,7 @@ internal sealed record PacedWorkload(string Name, int PerSecond) : Workload(Name
 
         // Each connection begins with a request that is not timed.
         var requests = answered.Count + Connections;
-        return new WorkloadResult(requests, requests / duration.TotalSeconds, 1000 * answered.Percentile(50), 1000 * answered.Percentile(99));
+        var rate = requests / duration.TotalSeconds;
+        return new WorkloadResult(requests, rate, P50: 1000 * answered.Percentile(50), P99: 1000 * answered.Percentile(99));
     }
 }

@@ -56,7 +56,8 @@ public class CacheFillTests : IAsyncLifetime
         var sidecar = await Sidecar.ForAppAsync(_certs, "api", app.Port);
         _running.AddRange([_gateway, sidecar, app]);
         await _gateway.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", sidecar.InboundPort));
-        await _gateway.MustApplyAsync(s => s with { Clusters = s.Clusters.SetItem(Api, s.Clusters[Api] with { AllowsAllRequests = true }) });
+        await _gateway.MustApplyAsync(s =>
+            s with { Clusters = s.Clusters.SetItem(Api, s.Clusters[Api] with { AllowsAllRequests = true }) });
         _port = await _gateway.AddIngressAsync(usesTls: false);
     }
 
