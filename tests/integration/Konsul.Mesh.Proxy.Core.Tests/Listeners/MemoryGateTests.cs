@@ -31,6 +31,7 @@ public sealed class MemoryGateTests : IAsyncLifetime
     private readonly TaskCompletionSource _transfersEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<IDisposable> _clients = [];
     private readonly List<IAsyncDisposable> _running = [];
+    private int _appPort;
     private Sidecar _api = null!;
     private Task _monitor = null!;
 
@@ -44,10 +45,12 @@ public sealed class MemoryGateTests : IAsyncLifetime
         var app = await FakeApp.StartAsync(async context =>
         {
             await (context.Request.Path == "/transfer" ? _transfersEnd.Task : Task.CompletedTask);
+            await context.Request.Body.CopyToAsync(Stream.Null);
             context.Response.ContentLength = 2;
             await context.Response.WriteAsync("ok");
         });
-        _api = await Sidecar.ForAppAsync(_certs, "api", app.Port);
+        _appPort = app.Port;
+        _api = await Sidecar.ForAppAsync(_certs, "api", _appPort);
         _running.AddRange([_api, app]);
     }
 
@@ -170,6 +173,38 @@ public sealed class MemoryGateTests : IAsyncLifetime
         using var client = await MessageStream.ConnectAsync(port);
 
         Assert.Equal(200, (await client.RequestAsync(Small).WaitAsync(Eventually.DefaultTimeout))?.Status);
+    }
+
+    [Fact]
+    public async Task Sidecar_UnderALimit_BeginsOnlySomeHandshakesOfOneAddress()
+    {
+        var limited = Keep(await Sidecar.ForAppAsync(_certs, "api", _appPort, options: Limited));
+        var web = Keep(await Sidecar.StartAsync(_certs, "web"));
+        var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", limited.InboundPort));
+        _clients.Add(await UnfinishedHandshakes.OpenAsync(Hoarder, limited.InboundPort, 400, helloPercent: 100));
+
+        await Eventually.TrueAsync(() => ListenerOf(limited) is { Accepted: 400, OpenConnections: < 150 }, () => ListenerOf(limited));
+        using var client = await MessageStream.ConnectAsync(port);
+
+        Assert.Equal(200, (await client.RequestAsync(Small))?.Status);
+    }
+
+    [Fact]
+    public async Task Http2Upload_AtAGatewayWithoutRoom_WaitsAndIsNotRefused()
+    {
+        var (gateway, _) = await StartCallerAsync(Limited with { FastestLane = Lane.Fast });
+        using var client = Sidecar.Client(await gateway.AddIngressAsync(usesTls: false));
+        (client.DefaultRequestVersion, client.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
+        Assert.Equal("ok", await client.GetStringAsync("/small"));
+        var held = 2 * _budget.Size;
+        _budget.AddHeld(held);
+
+        var upload = client.PostAsync("/upload", new ByteArrayContent(new byte[100_000]));
+        await Eventually.TrueAsync(() => _budget.Admission.Count == 1, () => upload.Status);
+        _budget.AddHeld(-held);
+
+        using var response = await upload;
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
     }
 
     [Fact]
