@@ -3,8 +3,6 @@ using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Tests.Features.Traffic;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.Wire.V1;
 
