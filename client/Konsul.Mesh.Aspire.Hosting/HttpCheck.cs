@@ -15,8 +15,6 @@ internal sealed class HttpCheck(EndpointReference endpoint, string path) : IHeal
 
     private bool _hasRun;
 
-    public static HttpClient Client { get; } = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(30) };
-
     /// <summary>Turns a response into the reason for a failure, or null. By default, the body of an error is the reason.</summary>
     public Func<HttpResponseMessage, string, string?> Judge { get; init; } =
         (response, body) => response.IsSuccessStatusCode ? null : body;
@@ -48,11 +46,11 @@ internal sealed class HttpCheck(EndpointReference endpoint, string path) : IHeal
     {
         try
         {
-            using var response = await Client.GetAsync($"http://{LocalPorts.Host}:{endpoint.Port}{path}", cancellation);
+            using var response = await LocalHttp.Client.GetAsync($"http://{LocalPorts.Host}:{endpoint.Port}{path}", cancellation);
             var body = await response.Content.ReadAsStringAsync(cancellation);
             return Judge(response, body.Trim());
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (LocalHttp.IsUnanswered(e, cancellation))
         {
             return $"{e.Message} {Advice}".Trim();
         }

@@ -5,25 +5,51 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Aspire.Hosting;
 
-/// <summary>Writes intentions to the development server. On a busy machine a write can time out, so it is repeated.</summary>
+/// <summary>
+/// Writes intentions to the development server. On a busy machine a write can time out, so it is repeated until it succeeds. The first
+/// failures are warnings. One that lasts is an error, which is logged again only when its reason changes.
+/// </summary>
 /// <param name="serverUrl">The address of the server's HTTP API.</param>
 /// <param name="log">The server resource's log, which the dashboard shows.</param>
 internal sealed class IntentionWriter(string serverUrl, ILogger log)
 {
+    private const int FailuresUntilError = 10;
+
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
     /// <exception cref="DistributedApplicationException">The server refuses the entry itself.</exception>
     public async Task WriteAsync(ServiceIntentions intentions, CancellationToken cancellation)
     {
+        var service = intentions.Destination;
+        var failures = 0;
+        string? lastingProblem = null;
         while (await TryWriteAsync(intentions, cancellation) is { } problem)
         {
-            log.LogWarning("Could not write the intentions of {Service}, and will try again: {Reason}", intentions.Destination, problem);
+            failures++;
+            if (failures < FailuresUntilError)
+            {
+                log.LogWarning("Could not write the intentions of {Service}, and will try again: {Reason}", service, problem);
+            }
+            else if (problem != lastingProblem)
+            {
+                lastingProblem = problem;
+                log.LogError(
+                    "Could not write the intentions of {Service} in {Attempts} attempts. No member becomes healthy until they are written, "
+                    + "so the app host keeps trying: {Reason}",
+                    service, failures, problem);
+            }
+
             await Task.Delay(RetryPause, TimeProvider.System, cancellation);
+        }
+
+        if (lastingProblem is not null)
+        {
+            log.LogInformation("Wrote the intentions of {Service} after {Failures} failed attempts.", service, failures);
         }
 
         foreach (var caller in intentions.Callers)
         {
-            log.LogInformation("Allowed {Caller} to call {Service}.", caller, intentions.Destination);
+            log.LogInformation("Allowed {Caller} to call {Service}.", caller, service);
         }
     }
 
@@ -32,7 +58,7 @@ internal sealed class IntentionWriter(string serverUrl, ILogger log)
     {
         try
         {
-            using var response = await HttpCheck.Client.PutAsJsonAsync($"{serverUrl}/v1/config", intentions.ToConfigEntry(), cancellation);
+            using var response = await LocalHttp.Client.PutAsJsonAsync($"{serverUrl}/v1/config", intentions.ToConfigEntry(), cancellation);
             if (response.IsSuccessStatusCode)
             {
                 return null;
@@ -41,13 +67,13 @@ internal sealed class IntentionWriter(string serverUrl, ILogger log)
             var reason = await response.Content.ReadAsStringAsync(cancellation);
             if (response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)
             {
-                return reason;
+                return $"The server responded with {(int)response.StatusCode}. {reason}".Trim();
             }
 
             log.LogError("The server refused the intentions of {Service}: {Reason}", intentions.Destination, reason);
             throw new DistributedApplicationException($"The server refused the intentions of '{intentions.Destination}': {reason}");
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (LocalHttp.IsUnanswered(e, cancellation))
         {
             return e.Message;
         }
