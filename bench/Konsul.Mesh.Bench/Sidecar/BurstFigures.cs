@@ -40,11 +40,12 @@ internal static class BurstFigures
         });
 
         var paired = rounds["konsul"].Zip(rounds[pairs.Peer!.Name], (own, peer) => (Own: own, Peer: peer)).ToList();
+        var slowestRatios = paired.Select(round => round.Own.Slowest / round.Peer.Slowest);
         return
         [
             .. rounds.Select(way => Row($"bystander's slowest call, {way.Key}", "ms", way.Value.Select(round => round.Slowest))),
             .. rounds.Select(way => Row($"the whole burst, {way.Key}", "ms", way.Value.Select(round => round.Whole))),
-            Row("bystander's slowest call, relative to HAProxy", "", paired.Select(round => round.Own.Slowest / round.Peer.Slowest), "<= 1"),
+            Row("bystander's slowest call, relative to HAProxy", "", slowestRatios, "<= 1"),
             Row("the whole burst, relative to HAProxy", "", paired.Select(round => round.Own.Whole / round.Peer.Whole)),
         ];
 
@@ -60,10 +61,10 @@ internal static class BurstFigures
         using var bystander = Connect(port);
         var burst = OnOwnThreadAsync(() =>
         {
-            Thread.Sleep(SettleTime);
+            cancel.WaitHandle.WaitOne(SettleTime);
             return Burst(port, time);
         });
-        var slowest = await OnOwnThreadAsync(() => CallUntil(burst, bystander, time));
+        var slowest = await OnOwnThreadAsync(() => CallUntil(burst, bystander, time, cancel));
         var (whole, crowd) = await burst;
         crowd.ForEach(client => client.Dispose());
         await Task.Delay(SettleTime, time, cancel);
@@ -83,14 +84,14 @@ internal static class BurstFigures
     }
 
     /// <returns>The slowest call but the first, which opens the way.</returns>
-    private static TimeSpan CallUntil(Task burst, Socket bystander, TimeProvider time)
+    private static TimeSpan CallUntil(Task burst, Socket bystander, TimeProvider time, CancellationToken cancel)
     {
         bystander.Send(Request);
         ReadResponse(bystander);
         var slowest = TimeSpan.Zero;
         while (!burst.IsCompleted)
         {
-            Thread.Sleep(PauseBetweenCalls);
+            cancel.WaitHandle.WaitOne(PauseBetweenCalls);
             var start = time.GetTimestamp();
             bystander.Send(Request);
             ReadResponse(bystander);

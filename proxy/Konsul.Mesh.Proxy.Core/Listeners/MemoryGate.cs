@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -18,12 +19,13 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <item>When parking has no room either, the flow with the most parked connections loses its newest.</item>
 /// </list>
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "It disposes its timer and its token source once nothing is parked.")]
 internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memory, ProxyEngineOptions options, TimeProvider time)
 {
     /// <summary>How long a client without a share waits for one of its connections to end.</summary>
     internal static readonly TimeSpan MaxWaitForShare = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long the first request is awaited before a connection counts as silent. It may be waiting for a server's greeting.</summary>
+    /// <summary>After this long without a request, a connection counts as silent. It may be waiting for a server's greeting.</summary>
     internal static readonly TimeSpan FirstRequestWait = TimeSpan.FromMilliseconds(250);
 
     internal static readonly TimeSpan ReviewInterval = TimeSpan.FromMilliseconds(20);
@@ -31,7 +33,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
     /// <summary>One review in so many also looks at every parked socket.</summary>
     private const int ReviewsPerSweep = 25;
 
-    /// <summary>A listener may always park this part of the memory limit, so that a flood on another does not cost it its clients.</summary>
+    /// <summary>A listener may always park this part of the memory limit, so that a flood on another costs it no clients.</summary>
     private const int OwnPartOfLimit = 128;
 
     /// <summary>A flow with no more parked connections than this is not the cause of a shortage.</summary>
@@ -322,7 +324,8 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         while (goesOn && flow.Queue.First?.Value is { } oldest)
         {
             var needsNoTurn = model.AcceptsPeers && memory.HasRoom(model);
-            goesOn = (needsNoTurn || memory.TryOvertake(model, oldest, flow.Overtaking, isArriving: false)) && TryServe(oldest, flow, model);
+            var mayPass = needsNoTurn || memory.TryOvertake(model, oldest, flow.Overtaking, isArriving: false);
+            goesOn = mayPass && TryServe(oldest, flow, model);
         }
 
         if (flow.Queue.Last?.Value is { } newest && time.GetElapsedTime(newest.Parked!.Since) < ArrivalTime
@@ -332,7 +335,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         }
     }
 
-    /// <summary>Charges the parked sockets for new data, drops those whose clients have left, and finds the flows of late speakers.</summary>
+    /// <summary>Charges parked sockets for new data, drops those whose clients have left, and finds late speakers' flows.</summary>
     private void Sweep(ListenerModel model)
     {
         var growth = 0;

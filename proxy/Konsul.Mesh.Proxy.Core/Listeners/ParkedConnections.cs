@@ -138,7 +138,7 @@ internal sealed class ParkedConnections(BufferBudget buffers, TimeProvider time)
 
         public LinkedListNode<Flow> Turn { get; }
 
-        /// <summary>The timestamps of the first and the last time in a row that its client lacked a share; null once it has got one.</summary>
+        /// <summary>Timestamps of the first and last time in a row that its client lacked a share; null once it has one.</summary>
         public (long First, long Last)? LackedShare { get; set; }
     }
 

@@ -4,7 +4,7 @@ using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
-/// <summary>Limits the rate of TLS handshakes, and how many are computed at once. Excess ones wait, and their addresses take turns.</summary>
+/// <summary>Limits the rate of TLS handshakes, and how many are computed at once. Waiting addresses take turns.</summary>
 /// <remarks>A handshake holds no permit while it waits for its client, so unfinished ones delay no others.</remarks>
 internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider time) : IDisposable
 {

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Transport.Buffers;
 /// A new connection does not say how much it will transfer, so it has two ways to get ahead of a burst of transfers:
 /// <list type="number">
 /// <item>
-/// Each flow has two slots, and a connection keeps its slot until its first request ends. One that ends quickly earns the flow another slot,
+/// Each flow has two slots, and a connection keeps its slot until its first request ends. One that ends quickly earns the flow another,
 /// and a slow one takes it back to two. A flow of small calls thus keeps its pace beside a flow of transfers.
 /// </item>
 /// <item>A few connections per second may overtake as they arrive. That serves a lone call that follows a burst of its own flow.</item>

@@ -18,7 +18,7 @@ public sealed class TlsBackpressure(BufferBudget budget, TimeProvider time) : ID
     private readonly SemaphoreSlim _turn = new(1);
     private long _reserved;
 
-    /// <summary>The bytes that are set aside for handshakes. They delay only other handshakes, never requests on open connections.</summary>
+    /// <summary>The bytes set aside for handshakes. They delay only other handshakes, never requests on open connections.</summary>
     public long Reserved => Volatile.Read(ref _reserved);
 
     /// <summary>Whether the budget has room for another reservation.</summary>

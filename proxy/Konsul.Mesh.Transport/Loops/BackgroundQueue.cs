@@ -5,8 +5,8 @@ namespace Konsul.Mesh.Transport.Loops;
 /// newcomers delays the established clients by one allowance, and not by the whole burst. Only the loop's own thread may use it.
 /// </summary>
 /// <remarks>
-/// Work within the allowance starts at once, so the queue costs nothing outside a burst. A turn with many ready sockets takes long, and gets
-/// a larger allowance, which keeps the newcomers of a saturated loop from starving.
+/// Work within the allowance starts at once, so the queue costs nothing outside a burst. A turn with many ready sockets takes long, and
+/// gets a larger allowance, which keeps the newcomers of a saturated loop from starving.
 /// </remarks>
 public sealed class BackgroundQueue
 {

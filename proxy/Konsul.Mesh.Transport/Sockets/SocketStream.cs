@@ -52,7 +52,7 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     /// <exception cref="IOException">The connection is broken.</exception>
     public abstract int Peek(Span<byte> buffer);
 
-    /// <summary>A parked connection is not served yet. It does not count as one of the budget's sockets, so its owner must count it.</summary>
+    /// <summary>A parked connection is not served yet. It is not one of the budget's sockets, so its owner must count it.</summary>
     public virtual void SetParked(bool isParked)
     {
         // Only event loops count their sockets.
