@@ -12,6 +12,7 @@ internal sealed class MuxTcpServer : IDisposable
     private readonly KestrelHost _http;
     private readonly ListenerState _listener;
     private readonly MuxConnection _link;
+    private readonly BufferBudget _buffers;
     private readonly ConnectionFlow _flow;
     private Func<Stream, Task>? _serve;
 
@@ -22,7 +23,8 @@ internal sealed class MuxTcpServer : IDisposable
     public MuxTcpServer(KestrelHost http, ListenerState listener, Stream tls, MuxOptions link, TimeProvider time, Action<MuxStream> renew)
     {
         (_http, _listener) = (http, listener);
-        _flow = new ConnectionFlow(link.Limits.Buffers, time);
+        _buffers = link.Limits.Buffers;
+        _flow = new ConnectionFlow(_buffers, time);
         _link = new MuxConnection(tls, link, time, stream => _ = ServeAsync(stream))
         {
             Kind = MuxStream.Tcp,
@@ -53,12 +55,39 @@ internal sealed class MuxTcpServer : IDisposable
     private async Task ServeAsync(MuxStream stream)
     {
         using var share = _listener.ConnectionMemory.TryAddPeer(Client, ConnectionShares.PlainCost, stream.Reset);
-        if (share is null || !await _listener.TryServeAsync(_flow, () => _serve!(stream), SendPendingAsync))
+        if (share is null || !await TryServeAsync(stream))
         {
             stream.Refuse();
         }
 
         await stream.DisposeAsync();
+    }
+
+    /// <summary>Waits for buffers, unless the link's flow may overtake the queue.</summary>
+    /// <returns>False when the connection or memory limit is reached.</returns>
+    private async Task<bool> TryServeAsync(MuxStream stream)
+    {
+        var mustWait = _buffers.IsLimited && !_buffers.Admission.IsOpen;
+        using var slot = mustWait ? _flow.TryTakeSlot(isLight: false) : null;
+        if (slot is not null || (mustWait && _flow.TryOvertakeOnArrival(isLight: false)))
+        {
+            return await _listener.TryServeAsync(() => _serve!(stream), hasBuffers: true);
+        }
+
+        var admission = _buffers.Admission.EnterAsync(holdsData: false, default);
+        if (!admission.IsCompleted)
+        {
+            await SendPendingAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        var hasBuffers = await admission;
+        var isServed = await _listener.TryServeAsync(() => _serve!(stream), hasBuffers);
+        if (hasBuffers)
+        {
+            _buffers.Admission.Leave();
+        }
+
+        return isServed;
 
         // Otherwise the peer's connect timeout would end the wait.
         async Task SendPendingAsync() =>

@@ -153,32 +153,26 @@ internal sealed class ListenerState : IGatedListener
     }
 
     /// <summary>Serves a stream of a multiplexed link, counting it as a connection.</summary>
-    /// <param name="flow">That of the link's streams.</param>
-    /// <param name="queued">Called if it has to wait for buffers.</param>
+    /// <param name="hasBuffers">Whether the buffer budget has admitted it.</param>
     /// <returns>False when the connection or memory limit is reached.</returns>
-    public async Task<bool> TryServeAsync(ConnectionFlow flow, Func<Task> serve, Func<Task> queued)
+    public async Task<bool> TryServeAsync(Func<Task> serve, bool hasBuffers)
     {
-        var mustWait = _buffers.IsLimited && !_buffers.Admission.IsOpen;
-        using var slot = mustWait ? flow.TryTakeSlot(isLight: false) : null;
-        if (slot is not null || (mustWait && flow.TryOvertakeOnArrival(isLight: false)))
+        if (!TryEnter(hasBuffers))
         {
-            return await TryServeAsync(serve, hasBuffers: true);
+            return false;
         }
 
-        var admission = _buffers.Admission.EnterAsync(holdsData: false, default);
-        if (!admission.IsCompleted)
+        try
         {
-            await queued().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await serve();
+        }
+        catch (Exception e)
+        {
+            LogFailure(e);
         }
 
-        var hasBuffers = await admission;
-        var hasEntered = await TryServeAsync(serve, hasBuffers);
-        if (hasBuffers)
-        {
-            _buffers.Admission.Leave();
-        }
-
-        return hasEntered;
+        Leave();
+        return true;
     }
 
     /// <summary>Shares the socket with another process, which keeps listening after <see cref="Stop"/>.</summary>
@@ -315,26 +309,6 @@ internal sealed class ListenerState : IGatedListener
             static work => _ = work.Listener.ServeAsync(work.Handler, work.Client, work.Arrival, work.HasInherited),
             (Listener: this, Handler: handler, Client: client, Arrival: arrival, HasInherited: hasInherited),
             preferLocal: false);
-    }
-
-    private async Task<bool> TryServeAsync(Func<Task> serve, bool hasBuffers)
-    {
-        if (!TryEnter(hasBuffers))
-        {
-            return false;
-        }
-
-        try
-        {
-            await serve();
-        }
-        catch (Exception e)
-        {
-            LogFailure(e);
-        }
-
-        Leave();
-        return true;
     }
 
     private async Detached ServeAsync(IConnectionHandler handler, SocketStream client, PendingConnections.Entry arrival, bool hasInherited)
