@@ -61,8 +61,8 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
     public void Admit(GatedConnection connection)
     {
         var (model, client) = (listener.Model, connection.Client);
-        var expectsRequest = !model.AcceptsPeers && model.Protocol != ServiceProtocol.Tcp && !memory.HasRoom(model);
-        var isUnheard = connection.Handler.IsRelayed(client) || ((model.TerminatesTls || expectsRequest) && Peek(client, [0]) < 0);
+        var needsFirstBytes = model.TerminatesTls || NeedsFirstRequest(model);
+        var isUnheard = connection.Handler.IsRelayed(client) || (needsFirstBytes && Peek(client, [0]) < 0);
         lock (_lock)
         {
             if (!isUnheard)
@@ -71,11 +71,13 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
                 return;
             }
 
-            Park(connection, _parked.FlowOf(new FlowKey { Client = ClientKey.Of(client).Address, IsUnheard = true }));
+            Park(connection, _parked.FlowOf(UnheardFlowOf(client)));
         }
 
         _ = HearAsync(connection);
     }
+
+    private static FlowKey UnheardFlowOf(SocketStream client) => new() { Client = ClientKey.Of(client).Address, IsUnheard = true };
 
     /// <returns>As <see cref="SocketStream.Peek"/>; 0 if the connection is broken.</returns>
     private static int Peek(SocketStream client, Span<byte> buffer)
@@ -89,6 +91,10 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
             return 0;
         }
     }
+
+    /// <summary>Whether a new connection may be parked, and has a first request whose route would name its flow.</summary>
+    private bool NeedsFirstRequest(ListenerModel model) =>
+        !model.AcceptsPeers && model.Protocol != ServiceProtocol.Tcp && !memory.HasRoom(model);
 
     /// <summary>Waits for what tells a connection from the others: a load balancer's header, and then the client's first bytes.</summary>
     private async Task HearAsync(GatedConnection connection)
@@ -104,7 +110,11 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
             }
             else
             {
-                _ = model.Protocol == ServiceProtocol.Tcp || memory.HasRoom(model) || await ReceivesAsync(connection, FirstRequestWait);
+                if (NeedsFirstRequest(model))
+                {
+                    await ReceivesAsync(connection, FirstRequestWait);
+                }
+
                 isHeard = true;
             }
         }
@@ -138,7 +148,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         lock (_lock)
         {
             // A load balancer has named the client by now, so that client loses the connection if parking runs out of room.
-            var key = new FlowKey { Client = ClientKey.Of(connection.Client).Address, IsUnheard = true };
+            var key = UnheardFlowOf(connection.Client);
             if (connection.Parked is { } place && place.Flow.Key != key)
             {
                 _parked.Remove(connection);

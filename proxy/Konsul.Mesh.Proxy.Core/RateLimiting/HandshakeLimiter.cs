@@ -44,7 +44,7 @@ internal sealed class HandshakeLimiter(ProxyEngineOptions options, TimeProvider 
         await turn;
         try
         {
-            // Clients that give up and reconnect would otherwise keep the queue full of handshakes that nobody awaits.
+            // A queued handshake is skipped if its client has closed. Reconnecting clients would otherwise fill the queue with those.
             if (hasWaited && connection is SocketStream socket && TcpInfo.Of(socket).HasPeerEnded)
             {
                 throw new IOException("The client left before its handshake began.");

@@ -61,9 +61,17 @@ internal abstract class RequestPipeline(ForwardingServices services)
     }
 
     /// <summary>Whether it is an upload that cannot wait. HTTP/2 at an ingress gateway can, because its first window is small.</summary>
-    private bool HoldsData(ProxyRequest request) => request is { IsStreamed: true, IsGrpc: false }
-        && !(request is { Protocol: "HTTP/2", Connection: { Listener.Model.Ingress: not null, Requests.Count: <= MaxQueuedUploads } }
-            && services.Options.FastestLane == Lane.Fast);
+    private bool HoldsData(ProxyRequest request)
+    {
+        if (!request.IsStreamed || request.IsGrpc)
+        {
+            return false;
+        }
+
+        var isIngressHttp2 = request is { Protocol: "HTTP/2", Connection.Listener.Model.Ingress: not null };
+        var hasSmallWindow = isIngressHttp2 && services.Options.FastestLane == Lane.Fast;
+        return !hasSmallWindow || request.Connection.Requests.Count > MaxQueuedUploads;
+    }
 
     private async PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
     {

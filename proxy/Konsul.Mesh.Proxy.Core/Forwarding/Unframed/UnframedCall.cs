@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Unframed;
 /// <remarks>
 /// The two bodies pass through a pair of memory sockets, which bound what is buffered and keep the app's code off the engine's threads.
 /// The head and the trailers of the response pass beside them. A call has one outcome, which is set once: its response is complete, or it
-/// has failed. Whoever sets a failure resets the engine's socket, which ends every pending read and write on both sides.
+/// has failed. <see cref="Fail"/> resets the engine's socket, which ends every pending read and write on both sides.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or parent, and each side closes its own socket.")]
 internal sealed class UnframedCall : IThreadPoolWorkItem
