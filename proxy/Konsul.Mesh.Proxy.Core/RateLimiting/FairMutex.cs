@@ -1,3 +1,5 @@
+using Konsul.Mesh.Net;
+
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
 /// <summary>An asynchronous mutex that serves its clients in round robin order, and each client's waiters in order of arrival.</summary>
@@ -5,10 +7,7 @@ internal sealed class FairMutex<TClient>
     where TClient : notnull
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<TClient, LinkedList<TaskCompletionSource>> _waiters = [];
-
-    /// <summary>Each key of <see cref="_waiters"/>, once.</summary>
-    private readonly Queue<TClient> _rotation = new();
+    private readonly RoundRobinQueue<TClient, TaskCompletionSource> _waiters = new();
     private bool _isHeld;
 
     /// <summary>Unless it throws, <see cref="Exit"/> must follow.</summary>
@@ -23,16 +22,10 @@ internal sealed class FairMutex<TClient>
                 return;
             }
 
-            if (!_waiters.TryGetValue(client, out var line))
-            {
-                _waiters.Add(client, line = []);
-                _rotation.Enqueue(client);
-            }
-
-            waiter = line.AddLast(new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            waiter = _waiters.Add(client, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         }
 
-        using var registration = cancellation.UnsafeRegister(_ => Cancel(waiter, cancellation), null);
+        using var registration = cancellation.UnsafeRegister(_ => Cancel(client, waiter, cancellation), null);
         await waiter.Value.Task;
     }
 
@@ -40,31 +33,18 @@ internal sealed class FairMutex<TClient>
     {
         lock (_lock)
         {
-            while (_rotation.TryDequeue(out var client))
-            {
-                var line = _waiters[client];
-                if (line.First is { } next)
-                {
-                    line.RemoveFirst();
-                    _rotation.Enqueue(client);
-                    next.Value.SetResult();
-                    return;
-                }
-
-                _waiters.Remove(client);
-            }
-
-            _isHeld = false;
+            _isHeld = _waiters.TryDequeue(out var next);
+            next?.SetResult();
         }
     }
 
-    private void Cancel(LinkedListNode<TaskCompletionSource> waiter, CancellationToken cancellation)
+    private void Cancel(TClient client, LinkedListNode<TaskCompletionSource> waiter, CancellationToken cancellation)
     {
         lock (_lock)
         {
-            if (waiter.Value.TrySetCanceled(cancellation))
+            if (_waiters.Remove(client, waiter))
             {
-                waiter.List!.Remove(waiter);
+                waiter.Value.SetCanceled(cancellation);
             }
         }
     }

@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Http.Overload;
 
@@ -23,33 +24,30 @@ internal sealed class TurnQueue(int minTurns, TurnOrder order, Action<Action> sc
     public static readonly TimeSpan TargetDelay = PoolDelay.Limit / 2;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<IPAddress, LinkedListNode<Client>> _clients = [];
-
-    /// <summary>The clients that have waiters. The first has the next turn, and then moves to the end.</summary>
-    private readonly LinkedList<Client> _rotation = [];
+    private readonly RoundRobinQueue<IPAddress, TaskCompletionSource> _waiters = new(isNewestFirst: order == TurnOrder.NewestFirst);
 
     /// <summary>How many turns there may be at once beyond the minimum.</summary>
     private int _extraTurns;
     private int _scheduled;
     private int _running;
-    private volatile int _waiting;
 
-    public int Waiting => _waiting;
+    /// <summary>Read without the lock, so it may be outdated.</summary>
+    public int Waiting => _waiters.Count;
 
     /// <summary>The address with the most waiters; null if none waits.</summary>
     public IPAddress? FindBusiestClient()
     {
         lock (_lock)
-            return _rotation.MaxBy(client => client.Waiters.Count)?.Address;
+            return _waiters.BusiestClient;
     }
 
     /// <summary>The code that awaits the result runs in the turn.</summary>
     public async Task WaitAsync(IPAddress address, CancellationToken cancellationToken)
     {
-        var waiter = new LinkedListNode<TaskCompletionSource>(new TaskCompletionSource());
+        LinkedListNode<TaskCompletionSource> waiter;
         lock (_lock)
         {
-            Add(address, waiter);
+            waiter = _waiters.Add(address, new TaskCompletionSource());
             ScheduleTurns();
         }
 
@@ -57,44 +55,13 @@ internal sealed class TurnQueue(int minTurns, TurnOrder order, Action<Action> sc
             await waiter.Value.Task;
     }
 
-    private void Add(IPAddress address, LinkedListNode<TaskCompletionSource> waiter)
-    {
-        if (!_clients.TryGetValue(address, out var client))
-        {
-            client = _clients[address] = new(new Client(address));
-            Insert(_rotation, client);
-        }
-
-        Insert(client.Value.Waiters, waiter);
-        _waiting++;
-    }
-
-    private void Insert<T>(LinkedList<T> list, LinkedListNode<T> node)
-    {
-        if (order == TurnOrder.NewestFirst)
-            list.AddFirst(node);
-        else
-            list.AddLast(node);
-    }
-
-    private void Remove(LinkedListNode<Client> client, LinkedListNode<TaskCompletionSource> waiter)
-    {
-        client.Value.Waiters.Remove(waiter);
-        _waiting--;
-        if (client.Value.Waiters.Count > 0)
-            return;
-        _rotation.Remove(client);
-        _clients.Remove(client.Value.Address);
-    }
-
     private void Cancel(IPAddress address, LinkedListNode<TaskCompletionSource> waiter, CancellationToken cancellationToken)
     {
         lock (_lock)
         {
-            var hasHadItsTurn = waiter.List is null;
+            var hasHadItsTurn = !_waiters.Remove(address, waiter);
             if (hasHadItsTurn)
                 return;
-            Remove(_clients[address], waiter);
         }
 
         waiter.Value.SetCanceled(cancellationToken);
@@ -102,7 +69,7 @@ internal sealed class TurnQueue(int minTurns, TurnOrder order, Action<Action> sc
 
     private void ScheduleTurns()
     {
-        while (_scheduled < _waiting && _scheduled + _running < minTurns + _extraTurns)
+        while (_scheduled < Waiting && _scheduled + _running < minTurns + _extraTurns)
         {
             var scheduledAt = time.GetTimestamp();
             _scheduled++;
@@ -118,10 +85,10 @@ internal sealed class TurnQueue(int minTurns, TurnOrder order, Action<Action> sc
             var isLate = time.GetElapsedTime(scheduledAt) > TargetDelay;
             _scheduled--;
             _running++;
-            next = TakeNext();
+            _ = _waiters.TryDequeue(out next);
 
             // Without waiters the number returns to its minimum, so that the next burst does not start with the maximum.
-            _extraTurns = _waiting == 0 ? 0 : Math.Clamp(_extraTurns + (isLate ? -1 : 1), 0, MaxTurns - minTurns);
+            _extraTurns = Waiting == 0 ? 0 : Math.Clamp(_extraTurns + (isLate ? -1 : 1), 0, MaxTurns - minTurns);
         }
 
         next?.SetResult();
@@ -130,21 +97,5 @@ internal sealed class TurnQueue(int minTurns, TurnOrder order, Action<Action> sc
             _running--;
             ScheduleTurns();
         }
-    }
-
-    private TaskCompletionSource? TakeNext()
-    {
-        if (_rotation.First is not { } client)
-            return null;
-        _rotation.Remove(client);
-        _rotation.AddLast(client);
-        var waiter = client.Value.Waiters.First!;
-        Remove(client, waiter);
-        return waiter.Value;
-    }
-
-    private sealed record Client(IPAddress Address)
-    {
-        public LinkedList<TaskCompletionSource> Waiters { get; } = [];
     }
 }
