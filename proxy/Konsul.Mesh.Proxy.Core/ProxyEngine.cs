@@ -6,6 +6,7 @@ using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
+using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Management;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
@@ -89,6 +90,9 @@ public sealed class ProxyEngine : IAsyncDisposable
     /// <summary>Why the last connection to the local app failed; empty once one has succeeded.</summary>
     public string AppError => _paths.App.LastError;
 
+    /// <summary>Null unless a lack of memory delays or fails calls.</summary>
+    public MemoryShortage? MemoryShortage => _parts.Memory.Shortage;
+
     public DateTimeOffset? CertificateExpiry => _parts.Identity.Current?.Identity.NotAfter;
 
     /// <summary>A gateway's certificate files that failed to reload or have expired.</summary>
@@ -145,6 +149,7 @@ public sealed class ProxyEngine : IAsyncDisposable
             .. SnapshotApplier.FindUnboundPorts(model),
             .. _parts.RateLimits.FindSettingErrors(),
             .. _parts.Reporting.FindSettingErrors(),
+            .. _parts.Memory.FindSettingErrors(),
             .. _parts.Tracer?.FindSettingErrors() ?? [],
         ];
     }
@@ -242,6 +247,7 @@ public sealed class ProxyEngine : IAsyncDisposable
         _parts.Egress.Sweep(Current, _parts.Authorization.Intentions.Connections);
         _parts.RateLimits.Sweep();
         _parts.Clusters.Sweep();
+        _paths.ConnectionMemory.Sweep();
     }
 
     private ITimer StartSweep(Action sweep) => _time.OnSharedTick().CreateTimer(_ => sweep(), null, SweepPeriod, SweepPeriod);

@@ -9,6 +9,7 @@ public sealed record SettingError(string Kind, string Setting, string Reason)
     public const string AccessLog = "access-log";
     public const string Certificate = "certificate";
     public const string Jwks = "jwks";
+    public const string Memory = "memory";
     public const string Passwords = "passwords";
     public const string Port = "port";
     public const string Proxyless = "proxyless";

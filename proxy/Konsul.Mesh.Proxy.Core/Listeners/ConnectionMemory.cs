@@ -73,6 +73,15 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
         return share;
     }
 
+    /// <summary>Once a second: makes up for connections that have grown since they were admitted.</summary>
+    public void Sweep()
+    {
+        if (buffers.IsCritical)
+        {
+            _clients.Displace(buffers.MemoryLimit / 16);
+        }
+    }
+
     private static bool IsLocal(ListenerModel model) => model is { AcceptsPeers: false, Ingress: null };
 
     /// <summary>

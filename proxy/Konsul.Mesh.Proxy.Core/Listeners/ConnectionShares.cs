@@ -68,6 +68,25 @@ internal sealed class ConnectionShares
         return share;
     }
 
+    /// <summary>Closes connections that cost this many bytes, each the newest of the client that then holds the most.</summary>
+    public void Displace(long bytes)
+    {
+        List<Share> displaced = [];
+        lock (_lock)
+        {
+            var target = _total - bytes;
+            while (_total > target && NewestOfLargerHolder(than: 0) is { } newest)
+            {
+                Remove(newest);
+                displaced.Add(newest);
+            }
+
+            _capacity = _total;
+        }
+
+        displaced.ForEach(share => share.Abort());
+    }
+
     private Share? NewestOfLargerHolder(long than) =>
         _holders.Values.MaxBy(holder => holder.Total) is { Shares.Last.Value: var newest } largest && largest.Total - newest.Cost >= than
             ? newest

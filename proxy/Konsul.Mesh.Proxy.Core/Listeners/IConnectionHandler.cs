@@ -23,6 +23,9 @@ internal interface IConnectionHandler
     FlowKey FlowOf(ListenerModel model, SocketStream client, ReadOnlySpan<byte> firstBytes) =>
         new() { Client = ClientKey.Of(client).Address };
 
+    /// <summary>Tells a client that there is no memory for its connection. It must not wait. The listener then closes it.</summary>
+    void Refuse(SocketStream client, FlowKey flow) => client.Reset();
+
     /// <summary>Completes when the connection is over. May throw: the listener logs it. It closes the connection either way.</summary>
     /// <param name="pending">To be disposed once the client's first request or protocol is known.</param>
     Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending);

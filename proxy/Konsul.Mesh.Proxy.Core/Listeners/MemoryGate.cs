@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Transport.Buffers;
@@ -42,9 +41,6 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
     /// <summary>For so long, a flow's newest connection may still overtake as one that has just arrived.</summary>
     private static readonly TimeSpan ArrivalTime = TimeSpan.FromSeconds(1);
 
-    private static readonly byte[] Overloaded = Encoding.ASCII.GetBytes(
-        "HTTP/1.1 503 Service Unavailable\r\nx-konsul-response-flags: OM\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
-
     private readonly Lock _lock = new();
     private readonly BufferBudget _buffers = options.Buffers;
     private readonly ParkedConnections _parked = new(options.Buffers, time);
@@ -62,7 +58,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
     {
         var (model, client) = (listener.Model, connection.Client);
         var needsFirstBytes = model.TerminatesTls || NeedsFirstRequest(model);
-        var isUnheard = connection.Handler.IsRelayed(client) || (needsFirstBytes && Peek(client, [0]) < 0);
+        var isUnheard = connection.Handler.IsRelayed(client) || (needsFirstBytes && !FirstBytes.HaveArrived(client));
         lock (_lock)
         {
             if (!isUnheard)
@@ -78,19 +74,6 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
     }
 
     private static FlowKey UnheardFlowOf(SocketStream client) => new() { Client = ClientKey.Of(client).Address, IsUnheard = true };
-
-    /// <returns>As <see cref="SocketStream.Peek"/>; 0 if the connection is broken.</returns>
-    private static int Peek(SocketStream client, Span<byte> buffer)
-    {
-        try
-        {
-            return client.Peek(buffer);
-        }
-        catch (Exception e) when (e is IOException or ObjectDisposedException)
-        {
-            return 0;
-        }
-    }
 
     /// <summary>Whether a new connection may be parked, and has a first request whose route would name its flow.</summary>
     private bool NeedsFirstRequest(ListenerModel model) =>
@@ -142,9 +125,8 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         }
     }
 
-    private async Task<bool> ReceivesAsync(GatedConnection connection, TimeSpan timeout)
+    private Task<bool> ReceivesAsync(GatedConnection connection, TimeSpan timeout)
     {
-        using var limit = new CancellationTokenSource(timeout, time);
         lock (_lock)
         {
             // A load balancer has named the client by now, so that client loses the connection if parking runs out of room.
@@ -156,15 +138,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
             }
         }
 
-        try
-        {
-            _ = await connection.Client.ReadAsync(Memory<byte>.Empty, limit.Token);
-            return true;
-        }
-        catch (OperationCanceledException)
-        {
-            return false;
-        }
+        return FirstBytes.WaitAsync(connection.Client, timeout, time);
     }
 
     /// <summary>Under the lock, as are all methods below that are not asynchronous.</summary>
@@ -177,8 +151,8 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
             return;
         }
 
-        var flow = Classify(connection, model);
-        var hasTurn = (flow.Queue.Count == 0 && memory.HasRoom(model))
+        var flow = FlowOf(connection, model);
+        var hasTurn = (_parked.CountOf(flow) == 0 && memory.HasRoom(model))
             || memory.TryOvertake(model, connection, flow.Overtaking, isArriving: true);
         if (!hasTurn || !TryServe(connection, flow, model))
         {
@@ -186,23 +160,8 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         }
     }
 
-    private ParkedConnections.Flow Classify(GatedConnection connection, ListenerModel model)
-    {
-        Span<byte> received = stackalloc byte[BlockPool.SmallBlock];
-        var count = Peek(connection.Client, received);
-        var key = connection.Handler.FlowOf(model, connection.Client, received[..Math.Max(0, count)]);
-
-        // An upload has filled its socket by now, and TCP has no requests.
-        var isShort = count is > 0 and < BlockPool.SmallBlock;
-        connection.IsLight = model.AcceptsPeers || (model.TerminatesTls && model.IsHttp) || (isShort && key.Route is not null);
-        connection.IsSilent = count < 0;
-        if (isShort)
-        {
-            connection.Client.ReadAhead(count);
-        }
-
-        return _parked.FlowOf(key);
-    }
+    private ParkedConnections.Flow FlowOf(GatedConnection connection, ListenerModel model) =>
+        _parked.FlowOf(FirstBytes.Classify(connection, model));
 
     /// <summary>
     /// Serves a connection whose turn has come. A client without a share waits while its connections end, as in a burst from one load
@@ -235,7 +194,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
 
     private void Park(GatedConnection connection, ParkedConnections.Flow flow)
     {
-        MakeRoom(_parked.Add(connection, flow), isForSmallFlow: flow.Queue.Count <= FewConnections);
+        MakeRoom(_parked.Add(connection, flow), isForSmallFlow: _parked.CountOf(flow) <= FewConnections);
         _reviewing ??= time.CreateTimer(static gate => ((MemoryGate)gate!).Review(), this, ReviewInterval, ReviewInterval);
         if (_parked.Waiting > 0 && _releasing is null)
         {
@@ -260,14 +219,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         _parked.Remove(connection);
         try
         {
-            if (flow.IsHttp1)
-            {
-                connection.Client.Write(Overloaded, 0, Overloaded.Length);
-            }
-            else
-            {
-                connection.Client.Reset();
-            }
+            connection.Handler.Refuse(connection.Client, flow);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
@@ -303,7 +255,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         for (var turns = _parked.WaitingFlowCount; turns > 0; turns--)
         {
             var flow = _parked.TakeTurn();
-            if (TryServe(flow.Queue.First!.Value, flow, model))
+            if (TryServe(_parked.OldestOf(flow)!, flow, model))
             {
                 return true;
             }
@@ -331,14 +283,14 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
     private void LetOvertake(ParkedConnections.Flow flow, ListenerModel model)
     {
         var goesOn = true;
-        while (goesOn && flow.Queue.First?.Value is { } oldest)
+        while (goesOn && _parked.OldestOf(flow) is { } oldest)
         {
             var needsNoTurn = model.AcceptsPeers && memory.HasRoom(model);
             var mayPass = needsNoTurn || memory.TryOvertake(model, oldest, flow.Overtaking, isArriving: false);
             goesOn = mayPass && TryServe(oldest, flow, model);
         }
 
-        if (flow.Queue.Last?.Value is { } newest && time.GetElapsedTime(newest.Parked!.Since) < ArrivalTime
+        if (_parked.NewestOf(flow) is { } newest && time.GetElapsedTime(newest.Parked!.Since) < ArrivalTime
             && memory.TryOvertake(model, newest, flow.Overtaking, isArriving: true))
         {
             TryServe(newest, flow, model);
@@ -365,10 +317,10 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
                 _parked.Remove(connection);
                 listener.Drop(connection, isRefused: false);
             }
-            else if (connection.IsSilent && Peek(connection.Client, [0]) >= 0)
+            else if (connection.IsSilent && FirstBytes.HaveArrived(connection.Client))
             {
                 _parked.Remove(connection);
-                _parked.Add(connection, Classify(connection, model));
+                _parked.Add(connection, FlowOf(connection, model));
             }
         }
 

@@ -1,14 +1,18 @@
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
-/// <summary>Enforces the engine's memory limit, and reports its buffer budget as metrics.</summary>
+/// <summary>Enforces the engine's memory limit, and reports its buffer budget and any shortage.</summary>
 internal sealed class MemoryModule : IDisposable
 {
     private readonly BufferBudget _budget;
     private readonly BufferMetrics _metrics;
+    private readonly BoundMetrics _bounds;
+    private readonly ShortageDetector _shortage;
 
     /// <exception cref="ArgumentException">There is a limit, but nothing measures the process.</exception>
     public MemoryModule(EngineContext context)
@@ -21,18 +25,40 @@ internal sealed class MemoryModule : IDisposable
 
         _budget = options.Buffers;
         _metrics = context.Metrics.Buffers;
+        _bounds = context.Metrics.Bounds;
+        _shortage = new ShortageDetector(Math.Min(options.MaxMemoryBytes, _budget.IsLimited ? _budget.MemoryLimit : long.MaxValue));
         Limiter = new MemoryLimiter(options.MaxMemoryBytes, options.ProcessMemory, _budget.Pool);
         _budget.Holders.Reset += CountReset;
+        foreach (var error in FindSettingErrors())
+        {
+            context.Log.LogWarning("This proxy cannot use {Setting}: {Reason}", error.Setting, error.Reason);
+        }
     }
 
     public MemoryLimiter Limiter { get; }
+
+    /// <summary>Null while there is none.</summary>
+    public MemoryShortage? Shortage => _shortage.Current;
+
+    public IEnumerable<SettingError> FindSettingErrors()
+    {
+        if (_budget is { IsLimited: true, MemoryLimit: < BufferBudget.MinMemoryLimit })
+        {
+            var reason = $"With less than {BufferBudget.MinMemoryLimit >> 20} MiB, a burst of traffic can get it killed.";
+            yield return new SettingError(SettingError.Memory, $"a memory limit of {_budget.MemoryLimit >> 20} MiB", reason);
+        }
+    }
 
     public void Sweep(IEnumerable<ListenerState> listeners)
     {
         Limiter.Sweep(listeners.Sum(listener => listener.OpenConnections));
         _metrics.Budget.Set(_budget.IsLimited ? _budget.Size : 0);
         _metrics.Used.Set(_budget.Used);
-        _metrics.Waiting.Set(_budget.Admission.Count + listeners.Sum(listener => listener.WaitingConnections));
+
+        var waiting = _budget.Admission.Count + listeners.Sum(listener => listener.WaitingConnections);
+        var dropped = (long)(_bounds.Memory.Value + _metrics.Resets.Value) + _budget.Admission.Rejected;
+        _metrics.Waiting.Set(waiting);
+        _shortage.Sample(waiting, dropped);
     }
 
     /// <summary>Leaves the budget, which may outlive the engine.</summary>

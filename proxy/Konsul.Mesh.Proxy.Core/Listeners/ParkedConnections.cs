@@ -1,3 +1,4 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
@@ -13,28 +14,34 @@ internal sealed class ParkedConnections(BufferBudget buffers, TimeProvider time)
 
     private readonly Dictionary<FlowKey, Flow> _flows = [];
 
-    /// <summary>The flows that wait for memory. The first has the next turn.</summary>
-    private readonly LinkedList<Flow> _rotation = [];
+    /// <summary>The connections that wait for memory.</summary>
+    private readonly RoundRobinQueue<Flow, GatedConnection> _waiting = new();
 
-    /// <summary>The flows that wait for their clients' first bytes.</summary>
-    private readonly LinkedList<Flow> _unheard = [];
+    /// <summary>The connections that wait for their clients' first bytes.</summary>
+    private readonly RoundRobinQueue<Flow, GatedConnection> _unheard = new();
     private int _pruneAt = MinFlowsToPrune;
 
-    public bool IsEmpty => _rotation.Count + _unheard.Count == 0;
+    public bool IsEmpty => _waiting.Count + _unheard.Count == 0;
 
-    public int WaitingFlowCount => _rotation.Count;
+    public int WaitingFlowCount => _waiting.ClientCount;
 
     /// <summary>The connections that wait for memory, and not for their clients.</summary>
-    public int Waiting { get; private set; }
+    public int Waiting => _waiting.Count;
 
     /// <summary>What the kernel holds for all of them.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>A copy of the flows that wait for memory, in the order of their turns.</summary>
-    public Flow[] WaitingFlows() => [.. _rotation];
+    public Flow[] WaitingFlows() => [.. _waiting.Clients];
 
     /// <summary>A copy of all parked connections.</summary>
-    public GatedConnection[] All() => [.. _rotation.Concat(_unheard).SelectMany(flow => flow.Queue)];
+    public GatedConnection[] All() => [.. _waiting.Items, .. _unheard.Items];
+
+    public int CountOf(Flow flow) => QueueOf(flow).CountOf(flow);
+
+    public GatedConnection? OldestOf(Flow flow) => QueueOf(flow).FirstOf(flow);
+
+    public GatedConnection? NewestOf(Flow flow) => QueueOf(flow).LastOf(flow);
 
     public Flow FlowOf(FlowKey key)
     {
@@ -47,29 +54,21 @@ internal sealed class ParkedConnections(BufferBudget buffers, TimeProvider time)
         return flow;
     }
 
-    /// <summary>The waiting flow that has the next turn. The one after that is then the last.</summary>
-    public Flow TakeTurn()
-    {
-        var flow = _rotation.First!.Value;
-        _rotation.RemoveFirst();
-        _rotation.AddLast(flow.Turn);
-        return flow;
-    }
+    /// <summary>The waiting flow that has the next turn. It then moves to the end.</summary>
+    public Flow TakeTurn() => _waiting.TakeTurn();
 
     /// <summary>The newest connection of the flow that has the most.</summary>
-    public GatedConnection? NewestOfLargestFlow() => _rotation.Concat(_unheard).MaxBy(flow => flow.Queue.Count)?.Queue.Last!.Value;
+    public GatedConnection? NewestOfLargestFlow()
+    {
+        Flow?[] candidates = [_waiting.BusiestClient, _unheard.BusiestClient];
+        return candidates.OfType<Flow>().MaxBy(CountOf) is { } largest ? NewestOf(largest) : null;
+    }
 
     /// <returns>The bytes that it takes.</returns>
     public int Add(GatedConnection connection, Flow flow)
     {
-        if (flow.Queue.Count == 0)
-        {
-            (flow.Key.IsUnheard ? _unheard : _rotation).AddLast(flow.Turn);
-        }
-
-        connection.Parked = new Place(flow, flow.Queue.AddLast(connection), time.GetTimestamp());
+        connection.Parked = new Place(flow, QueueOf(flow).Add(flow, connection), time.GetTimestamp());
         connection.Client.SetParked(true);
-        Waiting += flow.Key.IsUnheard ? 0 : 1;
         return Measure(connection);
     }
 
@@ -86,17 +85,13 @@ internal sealed class ParkedConnections(BufferBudget buffers, TimeProvider time)
             return;
         }
 
-        flow.Queue.Remove(place.Node);
-        if (flow.Queue.Count == 0)
-        {
-            flow.Turn.List!.Remove(flow.Turn);
-        }
-
+        QueueOf(flow).Remove(flow, place.Node);
         connection.Parked = null;
         connection.Client.SetParked(false);
-        Waiting -= flow.Key.IsUnheard ? 0 : 1;
         Charge(place, 0);
     }
+
+    private RoundRobinQueue<Flow, GatedConnection> QueueOf(Flow flow) => flow.Key.IsUnheard ? _unheard : _waiting;
 
     private int Charge(Place place, int bytes)
     {
@@ -116,7 +111,7 @@ internal sealed class ParkedConnections(BufferBudget buffers, TimeProvider time)
 
         foreach (var (key, flow) in _flows)
         {
-            if (flow is { Queue.Count: 0, Overtaking.IsIdle: true })
+            if (CountOf(flow) == 0 && flow.Overtaking.IsIdle)
             {
                 _flows.Remove(key);
             }
@@ -125,18 +120,11 @@ internal sealed class ParkedConnections(BufferBudget buffers, TimeProvider time)
         _pruneAt = Math.Max(MinFlowsToPrune, 2 * _flows.Count);
     }
 
-    internal sealed class Flow
+    internal sealed class Flow(FlowKey key, ConnectionFlow overtaking)
     {
-        public Flow(FlowKey key, ConnectionFlow overtaking) => (Key, Overtaking, Turn) = (key, overtaking, new LinkedListNode<Flow>(this));
+        public FlowKey Key => key;
 
-        public FlowKey Key { get; }
-
-        public ConnectionFlow Overtaking { get; }
-
-        /// <summary>The oldest first.</summary>
-        public LinkedList<GatedConnection> Queue { get; } = [];
-
-        public LinkedListNode<Flow> Turn { get; }
+        public ConnectionFlow Overtaking => overtaking;
 
         /// <summary>Timestamps of the first and last time in a row that its client lacked a share; null once it has one.</summary>
         public (long First, long Last)? LackedShare { get; set; }

@@ -28,7 +28,6 @@ internal sealed class DataPaths : IDisposable
     private readonly EngineParts _parts;
     private readonly PendingConnections _pending = new();
     private readonly TlsBackpressure _tlsClients;
-    private readonly ConnectionMemory _connectionMemory;
     private readonly AppPool _exposedApps;
     private readonly RequestDispatcher _dispatcher;
     private readonly InboundHandler _inbound;
@@ -69,7 +68,7 @@ internal sealed class DataPaths : IDisposable
 
         // Connections.
         _tlsClients = new TlsBackpressure(options.Buffers, time);
-        _connectionMemory = new ConnectionMemory(options.Buffers, _tlsClients, metrics.Bounds);
+        ConnectionMemory = new ConnectionMemory(options.Buffers, _tlsClients, metrics.Bounds);
         var tcp = new TcpProxy(identity, limiter, reporter, options.Buffers, options.MaxAttempts, time, log);
         var permissive = new PermissiveInbound(App, parts.Relays, reporter, metrics);
         InboundTls = new InboundTls(identity, outside, options, metrics.Bounds, time, log);
@@ -93,6 +92,8 @@ internal sealed class DataPaths : IDisposable
     /// <summary>Serves the HTTP connections of all listeners.</summary>
     public KestrelHost Http { get; }
 
+    public ConnectionMemory ConnectionMemory { get; }
+
     public InProcessDialer InProcess { get; }
 
     public InboundTls InboundTls { get; }
@@ -108,7 +109,7 @@ internal sealed class DataPaths : IDisposable
     {
         var (options, metrics, time, _, log) = _parts.Context;
         var memory = _parts.Memory.Limiter;
-        return new ListenerState(socket, model, options, _parts.Sockets, _pending, memory, _connectionMemory, metrics.Bounds, time, log);
+        return new ListenerState(socket, model, options, _parts.Sockets, _pending, memory, ConnectionMemory, metrics.Bounds, time, log);
     }
 
     public IConnectionHandler HandlerOf(ListenerModel model) => model switch

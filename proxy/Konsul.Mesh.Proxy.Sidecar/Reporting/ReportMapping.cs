@@ -18,6 +18,9 @@ internal static class ReportMapping
         CertificateExpiryMs = engine.CertificateExpiry?.ToUnixTimeMilliseconds() ?? 0,
         AppError = engine.AppError,
         CertificateErrors = { engine.CertificateErrors },
+        MemoryShortage = engine.MemoryShortage is var (limit, waiting, dropped)
+            ? new MemoryShortageStatus { LimitBytes = (ulong)limit, Waiting = (uint)waiting, Dropped = (ulong)dropped }
+            : null,
         Redis = engine.RateLimits.RedisStatus is var (address, error, latency)
             ? new RedisStatus { Address = address, Error = Redactor.Redact(error), LatencyUs = (uint)latency.TotalMicroseconds }
             : null,

@@ -29,8 +29,12 @@ public sealed class AdmissionQueue(BufferBudget budget)
     private readonly LinkedList<Waiter> _waiters = [];
     private TimeSpan _now;
     private int _active;
+    private long _rejected;
 
     public int Count => _waiters.Count;
+
+    /// <summary>The requests that found no room, or waited until their timeout.</summary>
+    public long Rejected => Volatile.Read(ref _rejected);
 
     /// <summary>Whether nothing waits, and a newcomer would not have to either.</summary>
     public bool IsOpen => Count == 0 && HasRoom;
@@ -70,7 +74,13 @@ public sealed class AdmissionQueue(BufferBudget budget)
             return new ValueTask<bool>(true);
         }
 
-        return holdsData || Count >= Capacity ? new ValueTask<bool>(false) : WaitAsync(flow, cancellation);
+        if (holdsData || Count >= Capacity)
+        {
+            Interlocked.Increment(ref _rejected);
+            return new ValueTask<bool>(false);
+        }
+
+        return WaitAsync(flow, cancellation);
     }
 
     /// <summary>Waits for a connection's turn. It takes no room, because its socket is counted instead.</summary>
@@ -162,6 +172,7 @@ public sealed class AdmissionQueue(BufferBudget budget)
     private void EndWait(LinkedListNode<Waiter> node, bool isAdmitted)
     {
         Admit(node.Value.Flow, isAdmitted ? 1 : 0);
+        Interlocked.Add(ref _rejected, isAdmitted ? 0 : 1);
         _waiters.Remove(node);
         node.Value.SetResult(isAdmitted);
     }

@@ -11,6 +11,9 @@ public sealed class BufferBudget
     /// <summary>The smallest size of reads and windows.</summary>
     public const int MinChunk = 8 * 1024;
 
+    /// <summary>A lower memory limit leaves a proxy too little room to protect itself.</summary>
+    public const long MinMemoryLimit = 40 * 1024 * 1024;
+
     /// <summary>About what an idle socket holds, in the kernel and in this process.</summary>
     public const int SocketCost = 10 * 1024;
 
@@ -22,6 +25,9 @@ public sealed class BufferBudget
 
     /// <summary>Set aside for each new socket, and twice for each new request, until its real usage shows.</summary>
     private const int StartCost = 64 * 1024;
+
+    private const int SocketWakeCost = 10 * 1024;
+    private const int TlsWakeCost = 16 * 1024;
 
     /// <summary>With fewer, a small budget has another cause, such as a large configuration.</summary>
     private const int ManySockets = 1024;
@@ -80,10 +86,13 @@ public sealed class BufferBudget
         Size < MemoryLimit / 3 && Volatile.Read(ref _sockets) + (Volatile.Read(ref _parked) / KernelSocketCost) > ManySockets / 2;
 
     /// <summary>Whether further connections would take the memory that the open ones need to finish.</summary>
-    public bool StopsAccepting => Size < MemoryLimit / 6 && Volatile.Read(ref _sockets) > ManySockets;
+    public bool StopsAccepting => Size < Math.Max(MemoryLimit / 6, WakeReserve) && Volatile.Read(ref _sockets) > ManySockets;
 
     /// <summary>Whether connections, however idle, have left only the least that their calls need. More would end the process.</summary>
-    public bool IsFull => Size < MemoryLimit / 12 && ConnectionBytes > MemoryLimit / 8;
+    public bool IsFull => Size < Math.Max(MemoryLimit / 12, WakeReserve) && ConnectionBytes > MemoryLimit / 8;
+
+    /// <summary>Whether open connections have grown so much that some must close, or no room is left to compact the heap.</summary>
+    public bool IsCritical => IsFull && Free < MemoryLimit / 12;
 
     /// <summary>Whether the rest of the process has taken the whole budget, so that only its floor is left.</summary>
     public bool IsSpent => Volatile.Read(ref _size) < 0;
@@ -108,6 +117,9 @@ public sealed class BufferBudget
     /// <summary>The largest window on a short path. It falls faster than the room, so early streams leave some to later ones.</summary>
     public int WindowShare => IsLimited ? (int)Math.Max(MinChunk, Math.Pow(WindowRoom, 2) / Math.Min(WindowCapacity, int.MaxValue) / 16)
         : int.MaxValue;
+
+    /// <summary>Whether the open sockets would need much of the limit if they all had the default receive buffer and filled it.</summary>
+    internal bool HasManySockets => IsLimited && Volatile.Read(ref _sockets) > MemoryLimit / (512 * 1024);
 
     /// <summary>The bytes that must be freed to keep the process from its limit; zero or less if none.</summary>
     /// <remarks>A process that is near its limit without any buffers may still use a quarter of what is free.</remarks>
@@ -134,6 +146,13 @@ public sealed class BufferBudget
 
     /// <summary>An estimate of the part of the process's memory that its connections hold besides their buffers.</summary>
     private long ConnectionBytes => ((long)Volatile.Read(ref _sockets) * SocketCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsCost);
+
+    /// <summary>
+    /// What the open connections need if they all wake at once, until enough of them are reset. Their peers fill the receive buffers of
+    /// one direction without asking.
+    /// </summary>
+    private long WakeReserve =>
+        ((long)Volatile.Read(ref _sockets) * SocketWakeCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsWakeCost);
 
     /// <summary>A small budget keeps a larger part free, for the garbage of busy transfers and for parked connections.</summary>
     private long AdmissionLimit
@@ -214,6 +233,15 @@ public sealed class BufferBudget
         Activity.Set();
         Interlocked.Add(ref _sockets, count);
         Interlocked.Add(ref _starting, count);
+    }
+
+    /// <summary>Sets memory aside for the buffers of an idle TLS connection that has received bulk data.</summary>
+    /// <remarks>A few may always start until the budget is overdrawn, and the others leave room for the calls that overtake.</remarks>
+    internal bool TryStartTlsTransfer()
+    {
+        var mayStart = !IsOverdrawn && (Expected < MemoryLimit / 64 || Excess + Expected + (MemoryLimit / 32) <= 0);
+        Interlocked.Add(ref _starting, mayStart ? 1 : 0);
+        return mayStart;
     }
 
     internal void AddTlsSessions(int count) => Interlocked.Add(ref _tlsSessions, count);

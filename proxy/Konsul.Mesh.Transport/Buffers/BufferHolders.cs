@@ -18,6 +18,18 @@ public sealed class BufferHolders
 
     internal void Add(BufferHolder holder) => _added.Enqueue(holder);
 
+    /// <summary>From any thread.</summary>
+    internal bool TryReset(BufferHolder holder)
+    {
+        var isReset = holder.TryReset();
+        if (isReset)
+        {
+            Reset?.Invoke();
+        }
+
+        return isReset;
+    }
+
     internal void Sample(TimeSpan elapsed)
     {
         while (_added.TryDequeue(out var holder))
@@ -34,10 +46,9 @@ public sealed class BufferHolders
         var stalled = _tracked.Where(h => h.StalledFor >= minStall && h.SampledBytes >= MinBytes);
         foreach (var holder in stalled.OrderByDescending(h => h.SampledBytes * h.StalledFor.TotalSeconds))
         {
-            if (bytes > 0 && holder.TryReset())
+            if (bytes > 0 && TryReset(holder))
             {
                 bytes -= holder.SampledBytes;
-                Reset?.Invoke();
             }
         }
     }

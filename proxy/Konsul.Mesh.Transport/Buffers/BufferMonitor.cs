@@ -132,6 +132,10 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         // The runtime lets promoted garbage reach the limit. Collect it while there is room to compact, but not for gen0's size alone.
         var free = memoryLimit - unbudgeted - budget.Held;
         var hasGarbage = free < memoryLimit / 3 && unbudgeted - pool.KeptBytes - _leastSinceRelease > Math.Max(memoryLimit / 8, free);
-        return hasGarbage || ((isNearLimit || budget.IsFull) && hasGrown && isDue) || (isBlocked && _sinceRelease >= StallTimeout / 2);
+
+        // Connections are being closed, and their memory counts until it is released.
+        var isShedding = budget.IsCritical && _sinceRelease >= 2 * IdleInterval;
+        var isShort = ((isNearLimit || budget.IsFull) && hasGrown && isDue) || (isBlocked && _sinceRelease >= StallTimeout / 2);
+        return hasGarbage || isShedding || isShort;
     }
 }

@@ -54,6 +54,10 @@ public sealed class ByteRing : BufferHolder
         }
 
         UpdateBudget();
+        if (_budget is not null && Count >= BufferHolders.MinBytes && IsWaking && _budget.Excess > 0)
+        {
+            ShedSoon(_budget);
+        }
     }
 
     /// <returns>How many bytes were taken.</returns>

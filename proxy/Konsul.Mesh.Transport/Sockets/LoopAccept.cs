@@ -22,6 +22,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     private volatile int _isDisposed;
     private uint _taken;
     private bool _hasJustAccepted;
+    private bool _isSizedForManySockets;
 
     /// <param name="listening">Owned.</param>
     public LoopAccept(EventLoop loop, Socket listening, BufferBudget budget)
@@ -32,7 +33,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
         _local = listening.LocalEndPoint!;
         _peer = new SocketAddress(_local.AddressFamily, Libc.MaxAddressSize);
         Libc.SetNonBlocking(listening.SafeHandle);
-        SocketBuffers.LimitListener(listening, budget);
+        SizeReceiveBuffers();
         _key = loop.Register(listening.SafeHandle, this, Readiness.Input);
     }
 
@@ -47,6 +48,11 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
         }
 
         _taken++;
+        if (descriptor >= 0 && _budget.HasManySockets != _isSizedForManySockets)
+        {
+            SizeReceiveBuffers();
+        }
+
         return descriptor >= 0 ? new LoopStream(_loop, descriptor, _local.Create(_peer), _budget) : throw FailureOf(descriptor);
     }
 
@@ -75,4 +81,17 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     }
 
     protected override Exception Failure(SocketError error) => new SocketException((int)error);
+
+    private void SizeReceiveBuffers()
+    {
+        _isSizedForManySockets = _budget.HasManySockets;
+        try
+        {
+            FirstReceiveBuffer.LimitListener(_listening, _budget);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The listener has stopped, and the connection that it has just accepted is served all the same.
+        }
+    }
 }

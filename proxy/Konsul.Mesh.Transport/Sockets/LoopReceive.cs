@@ -92,7 +92,7 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
 
     protected override int HandleResult(int count)
     {
-        stream.Buffers?.OnTransferred(count);
+        stream.Buffers?.OnReceived(count);
         _isReadable = false;
         if (count >= 0)
         {

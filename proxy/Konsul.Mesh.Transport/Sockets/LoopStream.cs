@@ -119,6 +119,9 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
 
     void ITlsCarrier.OnSecured() => Buffers?.OnSecured();
 
+    ValueTask ITlsCarrier.WaitForRoomAsync(CancellationToken cancellation) =>
+        Buffers?.WaitForTlsRoomAsync(_loop.Time, cancellation) ?? ValueTask.CompletedTask;
+
     public override int Peek(Span<byte> buffer)
     {
         if (_readAhead is not { } ahead)

@@ -1,6 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
@@ -14,14 +12,11 @@ namespace Konsul.Mesh.Transport.Sockets;
 [SupportedOSPlatform("linux")]
 internal sealed class SocketBuffers : BufferHolder
 {
-    private const int SolSocket = 1;
-    private const int SoReceiveBuffer = 8;
-    private const int SoMemoryInfo = 55;
-    private const int SoBufferLock = 72;
     private const int SolTcp = 6;
-    private const int TcpWindowClamp = 10;
     private const int TcpNotSentLowWater = 25;
-    private const int DefaultReceiveBuffer = ReceiveBuffer.DefaultSize;
+
+    /// <summary>A read or write of this size may be part of a bulk transfer. The smallest receive window holds no more.</summary>
+    private const int BulkBytes = BufferHolders.MinBytes / 2;
 
     /// <summary>About what SslStream's buffers and their garbage take while many streams are read at once.</summary>
     private const int TlsReadCost = 128 * 1024;
@@ -29,21 +24,26 @@ internal sealed class SocketBuffers : BufferHolder
     /// <summary>Shorter than the time for which an empty socket is sampled, so that its last samples see it idle.</summary>
     private static readonly TimeSpan IdleAfter = TimeSpan.FromMilliseconds(500);
 
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(160);
+
     private readonly SocketStream _socket;
     private readonly BufferBudget _budget;
+    private readonly FirstReceiveBuffer _firstBuffer;
     private int _transferred;
     private int _counted;
     private int _reserved;
     private int _maxUnsent;
     private int _tlsSessions;
     private bool? _isLocal;
-    private bool _isDialed;
+    private bool _hasTlsRoom;
     private Phase _phase;
 
     public SocketBuffers(SocketStream socket, BufferBudget budget)
     {
         (_socket, _budget) = (socket, budget);
         Receive = new ReceiveBuffer(socket, budget);
+        _firstBuffer = new FirstReceiveBuffer(socket, budget);
         budget.AddSockets(1);
     }
 
@@ -59,40 +59,7 @@ internal sealed class SocketBuffers : BufferHolder
     /// <summary>Whether writes must not be merged into one segment, which can exceed the limit on unsent data by 64 KiB.</summary>
     public bool SeparatesWrites => _maxUnsent == BufferBudget.MinChunk;
 
-    /// <summary>
-    /// Every upload fills its receive buffer before the proxy can react, even one that is then parked. Accepted sockets therefore inherit a
-    /// small buffer, which grows once they are read. Setting a size turns autotuning off, which remote peers need. Where it cannot be
-    /// turned on again (before Linux 5.15), they keep the default, and local ones start with their final size.
-    /// </summary>
-    public static void LimitListener(Socket listening, BufferBudget budget)
-    {
-        if (!budget.IsLimited)
-        {
-            return;
-        }
-
-        var isLoopback = listening.LocalEndPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address);
-        var firstSize = budget.InitialWindow(DefaultReceiveBuffer, divisor: 8192, minimum: BufferBudget.MinChunk);
-        if (firstSize < DefaultReceiveBuffer / 2 && TryUnlock())
-        {
-            Libc.TrySetOption(listening.SafeHandle, SolSocket, SoReceiveBuffer, firstSize);
-            _ = TryUnlock();
-        }
-        else if (isLoopback)
-        {
-            Libc.TrySetOption(listening.SafeHandle, SolSocket, SoReceiveBuffer, ServedSize(budget));
-        }
-
-        bool TryUnlock() => Libc.TrySetOption(listening.SafeHandle, SolSocket, SoBufferLock, 0);
-    }
-
-    /// <inheritdoc cref="SocketStream.UnreadMemory"/>
-    public static int UnreadMemoryOf(SocketStream socket)
-    {
-        // SK_MEMINFO_RMEM_ALLOC, and FWD_ALLOC for the rest of its pages.
-        Span<int> info = stackalloc int[5];
-        return socket.TryGetOption(SolSocket, SoMemoryInfo, MemoryMarshal.AsBytes(info)) ? info[0] + info[4] : 0;
-    }
+    private bool IsTls => Volatile.Read(ref _tlsSessions) > 0;
 
     /// <inheritdoc cref="SocketStream.SetParked"/>
     public void SetParked(bool isParked)
@@ -104,14 +71,32 @@ internal sealed class SocketBuffers : BufferHolder
         }
     }
 
-    /// <summary>A receive buffer below two loopback segments stalls the sender, unless it is set before the handshake.</summary>
-    public void OnConnecting()
+    public void OnConnecting() => _firstBuffer.OnConnecting();
+
+    /// <summary>Called with the result of each read.</summary>
+    public void OnReceived(int count)
     {
-        _isDialed = true;
-        if (_budget.IsConstrained && _socket.RemoteEndPoint is IPEndPoint peer && IPAddress.IsLoopback(peer.Address))
+        OnTransferred(count);
+        if (_isLocal is { } isLocal && (count >= BulkBytes || Receive.IsAlwaysRead))
         {
-            _socket.TrySetOption(SolSocket, SoReceiveBuffer, 2 * BufferBudget.MinChunk);
+            // Counted as full until the next sample, so that only some of the sockets that wake together get a large one.
+            CountAtLeast(_firstBuffer.Grow(isLocal, hasRoom: Receive.IsAlwaysRead || !_budget.IsConstrained));
         }
+    }
+
+    /// <summary>Delays the first bulk data of an idle TLS connection until the budget has room to decrypt it.</summary>
+    public async ValueTask WaitForTlsRoomAsync(TimeProvider time, CancellationToken cancellation)
+    {
+        var loop = EventLoop.Current;
+        var pause = FirstPause;
+        while (!_hasTlsRoom && !Receive.IsAlwaysRead && _phase != Phase.Closed && !_budget.TryStartTlsTransfer())
+        {
+            await Task.Delay(pause, time, cancellation);
+            await new LoopSwitch(loop);
+            pause = pause < LongestPause ? 2 * pause : pause;
+        }
+
+        _hasTlsRoom = true;
     }
 
     /// <summary>Called with the result of each read and write.</summary>
@@ -123,7 +108,17 @@ internal sealed class SocketBuffers : BufferHolder
         }
 
         MarkProgress();
-        if ((_transferred += count) < BufferHolders.MinBytes)
+        var isBulkAfterIdle = count >= BulkBytes && IsWaking && !Receive.IsAlwaysRead;
+        var hasBacklog = isBulkAfterIdle && CountBacklog();
+
+        // OpenSSL keeps buffers for the largest records of a connection, so each one that wakes may take memory for good.
+        if ((hasBacklog && _budget.IsOverdrawn) || (isBulkAfterIdle && IsTls && _budget.IsCritical))
+        {
+            ShedSoon(_budget);
+        }
+
+        _transferred += count;
+        if (_transferred < BufferHolders.MinBytes && !hasBacklog)
         {
             return;
         }
@@ -134,7 +129,10 @@ internal sealed class SocketBuffers : BufferHolder
         {
             _isLocal = _socket is not { RemoteEndPoint: IPEndPoint peer, LocalEndPoint: IPEndPoint own }
                 || IPAddress.IsLoopback(own.Address) || own.Address.Equals(peer.Address);
-            SizeReceiveBuffer(_isLocal.Value);
+            if (_isLocal.Value)
+            {
+                _firstBuffer.Lock();
+            }
         }
 
         var maxUnsent = _budget.IsConstrained ? BufferBudget.MinChunk : (_isLocal is true ? 1 : 4) * BlockPool.BulkBlock;
@@ -159,6 +157,7 @@ internal sealed class SocketBuffers : BufferHolder
         _budget.AddSockets(Interlocked.Exchange(ref _phase, Phase.Closed) == Phase.Served ? -1 : 0);
         _budget.AddTlsSessions(-Interlocked.Exchange(ref _tlsSessions, int.MinValue));
         Receive.OnClosed();
+        Count(0);
     }
 
     internal override bool TryReset()
@@ -169,57 +168,50 @@ internal sealed class SocketBuffers : BufferHolder
 
     private protected override int Measure()
     {
-        // SK_MEMINFO_RMEM_ALLOC, RCVBUF and WMEM_QUEUED of sock_diag(7).
-        Span<int> info = stackalloc int[6];
-        var isOpen = _socket.TryGetOption(SolSocket, SoMemoryInfo, MemoryMarshal.AsBytes(info));
-        var (unread, capacity, unacknowledged) = isOpen ? (info[0], info[1], info[5]) : default;
-        if (isOpen && _isLocal is false)
+        var memory = KernelMemory.Of(_socket);
+        if (memory.Capacity > 0 && _isLocal is false)
         {
-            Receive.Adjust(unread, capacity, isIdle: StalledFor >= IdleAfter);
+            Receive.Adjust(memory.Unread, memory.Capacity, isIdle: StalledFor >= IdleAfter);
         }
 
-        ReserveForTls(isBacklogged: unread >= BufferHolders.MinBytes && StalledFor > TimeSpan.Zero);
-        _budget.AddHeld(unread + unacknowledged - _counted);
-        return _counted = unread + unacknowledged;
+        ReserveForTls(isBacklogged: memory.Unread >= BufferHolders.MinBytes && StalledFor > TimeSpan.Zero);
+        Count(memory.Total);
+        return memory.Total;
     }
 
-    /// <summary>The SO_RCVBUF of an accepted socket that is being read. The kernel doubles the value.</summary>
-    private static int ServedSize(BufferBudget budget) =>
-        budget.InitialWindow(DefaultReceiveBuffer, divisor: 2048, minimum: DefaultReceiveBuffer / 4);
+    private protected override void OnIdle() => _hasTlsRoom = false;
+
+    /// <summary>Counts a waking socket's data before the next sample. A buffer with unread data will soon be full.</summary>
+    /// <returns>Whether data is piling up in either direction.</returns>
+    private bool CountBacklog()
+    {
+        var memory = KernelMemory.Of(_socket);
+        var hasBacklog = memory.Total >= BufferHolders.MinBytes;
+        if (hasBacklog)
+        {
+            var unfilled = memory.Unread > 0 ? Math.Min(memory.Capacity, ReceiveBuffer.DefaultSize) - memory.Unread : 0;
+            CountAtLeast(memory.Total + Math.Max(0, unfilled));
+        }
+
+        return hasBacklog;
+    }
+
+    private void CountAtLeast(int bytes)
+    {
+        if (bytes > Volatile.Read(ref _counted))
+        {
+            Count(bytes);
+            Track(_budget);
+        }
+    }
+
+    private void Count(int bytes) => _budget.AddHeld(bytes - Interlocked.Exchange(ref _counted, bytes));
 
     /// <summary>Once its reader resumes, a TLS stream allocates outside the pool. New requests must leave room for that.</summary>
     private void ReserveForTls(bool isBacklogged)
     {
-        var reserved = isBacklogged && Volatile.Read(ref _tlsSessions) > 0 ? TlsReadCost : 0;
+        var reserved = isBacklogged && IsTls ? TlsReadCost : 0;
         _budget.AddCredit(reserved - _reserved);
         _reserved = reserved;
-    }
-
-    /// <summary>
-    /// Enlarges the small first buffer of an accepted socket. It also fixes the size of a buffer for a peer on this host, which does not
-    /// need the megabytes of autotuning.
-    /// </summary>
-    private void SizeReceiveBuffer(bool isLocal)
-    {
-        Span<byte> value = stackalloc byte[sizeof(int)];
-        if (!_socket.TryGetOption(SolSocket, SoReceiveBuffer, value))
-        {
-            return;
-        }
-
-        var current = BitConverter.ToInt32(value) / 2;
-        var served = Math.Min(ServedSize(_budget), isLocal ? int.MaxValue : DefaultReceiveBuffer / 2);
-        if (!_isDialed && current < served)
-        {
-            _socket.TrySetOption(SolSocket, SoReceiveBuffer, served);
-            _socket.TrySetOption(SolTcp, TcpWindowClamp, 2 * served);
-            _socket.TrySetOption(SolSocket, SoBufferLock, isLocal ? ReceiveBuffer.Locked : 0);
-        }
-        else if (isLocal)
-        {
-            var isSmall = current <= DefaultReceiveBuffer / 4;
-            var size = isSmall ? current : _budget.InitialWindow(DefaultReceiveBuffer, divisor: 1024);
-            _socket.TrySetOption(SolSocket, SoReceiveBuffer, size);
-        }
     }
 }

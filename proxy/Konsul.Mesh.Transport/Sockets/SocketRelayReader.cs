@@ -115,7 +115,7 @@ public sealed class SocketRelayReader : IRelayReader
 
         private int Size => Math.Min(
             _lastCount >= BlockPool.LargeBlock ? IRelayReader.MaxCopiedChunk : BlockPool.LargeBlock,
-            _block?.Memory.Length ?? source.Budget.ChunkSize);
+            _block?.Memory.Length ?? source.Budget.CopySize);
 
         public ValueTask<int> ReceiveAsync(CancellationToken cancellation) =>
             !TryFinish(cancellation, out var count) ? new ValueTask<int>(this, Token)
@@ -143,7 +143,7 @@ public sealed class SocketRelayReader : IRelayReader
             {
                 // A short splice may only mean that the pipe has no free slot, so it does not show that the socket is empty.
                 var count = pipe.Fill(source.Handle);
-                source.Buffers?.OnTransferred(count);
+                source.Buffers?.OnReceived(count);
                 var mayBeEmpty = _hasJustSpliced && !source.HasInputEnded;
                 _hasJustSpliced = count > 0;
                 if (count is not (0 or -Libc.Again))
@@ -176,7 +176,7 @@ public sealed class SocketRelayReader : IRelayReader
                 MarkExhausted();
             }
 
-            source.Buffers?.OnTransferred(count);
+            source.Buffers?.OnReceived(count);
             Bytes = _block!.Memory[..count];
             return Record(count);
         }

@@ -39,7 +39,7 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     public bool HasOvertaken { get; set; }
 
     /// <summary>The memory that received data takes in the kernel, in bytes; 0 if that is unknown.</summary>
-    public int UnreadMemory => Platform.IsLinux ? SocketBuffers.UnreadMemoryOf(this) : 0;
+    public int UnreadMemory => Platform.IsLinux ? KernelMemory.Of(this).Total : 0;
 
     /// <exception cref="IOException">The connection is broken.</exception>
     public bool IsDataAvailable => Peek(stackalloc byte[1]) > 0;

@@ -4,4 +4,7 @@ namespace Konsul.Mesh.Transport.Streams;
 internal interface ITlsCarrier
 {
     void OnSecured();
+
+    /// <summary>Awaited after each large read, before TLS copies the data into buffers of its own.</summary>
+    ValueTask WaitForRoomAsync(CancellationToken cancellation);
 }

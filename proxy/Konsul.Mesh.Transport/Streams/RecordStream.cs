@@ -146,6 +146,11 @@ internal sealed class RecordStream(Stream inner, BufferBudget budget) : DuplexSt
 
         Resize(count);
         (_read, _start, _end) = (read, 0, count);
+        if (count >= BlockPool.SmallestBlock && budget.IsLimited)
+        {
+            await ((inner as ITlsCarrier)?.WaitForRoomAsync(cancellation) ?? ValueTask.CompletedTask);
+        }
+
         if (count >= BlockPool.SmallBlock && Throttle is { } throttle)
         {
             await throttle(cancellation);

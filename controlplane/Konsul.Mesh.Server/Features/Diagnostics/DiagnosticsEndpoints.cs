@@ -73,6 +73,7 @@ internal sealed class DiagnosticsEndpoints(
                 Catalog(() => services.Versions(ServerOptions.ProgramVersion))),
             new("proxies", "proxy-clocks", "The proxies' clocks agree with the servers'", Catalog(services.Clocks)),
             new("proxies", "proxy-certificates", "Proxies renew their certificates", Catalog(() => services.Certificates(leafTtl))),
+            new("proxies", "proxy-memory", "Proxies have enough memory for their calls", Catalog(services.Memory)),
             new("proxies", "redis", "Proxies that share rate limits reach Redis", Catalog(services.Redis)),
             new("services", "health", "Instances pass their health checks", Catalog(services.Health)),
             new("services", "upstreams", "Every upstream has an endpoint",

@@ -61,6 +61,8 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
             + (same.Key.Missing.Length > 0 ? $" It lacks these features: {same.Key.Missing}." : ""),
             "Upgrade the servers first, then restart the proxies with the same version."));
 
+    public IEnumerable<Finding> Memory() => Each(_proxies.ShortOfMemory);
+
     public IEnumerable<Finding> Redis() => Each(proxies => _proxies.UnreachableRedis(proxies).Concat(RedisSetup(proxies)));
 
     public IEnumerable<Finding> Health() => Each(_proxies.UnreachableApp).Concat(

@@ -75,6 +75,12 @@ internal static class ReportValidator
         CertificateExpiryMs = Time(status.CertificateExpiryMs),
         AppError = DisplayText.Of(status.AppError, 256),
         CertificateErrors = { status.CertificateErrors.Take(4).Select(error => DisplayText.Of(error, 256)) },
+        MemoryShortage = status.MemoryShortage is not { } memory ? null : new MemoryShortageStatus
+        {
+            LimitBytes = memory.LimitBytes,
+            Waiting = memory.Waiting,
+            Dropped = memory.Dropped,
+        },
         Redis = status.Redis is not { } redis ? null : new RedisStatus
         {
             Address = DisplayText.Of(redis.Address, 256),

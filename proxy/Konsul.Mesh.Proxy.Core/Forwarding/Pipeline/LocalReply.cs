@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.WebUtilities;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
@@ -23,6 +24,8 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
     private const int MaxGrpcMessageBytes = 256;
 
     public static LocalReply NoRoute { get; } = new(StatusCodes.Status404NotFound, ResponseFlag.NR, "no route for this host");
+
+    public static LocalReply ShortOfMemory { get; } = Unavailable(ResponseFlag.OM, "the proxy is short of memory");
 
     public static LocalReply BodyTooLarge { get; } =
         new(StatusCodes.Status413PayloadTooLarge, ResponseFlag.DPE, "the request body is too large")
@@ -89,7 +92,7 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
     public static LocalReply Overloaded(IRequestView request, bool hasBody, BufferBudget buffers)
     {
         var closes = hasBody && !request.Connection.IsLink && !HttpProtocol.IsHttp2(request.Protocol);
-        return Unavailable(ResponseFlag.OM, "the proxy is short of memory") with
+        return ShortOfMemory with
         {
             ClosesConnection = closes,
             AbortsConnection = closes && buffers.IsOverdrawn,
@@ -118,6 +121,19 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
         }
 
         return Body;
+    }
+
+    /// <summary>The whole response, for a connection that closes without having been served.</summary>
+    public byte[] ToLastHttp1Response()
+    {
+        var headers = new HeaderDictionary();
+        var body = Render(new HeaderDictionaryEditor(headers), isGrpc: false) ?? [];
+        headers.ContentLength = body.Length;
+        headers["Connection"] = "close";
+
+        var fields = string.Concat(headers.Select(header => $"{header.Key}: {header.Value}\r\n"));
+        var head = $"HTTP/1.1 {Status} {ReasonPhrases.GetReasonPhrase(Status)}\r\n{fields}\r\n";
+        return [.. Encoding.ASCII.GetBytes(head), .. body];
     }
 
     /// <summary>The status is the one that a gRPC client derives from the HTTP status, unless the route sets its own.</summary>

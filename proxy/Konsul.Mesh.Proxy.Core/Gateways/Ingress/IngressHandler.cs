@@ -33,6 +33,8 @@ internal sealed class IngressHandler(
     public FlowKey FlowOf(ListenerModel model, SocketStream client, ReadOnlySpan<byte> firstBytes) =>
         outbound.FlowOf(model, client, model.TerminatesTls ? [] : firstBytes) with { Client = ClientKey.Of(client).Address };
 
+    public void Refuse(SocketStream client, FlowKey flow) => outbound.Refuse(client, flow);
+
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         // TCP_USER_TIMEOUT would also reset a client that pauses reading.

@@ -95,19 +95,11 @@ public sealed class IdleConnectionTests(ITestOutputHelper output) : LimitedProxy
         }
     }
 
-    /// <summary>The hoarder goes on until most of a batch fails.</summary>
     private async Task VerifyAsync(int count, Func<CancellationToken, Task> hoard, Func<CancellationToken, Task> call)
     {
-        const int Batch = 50;
         await ServedAsync(hoard);
         await ServedAsync(call);
-        var (held, served) = (0, Batch);
-        while (held < count && served > Batch / 10)
-        {
-            served = (await Task.WhenAll(Enumerable.Range(0, Batch).Select(_ => TryAsync(hoard)))).Count(failure => failure is null);
-            held += served;
-        }
-
+        var held = await HoardAsync(count, hoard);
         output.WriteLine($"The hoarder opened {held} connections.");
         await AssertCallsSucceedAsync(call);
         Assert.InRange(held, 300, count - 1);

@@ -15,6 +15,13 @@ public abstract class LimitedProxyTestBase : IAsyncLifetime
     protected const string Hoarder = "127.0.0.2";
     protected const string Bystander = "127.0.0.3";
 
+    protected static readonly TimeSpan FillTime = TimeSpan.FromSeconds(2);
+    protected static readonly byte[] Piece = new byte[64 * 1024];
+
+    /// <summary>The head of an upload that the app never reads.</summary>
+    protected static readonly byte[] StalledUpload =
+        Encoding.ASCII.GetBytes($"POST {NeighborApp.Watch} HTTP/1.1\r\nHost: app\r\nContent-Length: 1000000000\r\n\r\n");
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
     private readonly MemoryCap? _cap = MemoryCap.TryCreate($"konsul-limited-{Guid.NewGuid():N}", mebibytes: 64);
     private readonly List<IDisposable> _open = [];
@@ -59,6 +66,30 @@ public abstract class LimitedProxyTestBase : IAsyncLifetime
     {
         using var limit = new CancellationTokenSource(Patience);
         return await Record.ExceptionAsync(() => call(limit.Token));
+    }
+
+    /// <summary>Opens connections until there are <paramref name="count"/>, or until most of a batch fails.</summary>
+    /// <returns>How many it has opened.</returns>
+    protected static async Task<int> HoardAsync(int count, Func<CancellationToken, Task> hoard)
+    {
+        const int Batch = 50;
+        var (held, served) = (0, Batch);
+        while (held < count && served > Batch / 10)
+        {
+            served = (await Task.WhenAll(Enumerable.Range(0, Batch).Select(_ => TryAsync(hoard)))).Count(failure => failure is null);
+            held += served;
+        }
+
+        return held;
+    }
+
+    protected static async Task FillAsync(Stream stream, byte[] head, CancellationToken cancel)
+    {
+        await stream.WriteAsync(head, cancel);
+        for (var i = 0; i < 1024; i++)
+        {
+            await stream.WriteAsync(Piece, cancel);
+        }
     }
 
     protected static Task ServedAsync(Func<CancellationToken, Task> call) =>

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Runtime.Versioning;
-using System.Text;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Neighbors;
 
@@ -10,9 +9,6 @@ namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
 [SupportedOSPlatform("linux")]
 public sealed class StalledTransferTests : LimitedProxyTestBase
 {
-    private static readonly TimeSpan FillTime = TimeSpan.FromSeconds(2);
-    private static readonly byte[] Piece = new byte[64 * 1024];
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -22,13 +18,12 @@ public sealed class StalledTransferTests : LimitedProxyTestBase
         await Mesh.AddSidecarAsync("api", "api", await StartAppAsync());
         await StartLimitedSidecarAsync("web", await StartAppAsync(), "http", "--upstream", $"api:{port}");
         await ServedAsync(CallAsync);
-        var upload = Encoding.ASCII.GetBytes($"POST {NeighborApp.Watch} HTTP/1.1\r\nHost: app\r\nContent-Length: 1000000000\r\n\r\n");
 
         for (var i = 0; i < 3000; i++)
         {
             var connection = Keep(await NeighborPorts.ConnectAsync(port, default));
             connection.Socket.SendBufferSize = Piece.Length / 4;
-            _ = areUploads ? FillAsync(connection, upload, default) : SendGetAsync(connection, NeighborApp.Download, default);
+            _ = areUploads ? FillAsync(connection, StalledUpload, default) : SendGetAsync(connection, NeighborApp.Download, default);
         }
 
         await Task.Delay(FillTime);
@@ -70,13 +65,4 @@ public sealed class StalledTransferTests : LimitedProxyTestBase
         DefaultRequestVersion = HttpVersion.Version20,
         DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
     };
-
-    private static async Task FillAsync(Stream stream, byte[] head, CancellationToken cancel)
-    {
-        await stream.WriteAsync(head, cancel);
-        for (var i = 0; i < 1024; i++)
-        {
-            await stream.WriteAsync(Piece, cancel);
-        }
-    }
 }

@@ -226,7 +226,10 @@ public sealed class TerminatingTests : IAsyncLifetime
         return Sidecar.Client(await _web.AddUpstreamAsync("billing", ServiceProtocol.Http, ("g", _gateway.InboundPort)));
     }
 
-    private Task OpenAsync(int port, OutsideRules rules, ServiceProtocol protocol)
+    private Task OpenAsync(int port, OutsideRules rules, ServiceProtocol protocol) => OpenAsync(_certs, _gateway, port, rules, protocol);
+
+    /// <summary>Makes a gateway stand for "billing".</summary>
+    internal static Task OpenAsync(CertFactory certs, Sidecar gateway, int port, OutsideRules rules, ServiceProtocol protocol)
     {
         const string name = "billing.default.dc1";
         var cluster = new Cluster
@@ -234,13 +237,13 @@ public sealed class TerminatingTests : IAsyncLifetime
             Name = name,
             Service = "billing",
             Datacenter = "dc1",
-            Sni = ServiceSni.For("billing", "default", "dc1", _certs.TrustDomain),
-            Identity = _certs.Id("billing"),
+            Sni = ServiceSni.For("billing", "default", "dc1", certs.TrustDomain),
+            Identity = certs.Id("billing"),
             Protocol = protocol,
             ConnectTimeout = Eventually.DefaultTimeout,
             Outside = rules,
         };
-        return _gateway.MustApplyAsync(s => s with
+        return gateway.MustApplyAsync(s => s with
         {
             Gateway = new() { Address = "127.0.0.1", Port = FreePorts.Next(), Outside = [name] },
             Clusters = s.Clusters.SetItem(name, cluster),

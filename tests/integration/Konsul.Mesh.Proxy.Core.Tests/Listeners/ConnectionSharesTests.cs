@@ -42,6 +42,17 @@ public sealed class ConnectionSharesTests
         Assert.Equal(32, admitted);
     }
 
+    [Fact]
+    public void Displace_ClosesTheNewestConnectionsOfTheLargestClients()
+    {
+        Array.ForEach("a0 a1 a2 a3 b0 b1 c0".Split(' '), name => Add(name[0], name, isShort: false));
+
+        _shares.Displace(4 * ConnectionShares.TlsCost);
+
+        Assert.Equal(["a1", "a2", "a3", "b1"], _displaced.Order());
+        Assert.Null(Add('a', "refused", isShort: true));
+    }
+
     private IDisposable? Add(int client, string name, bool isShort) =>
         _shares.TryAdd(new ClientKey(new IPAddress(client)), ConnectionShares.TlsCost, isShort, () => _displaced.Add(name));
 }

@@ -3,9 +3,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Management;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Tests.Gateways;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Neighbors;
@@ -105,8 +107,10 @@ public sealed class MemoryGateTests : IAsyncLifetime
         _budget.AddHeld(-4 * MiB);
 
         Assert.Equal((503, "OM"), (refusal?.Status, refusal?["x-konsul-response-flags"]));
+        Assert.Equal("the proxy is short of memory (OM)\n", refusal?.Body);
         Assert.Equal(200, (await small.ReadAsync())?.Status);
         Assert.InRange(ListenerOf(web).Refused, 100, 250);
+        await Eventually.TrueAsync(() => web.Engine.MemoryShortage is { LimitBytes: 64 * MiB, Dropped: >= 100 }, () => ListenerOf(web));
     }
 
     [Fact]
@@ -142,6 +146,30 @@ public sealed class MemoryGateTests : IAsyncLifetime
         {
             Assert.StartsWith("first second", await client.UntilAsync("\n"), StringComparison.Ordinal);
         }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task PeerConnection_AtAGatewayWithoutRoom_IsParkedAndThenServed(bool isMeshGateway)
+    {
+        var gateway = Keep(await Sidecar.StartAsync(_certs, "border", Limited, new ExternalIdentities(_certs)));
+        await (isMeshGateway
+            ? SniPassthroughTests.LeadAsync(_certs, gateway, "billing", await StartBillingSidecarAsync())
+            : TerminatingTests.OpenAsync(_certs, gateway, _appPort, new OutsideRules(), ServiceProtocol.Http));
+        var web = Keep(await Sidecar.StartAsync(_certs, "web"));
+        using var client = Sidecar.Client(await web.AddUpstreamAsync("billing", ServiceProtocol.Http, ("g", gateway.InboundPort)));
+        var held = 2 * _budget.Size;
+        _budget.AddHeld(held);
+
+        var call = client.GetStringAsync("/small");
+        await Eventually.TrueAsync(() => gateway.Engine.MemoryShortage is { Waiting: > 0, Dropped: 0 }, () => call.Status);
+        _budget.AddHeld(-held);
+
+        Assert.Equal("ok", await call);
+        await Eventually.TrueAsync(() => gateway.Engine.MemoryShortage is null, () => gateway.Engine.MemoryShortage);
+
+        async Task<int> StartBillingSidecarAsync() => Keep(await Sidecar.ForAppAsync(_certs, "billing", _appPort)).InboundPort;
     }
 
     [Theory]
@@ -226,6 +254,38 @@ public sealed class MemoryGateTests : IAsyncLifetime
         Assert.Equal(1, gateway.Metrics.Bounds.Memory.Value);
 
         static string HeaderOf(string client) => $"PROXY TCP4 {client} 192.0.2.9 1000 80\r\n";
+    }
+
+    [Fact]
+    public async Task OpenConnections_ThatHaveGrownToTheLimit_AreClosedForTheClientWithTheMost()
+    {
+        var (gateway, _) = await StartCallerAsync(Limited);
+        var port = await gateway.AddIngressAsync(usesTls: false);
+        var bystander = new MessageStream(await ConnectAsync(Bystander, port));
+        Assert.Equal(200, (await bystander.RequestAsync(Small))?.Status);
+        for (var i = 0; i < 850; i++)
+        {
+            Assert.Equal(200, (await Assert.Single(await SendAsync(port, 1, Small)).ReadAsync())?.Status);
+        }
+
+        _memory.Bytes = 56 * MiB;
+        await Eventually.TrueAsync(() => gateway.Metrics.Bounds.Memory.Value > 100, () => _budget.Size);
+        _memory.Bytes = 23 * MiB;
+
+        Assert.Equal(200, (await bystander.RequestAsync(Small))?.Status);
+    }
+
+    [Theory]
+    [InlineData(32, 1)]
+    [InlineData(40, 0)]
+    public async Task MemoryLimit_BelowTheMinimum_IsASettingError(int mebibytes, int expected)
+    {
+        var budget = new BufferBudget();
+        budget.Resize(mebibytes * MiB, otherBytes: 23 * MiB);
+
+        var proxy = Keep(await Sidecar.StartAsync(_certs, "web", Limited with { Buffers = budget }));
+
+        Assert.Equal(expected, proxy.Engine.FindSettingErrors().Count(error => error.Setting == $"a memory limit of {mebibytes} MiB"));
     }
 
     [Theory]

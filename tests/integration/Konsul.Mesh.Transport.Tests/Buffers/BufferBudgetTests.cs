@@ -71,7 +71,8 @@ public sealed class BufferBudgetTests : IProcessMemory
 
     [Theory]
     [InlineData(23, 2000, false, false)]
-    [InlineData(30, 2000, true, false)]
+    [InlineData(30, 1500, true, false)]
+    [InlineData(30, 2000, true, true)]
     [InlineData(40, 2000, true, true)]
     [InlineData(52, 300, false, false)]
     public void Connections_ThatTakeTheBudget_AreClosedAndThenNotAccepted(int inUse, int sockets, bool closes, bool stops)

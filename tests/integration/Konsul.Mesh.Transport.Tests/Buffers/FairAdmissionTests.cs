@@ -86,7 +86,8 @@ public sealed class FairAdmissionTests
     [InlineData(52, 300, 0, false)]
     [InlineData(52, 300, 150, true)]
     [InlineData(52, 1000, 0, true)]
-    [InlineData(48, 1000, 500, false)]
+    [InlineData(48, 1000, 500, true)]
+    [InlineData(36, 1000, 500, false)]
     public void Budget_IsFull_OnlyIfConnectionsHaveTakenIt(int inUse, int sockets, int tlsSessions, bool isFull)
     {
         _budget.Resize(64 * MiB, inUse * MiB);

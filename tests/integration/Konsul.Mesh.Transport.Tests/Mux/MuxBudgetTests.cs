@@ -72,6 +72,17 @@ public sealed class MuxBudgetTests
         await link.OpenAsync();
     }
 
+    [Fact]
+    public async Task IdleStream_ThatGetsBulkDataWhileOverdrawn_IsShedWithoutASample()
+    {
+        await using var link = await TestLink.StartAsync(options: new MuxOptions(_buffers));
+        var (_, writer) = await link.OpenAsync();
+        _buffers.AddHeld(64 * MiB);
+
+        await Assert.ThrowsAsync<MuxException>(() => writer.WriteAsync(new byte[MiB]).AsTask().WaitAsync(TimeSpan.FromSeconds(30)));
+        await link.OpenAsync();
+    }
+
     private SimulatedPath Path(double roundTrip, double rate, string released = "") =>
         new(roundTrip, rate, new WindowBudget(64 * MiB), released, _buffers);
 }

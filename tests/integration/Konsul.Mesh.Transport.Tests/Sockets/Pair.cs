@@ -13,12 +13,12 @@ internal sealed class Pair(SocketTransport transport, SocketStream own, Socket p
 
     public Socket Peer => peer;
 
-    public static SocketTransport Transport(string kind) =>
-        SocketTransport.Create(kind == "loops" ? new EventLoopOptions { Count = 2 } : null, new BufferBudget(), NullLogger.Instance);
+    public static SocketTransport Transport(string kind, BufferBudget? budget = null) =>
+        SocketTransport.Create(kind == "loops" ? new EventLoopOptions { Count = 2 } : null, budget ?? new(), NullLogger.Instance);
 
-    public static async Task<Pair> OpenAsync(string kind)
+    public static async Task<Pair> OpenAsync(string kind, BufferBudget? budget = null)
     {
-        var transport = Transport(kind);
+        var transport = Transport(kind, budget);
         using var listener = new TestListener(transport);
         var peer = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await peer.ConnectAsync(listener.EndPoint);

@@ -151,7 +151,7 @@ public sealed class TlsStreamTests
         }
     }
 
-    private static async Task<(TlsStream Own, SslStream Peer)> HandshakeAsync(Pair pair)
+    internal static async Task<(TlsStream Own, SslStream Peer)> HandshakeAsync(Pair pair)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256);

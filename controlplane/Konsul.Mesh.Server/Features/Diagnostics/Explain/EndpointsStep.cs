@@ -46,6 +46,9 @@ internal sealed class EndpointsStep(MeshFacts facts, ResolvedCall call, RoutedCa
 
             // A proxy that is behind still serves calls, with its earlier configuration.
             .. findings.OutOfSync(readable).Select(finding => finding with { Status = Outcome.Warning }),
+
+            // A shortage of memory is meant to hurt only the client that causes it.
+            .. findings.ShortOfMemory(readable).Select(finding => finding with { Status = Outcome.Warning }),
             .. findings.Unusable(receivers, setting => Affects(setting, target.Service)),
         ];
     }

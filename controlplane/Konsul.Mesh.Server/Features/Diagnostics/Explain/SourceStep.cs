@@ -32,6 +32,7 @@ internal sealed class SourceStep(MeshFacts facts, ResolvedCall call)
             .. _proxies.OutOfSync(proxies),
             .. _proxies.Unusable(proxies, AffectsTheCall),
             .. _proxies.Expiring(proxies, TimeSpan.Zero),
+            .. _proxies.ShortOfMemory(proxies).Select(finding => finding with { Status = Outcome.Warning }),
         ];
         if (problems.Count > 0)
             return Finding.Merge(problems);

@@ -60,6 +60,17 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
         Assert.Matches("^Warning .*shop.pem has expired", Text(Services(facts).Certificates(TimeSpan.FromHours(72))));
     }
 
+    [Theory]
+    [InlineData(12u, 0ul, "Warning api-sidecar-proxy .* is short of memory at its limit of 64 MiB.* 12 waiting, 0 refused")]
+    [InlineData(0u, 3ul, "Error .* 0 waiting, 3 refused or reset")]
+    public async Task Memory_ThatAProxyLacks_IsAnErrorOnceItFailsCalls(uint waiting, ulong dropped, string expected)
+    {
+        var shortage = new MemoryShortageStatus { LimitBytes = 64 << 20, Waiting = waiting, Dropped = dropped };
+
+        Assert.Matches($"^{expected}", Text(Services(await FactsAsync(shortage: shortage)).Memory()));
+        Assert.Empty(Services(await FactsAsync()).Memory());
+    }
+
     [Fact]
     public async Task Proxy_OlderAndNotAcknowledging_IsReportedAsBoth()
     {
@@ -123,7 +134,7 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
 
     private async Task<MeshFacts> FactsAsync(
         TimeSpan skew = default, TimeSpan left = default, TimeSpan later = default, StreamStatus? stream = null,
-        string[]? fileErrors = null)
+        string[]? fileErrors = null, MemoryShortageStatus? shortage = null)
     {
         await acl.AsAsync(
             AclServer.Root, "PUT", "/v1/agent/service/register", """{"Name":"api","Port":80,"Connect":{"SidecarService":{}}}""");
@@ -135,8 +146,12 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
             new(node, new ServerStatus { CertificateExpiryMs = 1, Streams = { stream } }, default),
             new("other", new ServerStatus { CertificateExpiryMs = 1 }, skew),
         ];
-        var status = ReportValidator.Limit(
-            new ProxyStatus { CertificateExpiryMs = (now + left).ToUnixTimeMilliseconds(), CertificateErrors = { fileErrors ?? [] } });
+        var status = ReportValidator.Limit(new ProxyStatus
+        {
+            CertificateExpiryMs = (now + left).ToUnixTimeMilliseconds(),
+            CertificateErrors = { fileErrors ?? [] },
+            MemoryShortage = shortage,
+        });
         return new MeshFacts(
             view, new UpstreamResolver(view, new DiscoveryOptions { Datacenter = "dc1", NodeName = node }), servers,
             [new ReportingProxy(Sidecar, node, "api", status, skew, now, IsReporting: true)], new AclFilter(FixedAuthorizer.AllowAll))
