@@ -65,7 +65,7 @@ public sealed class ProxyEngine : IAsyncDisposable
         Handover = new ListenerHandover(_listeners, _parts.Model, _applier, _lock, log);
 
         // A full collection or a frozen disk must not hold up the sweep that ends calls.
-        _sweeps = [StartSweep(Sweep), StartSweep(() => _parts.Memory.Sweep(_parts.Model.Listeners)), StartSweep(_parts.Gateway.Sweep)];
+        _sweeps = [StartSweep(Sweep), StartSweep(SweepMemory), StartSweep(_parts.Gateway.Sweep)];
     }
 
     /// <summary>The active snapshot; <see cref="ProxySnapshot.Empty"/> before the first.</summary>
@@ -248,6 +248,12 @@ public sealed class ProxyEngine : IAsyncDisposable
         _parts.RateLimits.Sweep();
         _parts.Clusters.Sweep();
         _paths.ConnectionMemory.Sweep();
+    }
+
+    private void SweepMemory()
+    {
+        _parts.Gateway.YieldMemory();
+        _parts.Memory.Sweep(_parts.Model.Listeners, _paths.ConnectionMemory);
     }
 
     private ITimer StartSweep(Action sweep) => _time.OnSharedTick().CreateTimer(_ => sweep(), null, SweepPeriod, SweepPeriod);

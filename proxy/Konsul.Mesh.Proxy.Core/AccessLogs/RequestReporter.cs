@@ -168,6 +168,7 @@ internal sealed class RequestReporter
 
         { Flag: ResponseFlag.DC } => CallResult.Success,
         { Status: < 100 or >= 500 } or { Flag: ResponseFlag.UC or ResponseFlag.UT or ResponseFlag.LR } => CallResult.Error,
+        { Flag: ResponseFlag.OM } => CallResult.Error,
 
         // The codes that OpenTelemetry's gRPC conventions attribute to the server.
         { GrpcStatus: 2 or 4 or (>= 12 and <= 15) } => CallResult.Error,

@@ -5,13 +5,24 @@ using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Redis;
+using Konsul.Mesh.Transport.Buffers;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Gateways;
 
 /// <summary>The state that only gateways have: certificate files, sessions and the response cache.</summary>
 internal sealed class GatewayModule : IDisposable
 {
+    private const long MiB = 1024 * 1024;
+
+    /// <summary>About what an idle proxy takes of its memory limit. The cache may have half of the rest.</summary>
+    private const long BaseMemory = 32 * MiB;
+
     private readonly SessionCounter? _sessionCounter;
+    private readonly BufferBudget _buffers;
+
+    /// <summary>Null unless the cache had to be made smaller than its option says.</summary>
+    private readonly SettingError? _cacheSizeError;
 
     /// <param name="redis">Stores the sessions; null without Redis.</param>
     public GatewayModule(EngineContext context, RedisLink? redis)
@@ -24,9 +35,18 @@ internal sealed class GatewayModule : IDisposable
             _sessionCounter = new SessionCounter(redis, metrics.Sessions, context.Time);
         }
 
+        _buffers = options.Buffers;
+        var cacheRoom = _buffers.IsLimited ? Math.Max(MiB, (_buffers.MemoryLimit - BaseMemory) / 2) : long.MaxValue;
+        if (options.ResponseCacheBytes > cacheRoom)
+        {
+            var reason = $"Its memory limit of {_buffers.MemoryLimit / MiB} MiB leaves the cache {cacheRoom / MiB} MiB.";
+            _cacheSizeError = new SettingError(SettingError.Memory, $"a response cache of {options.ResponseCacheBytes / MiB} MiB", reason);
+            context.Log.LogWarning("This proxy cannot use {Setting}: {Reason}", _cacheSizeError.Setting, reason);
+        }
+
         if (options.ResponseCacheBytes > 0)
         {
-            Cache = new ResponseCache(options.ResponseCacheBytes, options.Buffers, metrics.ResponseCache, context.Time);
+            Cache = new ResponseCache(Math.Min(options.ResponseCacheBytes, cacheRoom), _buffers, metrics.ResponseCache, context.Time);
         }
     }
 
@@ -54,6 +74,15 @@ internal sealed class GatewayModule : IDisposable
 
     public void Sweep() => Files.Refresh();
 
+    /// <summary>Once a second. Stored responses can be fetched again, so they give way to connections and to data in transit.</summary>
+    public void YieldMemory()
+    {
+        if (_buffers.IsFull || _buffers.Size < _buffers.MemoryLimit / 12)
+        {
+            Cache?.EvictHalf();
+        }
+    }
+
     /// <summary>Retries the files that have not loaded, so an error clears without traffic.</summary>
     public IEnumerable<SettingError> FindSettingErrors(ProxySnapshot snapshot, IEnumerable<ListenerState> listeners)
     {
@@ -68,7 +97,7 @@ internal sealed class GatewayModule : IDisposable
             .Select(basicAuth => basicAuth.Error)
             .OfType<SettingError>()
             .Distinct();
-        return ofServices.Concat(ofPorts).Concat(ofUsers);
+        return ofServices.Concat(ofPorts).Concat(ofUsers).Concat(_cacheSizeError is null ? [] : [_cacheSizeError]);
     }
 
     public void Dispose()

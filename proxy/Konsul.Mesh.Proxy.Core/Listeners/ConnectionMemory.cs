@@ -47,7 +47,7 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
             return true;
         }
 
-        var (client, abort) = (ClientKey.Of(connection.Client), (Action)connection.Client.Reset);
+        var (client, abort) = (ClientKey.Of(connection.Client), (Action)connection.Client.Shed);
         if (model is { AcceptsPeers: true, IsSniPassthrough: false })
         {
             connection.HandshakeShare = TryAddHandshake(client, abort);
@@ -72,6 +72,11 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
         bounds.Memory.Inc(share is null ? 1 : 0);
         return share;
     }
+
+    /// <summary>A sentence for the log; empty if only the local app has connections.</summary>
+    public string DescribeLargestClient() => _clients.FindLargest() is var (client, connections)
+        ? $" The client with the most connections is {client.Address}, with {connections}."
+        : "";
 
     /// <summary>Once a second: makes up for connections that have grown since they were admitted.</summary>
     public void Sweep()

@@ -29,6 +29,17 @@ internal sealed class ConnectionShares
     /// <summary>What all connections cost, in bytes.</summary>
     public long Total => Volatile.Read(ref _total);
 
+    /// <summary>The client whose connections cost the most, and their number; null if there are none.</summary>
+    public (ClientKey Client, int Connections)? FindLargest()
+    {
+        lock (_lock)
+        {
+            return _holders.Count > 0 && _holders.MaxBy(pair => pair.Value.Total) is var (client, holder)
+                ? (client, holder.Shares.Count)
+                : null;
+        }
+    }
+
     /// <summary>What one client's connections cost, in bytes.</summary>
     public long TotalOf(ClientKey client)
     {

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
 using Microsoft.Extensions.Logging;
@@ -13,6 +14,8 @@ internal sealed class MemoryModule : IDisposable
     private readonly BufferMetrics _metrics;
     private readonly BoundMetrics _bounds;
     private readonly ShortageDetector _shortage;
+    private readonly LogThrottle _shortageLog;
+    private readonly ILogger _log;
 
     /// <exception cref="ArgumentException">There is a limit, but nothing measures the process.</exception>
     public MemoryModule(EngineContext context)
@@ -27,11 +30,12 @@ internal sealed class MemoryModule : IDisposable
         _metrics = context.Metrics.Buffers;
         _bounds = context.Metrics.Bounds;
         _shortage = new ShortageDetector(Math.Min(options.MaxMemoryBytes, _budget.IsLimited ? _budget.MemoryLimit : long.MaxValue));
+        (_shortageLog, _log) = (new LogThrottle(MemoryShortage.Window, context.Time), context.Log);
         Limiter = new MemoryLimiter(options.MaxMemoryBytes, options.ProcessMemory, _budget.Pool);
         _budget.Holders.Reset += CountReset;
         foreach (var error in FindSettingErrors())
         {
-            context.Log.LogWarning("This proxy cannot use {Setting}: {Reason}", error.Setting, error.Reason);
+            _log.LogWarning("This proxy cannot use {Setting}: {Reason}", error.Setting, error.Reason);
         }
     }
 
@@ -45,11 +49,11 @@ internal sealed class MemoryModule : IDisposable
         if (_budget is { IsLimited: true, MemoryLimit: < BufferBudget.MinMemoryLimit })
         {
             var reason = $"With less than {BufferBudget.MinMemoryLimit >> 20} MiB, a burst of traffic can get it killed.";
-            yield return new SettingError(SettingError.Memory, $"a memory limit of {_budget.MemoryLimit >> 20} MiB", reason);
+            yield return new SettingError(SettingError.Memory, $"a memory limit of {_budget.MemoryLimit >> 20} MiB safely", reason);
         }
     }
 
-    public void Sweep(IEnumerable<ListenerState> listeners)
+    public void Sweep(IEnumerable<ListenerState> listeners, ConnectionMemory connections)
     {
         Limiter.Sweep(listeners.Sum(listener => listener.OpenConnections));
         _metrics.Budget.Set(_budget.IsLimited ? _budget.Size : 0);
@@ -59,6 +63,12 @@ internal sealed class MemoryModule : IDisposable
         var dropped = (long)(_bounds.Memory.Value + _metrics.Resets.Value) + _budget.Admission.Rejected;
         _metrics.Waiting.Set(waiting);
         _shortage.Sample(waiting, dropped);
+        if (Shortage is { } shortage && _shortageLog.TryAcquire())
+        {
+            _log.LogWarning(
+                "The proxy is short of memory: {Waiting} requests and connections wait, and {Dropped} were refused or reset.{Largest}",
+                shortage.Waiting, shortage.Dropped, connections.DescribeLargestClient());
+        }
     }
 
     /// <summary>Leaves the budget, which may outlive the engine.</summary>

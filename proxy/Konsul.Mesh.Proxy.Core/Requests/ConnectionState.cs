@@ -44,6 +44,9 @@ internal sealed class ConnectionState
     /// <summary>Disposed at the first request.</summary>
     public required PendingConnections.Entry Pending { get; init; }
 
+    /// <summary>Whether the proxy has reset it for lack of memory.</summary>
+    public bool IsShed => Pending.Gated is { Client.IsShed: true };
+
     /// <summary>Where a captured connection was meant to go; null on all others.</summary>
     public IPEndPoint? Destination { get; init; }
 

@@ -29,6 +29,9 @@ public sealed class BufferBudget
     private const int SocketWakeCost = 10 * 1024;
     private const int TlsWakeCost = 16 * 1024;
 
+    /// <summary>So many sockets and streams that wake with a backlog between two samples are a burst.</summary>
+    private const int WakeBurst = 32;
+
     /// <summary>With fewer, a small budget has another cause, such as a large configuration.</summary>
     private const int ManySockets = 1024;
 
@@ -42,9 +45,12 @@ public sealed class BufferBudget
     private long _held;
     private long _credit;
     private long _receiveGrowth;
+    private long _enlargement;
     private long _parked;
     private int _starting;
     private int _sockets;
+    private int _awakeSockets;
+    private int _recentWakes;
     private int _tlsSessions;
 
     public BufferBudget()
@@ -121,6 +127,20 @@ public sealed class BufferBudget
     /// <summary>Whether the open sockets would need much of the limit if they all had the default receive buffer and filled it.</summary>
     internal bool HasManySockets => IsLimited && Volatile.Read(ref _sockets) > MemoryLimit / (512 * 1024);
 
+    internal bool IsInWakeBurst => Volatile.Read(ref _recentWakes) >= WakeBurst;
+
+    /// <summary>Whether a socket or stream that wakes with a backlog has to be reset.</summary>
+    /// <remarks>In a burst, the sockets that have not been read yet may already be full, and the resets will make garbage.</remarks>
+    internal bool HasNoRoomToWake
+    {
+        get
+        {
+            var unread = Math.Max(0, IdleSockets - Admission.Count);
+            var unseen = IsInWakeBurst ? (unread * MinChunk) + (MemoryLimit / 32) : 0;
+            return Excess + unseen > 0;
+        }
+    }
+
     /// <summary>The bytes that must be freed to keep the process from its limit; zero or less if none.</summary>
     /// <remarks>A process that is near its limit without any buffers may still use a quarter of what is free.</remarks>
     internal long Excess => Held - Math.Max(Free - Reserve, Math.Max(0, Free / 4));
@@ -147,12 +167,22 @@ public sealed class BufferBudget
     /// <summary>An estimate of the part of the process's memory that its connections hold besides their buffers.</summary>
     private long ConnectionBytes => ((long)Volatile.Read(ref _sockets) * SocketCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsCost);
 
+    /// <summary>The sockets that have had no backlog since they were last idle, and so count for nothing in <see cref="Held"/>.</summary>
+    private long IdleSockets => Math.Max(0, Volatile.Read(ref _sockets) - Volatile.Read(ref _awakeSockets));
+
     /// <summary>
-    /// What the open connections need if they all wake at once, until enough of them are reset. Their peers fill the receive buffers of
-    /// one direction without asking.
+    /// What the idle connections need if they all wake at once, until enough of them are reset. Their peers fill the receive buffers of one
+    /// direction without asking.
     /// </summary>
-    private long WakeReserve =>
-        ((long)Volatile.Read(ref _sockets) * SocketWakeCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsWakeCost);
+    private long WakeReserve
+    {
+        get
+        {
+            var idle = IdleSockets;
+            var idleWithTls = idle * Volatile.Read(ref _tlsSessions) / Math.Max(1, Volatile.Read(ref _sockets));
+            return (idle * SocketWakeCost) + (idleWithTls * TlsWakeCost);
+        }
+    }
 
     /// <summary>A small budget keeps a larger part free, for the garbage of busy transfers and for parked connections.</summary>
     private long AdmissionLimit
@@ -236,19 +266,34 @@ public sealed class BufferBudget
     }
 
     /// <summary>Sets memory aside for the buffers of an idle TLS connection that has received bulk data.</summary>
-    /// <remarks>A few may always start until the budget is overdrawn, and the others leave room for the calls that overtake.</remarks>
-    internal bool TryStartTlsTransfer()
+    /// <param name="isOverdue">Set after a long wait. A few at a time may then use the margin that the others leave.</param>
+    internal bool TryStartTlsTransfer(bool isOverdue)
     {
-        var mayStart = !IsOverdrawn && (Expected < MemoryLimit / 64 || Excess + Expected + (MemoryLimit / 32) <= 0);
-        Interlocked.Add(ref _starting, mayStart ? 1 : 0);
+        Refresh?.Invoke();
+        var (excess, expected) = (Excess, Expected);
+        var isOneOfFew = expected < MemoryLimit / 64 && excess + (isOverdue ? 0 : MemoryLimit / 32) <= 0;
+        var mayStart = isOneOfFew || excess + expected + Reserve <= 0;
+        Interlocked.Add(ref _starting, mayStart ? 2 : 0);
         return mayStart;
     }
+
+    /// <summary>Whether a first receive buffer may grow. It never shrinks again, and all of them can fill at the same moment.</summary>
+    /// <param name="isLeast">Set for the step to the size of the smallest read, which may also use the margin of the limit.</param>
+    internal bool AllowsEnlargement(bool isLeast) =>
+        !HasManySockets || Volatile.Read(ref _enlargement) + WakeReserve < (isLeast ? Size + Reserve : Size / 3);
+
+    internal void AddEnlargement(long bytes) => Interlocked.Add(ref _enlargement, bytes);
+
+    internal void AddAwakeSockets(int count) => Interlocked.Add(ref _awakeSockets, count);
+
+    internal void CountWake() => Interlocked.Increment(ref _recentWakes);
 
     internal void AddTlsSessions(int count) => Interlocked.Add(ref _tlsSessions, count);
 
     /// <summary>Slower once buffers fill up, because the recent requests are then likely to need theirs too.</summary>
     internal void DecayStarting()
     {
+        Interlocked.Add(ref _recentWakes, -(Volatile.Read(ref _recentWakes) + 1) / 2);
         var starting = Volatile.Read(ref _starting);
         Interlocked.Add(ref _starting, (starting * (starting > 0 && Held > Size / 3 ? 15 : 12) / 16) - starting);
     }

@@ -9,6 +9,7 @@ public abstract class BufferHolder
 
     private volatile bool _hasProgressed;
     private bool _isTracked;
+    private bool _hasHadBacklog;
     private bool _isShedPending;
     private TimeSpan _trackedFor;
 
@@ -34,7 +35,7 @@ public abstract class BufferHolder
             return true;
         }
 
-        _trackedFor = TimeSpan.Zero;
+        (_trackedFor, _hasHadBacklog) = (TimeSpan.Zero, false);
         OnIdle();
         Volatile.Write(ref _isTracked, false);
         return false;
@@ -50,9 +51,24 @@ public abstract class BufferHolder
     }
 
     /// <summary>
-    /// Resets it if memory is still out once the current callback has returned. Idle connections reserve no buffers, and thousands that wake
-    /// together would end the process before the monitor's next sample.
+    /// Called when data piles up in it. Thousands that wake or stall together would end the process before the monitor's next sample, so
+    /// they are shed from here. Those that are only waking go first.
     /// </summary>
+    private protected void OnBacklog(BufferBudget budget)
+    {
+        if (IsWaking && !_hasHadBacklog)
+        {
+            _hasHadBacklog = true;
+            budget.CountWake();
+        }
+
+        if (HasNoRoom(budget))
+        {
+            ShedSoon(budget);
+        }
+    }
+
+    /// <summary>Resets it once the current callback has returned, unless memory has become free by then.</summary>
     private protected void ShedSoon(BufferBudget budget)
     {
         if (Interlocked.Exchange(ref _isShedPending, true))
@@ -71,7 +87,8 @@ public abstract class BufferHolder
 
         void Shed(object? state)
         {
-            if (budget.IsOverdrawn || budget.IsCritical)
+            budget.Refresh?.Invoke();
+            if (HasNoRoom(budget) || (IsWaking && budget.IsCritical))
             {
                 budget.Holders.TryReset(this);
             }
@@ -91,4 +108,6 @@ public abstract class BufferHolder
             budget.Activity.Set();
         }
     }
+
+    private bool HasNoRoom(BufferBudget budget) => IsWaking ? budget.HasNoRoomToWake : budget.Excess > budget.MemoryLimit / 128;
 }

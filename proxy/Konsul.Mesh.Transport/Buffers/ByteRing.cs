@@ -54,9 +54,9 @@ public sealed class ByteRing : BufferHolder
         }
 
         UpdateBudget();
-        if (_budget is not null && Count >= BufferHolders.MinBytes && IsWaking && _budget.Excess > 0)
+        if (_budget is not null && Count >= BufferHolders.MinBytes)
         {
-            ShedSoon(_budget);
+            OnBacklog(_budget);
         }
     }
 

@@ -29,6 +29,9 @@ internal sealed class FirstReceiveBuffer(SocketStream socket, BufferBudget budge
     /// <summary>Null until it is first needed.</summary>
     private int? _size;
 
+    /// <summary>The bytes by which its capacity has grown; negative once the socket has closed.</summary>
+    private int _growth;
+
     private int Size => _size ??= ReadSize();
 
     /// <summary>Sets the size that accepted sockets inherit.</summary>
@@ -78,12 +81,18 @@ internal sealed class FirstReceiveBuffer(SocketStream socket, BufferBudget budge
         socket.TrySetOption(SolSocket, SoReceiveBuffer, Size);
     }
 
-    /// <summary>Enlarges the buffer of a socket that is read in bulk.</summary>
-    /// <param name="hasRoom">If not, it only gets the size of the smallest read.</param>
+    /// <summary>Enlarges the buffer of a socket that is read in bulk. Without room, it gets at most the size of one read.</summary>
+    /// <param name="isLink">A link is always read, so its buffer takes no room.</param>
     /// <returns>Its new capacity in bytes; 0 if it has not grown.</returns>
-    public int Grow(bool isLocal, bool hasRoom)
+    public int Grow(bool isLocal, bool isLink)
     {
-        var target = hasRoom ? ServedSize(isLocal) : BufferBudget.MinChunk;
+        if (Size >= ServedSize(isLocal))
+        {
+            return 0;
+        }
+
+        var hasRoom = isLink || (!budget.IsConstrained && budget.AllowsEnlargement(isLeast: false));
+        var target = hasRoom ? ServedSize(isLocal) : budget.AllowsEnlargement(isLeast: true) ? BufferBudget.MinChunk : 0;
         if (Size < target)
         {
             // Autotuning may have enlarged it meanwhile.
@@ -95,10 +104,14 @@ internal sealed class FirstReceiveBuffer(SocketStream socket, BufferBudget budge
             return 0;
         }
 
+        CountGrowth(isLink ? 0 : 2 * (target - Size));
         Set(target, isLocal);
         socket.TrySetOption(SolTcp, TcpWindowClamp, 2 * target);
         return 2 * target;
     }
+
+    /// <summary>From any thread.</summary>
+    public void OnClosed() => budget.AddEnlargement(-Math.Max(0, Interlocked.Exchange(ref _growth, int.MinValue)));
 
     private static int FirstSize(BufferBudget budget, bool isLocal) =>
         !budget.HasManySockets ? budget.InitialWindow(KernelDefault, divisor: 8192, minimum: BufferBudget.MinChunk)
@@ -107,6 +120,12 @@ internal sealed class FirstReceiveBuffer(SocketStream socket, BufferBudget budge
 
     private int ServedSize(bool isLocal) =>
         budget.InitialWindow(isLocal ? ReceiveBuffer.DefaultSize : KernelDefault, divisor: 2048, minimum: KernelDefault / 2);
+
+    private void CountGrowth(int bytes)
+    {
+        var isOpen = Interlocked.Add(ref _growth, bytes) >= 0;
+        budget.AddEnlargement(isOpen ? bytes : 0);
+    }
 
     private void Set(int size, bool isLocal)
     {

@@ -26,6 +26,7 @@ internal sealed class SocketBuffers : BufferHolder
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(160);
+    private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(2);
 
     private readonly SocketStream _socket;
     private readonly BufferBudget _budget;
@@ -37,6 +38,7 @@ internal sealed class SocketBuffers : BufferHolder
     private int _tlsSessions;
     private bool? _isLocal;
     private bool _hasTlsRoom;
+    private bool _isAwake;
     private Phase _phase;
 
     public SocketBuffers(SocketStream socket, BufferBudget budget)
@@ -77,10 +79,16 @@ internal sealed class SocketBuffers : BufferHolder
     public void OnReceived(int count)
     {
         OnTransferred(count);
-        if (_isLocal is { } isLocal && (count >= BulkBytes || Receive.IsAlwaysRead))
+        var mayGrow = Receive.IsAlwaysRead || (count >= BulkBytes && !_budget.IsInWakeBurst);
+        if (mayGrow && _isLocal is { } isLocal)
         {
             // Counted as full until the next sample, so that only some of the sockets that wake together get a large one.
-            CountAtLeast(_firstBuffer.Grow(isLocal, hasRoom: Receive.IsAlwaysRead || !_budget.IsConstrained));
+            var capacity = _firstBuffer.Grow(isLocal, isLink: Receive.IsAlwaysRead);
+            if (capacity > Volatile.Read(ref _counted))
+            {
+                Count(capacity);
+                Track(_budget);
+            }
         }
     }
 
@@ -88,12 +96,13 @@ internal sealed class SocketBuffers : BufferHolder
     public async ValueTask WaitForTlsRoomAsync(TimeProvider time, CancellationToken cancellation)
     {
         var loop = EventLoop.Current;
-        var pause = FirstPause;
-        while (!_hasTlsRoom && !Receive.IsAlwaysRead && _phase != Phase.Closed && !_budget.TryStartTlsTransfer())
+        var waited = TimeSpan.Zero;
+        while (!_hasTlsRoom && !Receive.IsAlwaysRead && _phase != Phase.Closed && !_budget.TryStartTlsTransfer(waited >= OverdueAfter))
         {
+            var pause = waited < LongestPause ? waited + FirstPause : LongestPause;
             await Task.Delay(pause, time, cancellation);
             await new LoopSwitch(loop);
-            pause = pause < LongestPause ? 2 * pause : pause;
+            waited += pause;
         }
 
         _hasTlsRoom = true;
@@ -108,15 +117,8 @@ internal sealed class SocketBuffers : BufferHolder
         }
 
         MarkProgress();
-        var isBulkAfterIdle = count >= BulkBytes && IsWaking && !Receive.IsAlwaysRead;
-        var hasBacklog = isBulkAfterIdle && CountBacklog();
-
-        // OpenSSL keeps buffers for the largest records of a connection, so each one that wakes may take memory for good.
-        if ((hasBacklog && _budget.IsOverdrawn) || (isBulkAfterIdle && IsTls && _budget.IsCritical))
-        {
-            ShedSoon(_budget);
-        }
-
+        var isWatched = !Receive.IsAlwaysRead && (IsWaking || _budget.IsExhausted);
+        var hasBacklog = isWatched && CheckBacklog(isBulk: count >= BulkBytes);
         _transferred += count;
         if (_transferred < BufferHolders.MinBytes && !hasBacklog)
         {
@@ -157,12 +159,14 @@ internal sealed class SocketBuffers : BufferHolder
         _budget.AddSockets(Interlocked.Exchange(ref _phase, Phase.Closed) == Phase.Served ? -1 : 0);
         _budget.AddTlsSessions(-Interlocked.Exchange(ref _tlsSessions, int.MinValue));
         Receive.OnClosed();
+        _firstBuffer.OnClosed();
         Count(0);
+        SetAwake(false);
     }
 
     internal override bool TryReset()
     {
-        _socket.Reset();
+        _socket.Shed();
         return true;
     }
 
@@ -176,32 +180,57 @@ internal sealed class SocketBuffers : BufferHolder
 
         ReserveForTls(isBacklogged: memory.Unread >= BufferHolders.MinBytes && StalledFor > TimeSpan.Zero);
         Count(memory.Total);
+        SetAwake(_isAwake || memory.Total >= BufferHolders.MinBytes);
         return memory.Total;
     }
 
-    private protected override void OnIdle() => _hasTlsRoom = false;
-
-    /// <summary>Counts a waking socket's data before the next sample. A buffer with unread data will soon be full.</summary>
-    /// <returns>Whether data is piling up in either direction.</returns>
-    private bool CountBacklog()
+    private protected override void OnIdle()
     {
-        var memory = KernelMemory.Of(_socket);
-        var hasBacklog = memory.Total >= BufferHolders.MinBytes;
-        if (hasBacklog)
-        {
-            var unfilled = memory.Unread > 0 ? Math.Min(memory.Capacity, ReceiveBuffer.DefaultSize) - memory.Unread : 0;
-            CountAtLeast(memory.Total + Math.Max(0, unfilled));
-        }
-
-        return hasBacklog;
+        _hasTlsRoom = false;
+        SetAwake(false);
     }
 
-    private void CountAtLeast(int bytes)
+    /// <summary>Counts the socket's data before the next sample, and sheds the socket if there is no room for it.</summary>
+    /// <returns>Whether data is piling up in either direction.</returns>
+    private bool CheckBacklog(bool isBulk)
     {
-        if (bytes > Volatile.Read(ref _counted))
+        // OpenSSL keeps buffers for the largest records of a connection, so each one that wakes may take memory for good.
+        if (isBulk && IsWaking && IsTls && _budget.IsCritical)
         {
-            Count(bytes);
-            Track(_budget);
+            ShedSoon(_budget);
+        }
+
+        if (!isBulk && Volatile.Read(ref _counted) == 0)
+        {
+            return false;
+        }
+
+        var memory = KernelMemory.Of(_socket);
+        if (memory.Total < BufferHolders.MinBytes)
+        {
+            Count(0);
+            return false;
+        }
+
+        // A buffer with unread data will soon be full.
+        var unfilled = memory.Unread > 0 ? Math.Min(memory.Capacity, ReceiveBuffer.DefaultSize) - memory.Unread : 0;
+        Count(memory.Total + Math.Max(0, unfilled));
+        SetAwake(true);
+        if (isBulk)
+        {
+            _budget.Refresh?.Invoke();
+            OnBacklog(_budget);
+        }
+
+        return true;
+    }
+
+    private void SetAwake(bool isAwake)
+    {
+        var counts = isAwake && _phase != Phase.Closed;
+        if (Interlocked.Exchange(ref _isAwake, counts) != counts)
+        {
+            _budget.AddAwakeSockets(counts ? 1 : -1);
         }
     }
 

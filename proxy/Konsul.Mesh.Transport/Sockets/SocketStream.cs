@@ -41,6 +41,9 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     /// <summary>The memory that received data takes in the kernel, in bytes; 0 if that is unknown.</summary>
     public int UnreadMemory => Platform.IsLinux ? KernelMemory.Of(this).Total : 0;
 
+    /// <summary>Whether <see cref="Shed"/> has ended it, so that its failure is not the peer's doing.</summary>
+    public bool IsShed { get; private set; }
+
     /// <exception cref="IOException">The connection is broken.</exception>
     public bool IsDataAvailable => Peek(stackalloc byte[1]) > 0;
 
@@ -73,6 +76,13 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
 
     /// <summary>Closes the connection with RST.</summary>
     public abstract void Reset();
+
+    /// <summary>Resets the connection to free its memory.</summary>
+    public void Shed()
+    {
+        IsShed = true;
+        Reset();
+    }
 
     /// <summary>getsockopt(2), with the platform's own numbers.</summary>
     /// <returns>False if the option is not available or the stream is closed.</returns>

@@ -289,6 +289,12 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <param name="grpcStatus">The one in the response headers.</param>
     protected void End(int status, int? grpcStatus, long bytesReceived, long bytesSent, long now)
     {
+        if (Flag is ResponseFlag.DC or ResponseFlag.DPE && connection.IsShed)
+        {
+            Flag = ResponseFlag.OM;
+            status = _hasResponse ? status : LocalReply.ShortOfMemory.Status;
+        }
+
         var flag = Flag == ResponseFlag.None ? PeerFlag : Flag;
         var endpoint = LastEndpoint;
         var ended = new CompletedRequest(this, Lane, services.Time.GetElapsedTime(Started, now), status, flag)

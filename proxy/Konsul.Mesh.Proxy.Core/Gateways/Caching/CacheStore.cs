@@ -108,6 +108,9 @@ internal sealed class CacheStore(long maxBytes, TimeProvider time) : IDisposable
         return urls.Where(matches).Sum(Invalidate);
     }
 
+    /// <summary>Evicts the least recently used half of the entries.</summary>
+    public void EvictHalf() => _cache.Compact(0.5);
+
     public void Dispose() => _cache.Dispose();
 
     private static string UncacheableKey(string key) => "!" + key;

@@ -39,6 +39,9 @@ internal sealed class ResponseCache : IDisposable
     public static bool NeedsGeneralPath(ResponseCache? cache, ProxyRequest request, IngressService service) =>
         cache is not null && CacheRules.IsCacheable(request, service);
 
+    /// <inheritdoc cref="CacheStore.EvictHalf"/>
+    public void EvictHalf() => _store.EvictHalf();
+
     /// <summary>Call before sessions and header edits.</summary>
     /// <returns>Null for a request that bypasses the cache, as every request on the fast path does.</returns>
     public SendFilter? FilterFor(ProxyRequest request, IngressService service) =>

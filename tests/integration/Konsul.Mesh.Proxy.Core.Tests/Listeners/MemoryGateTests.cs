@@ -31,6 +31,7 @@ public sealed class MemoryGateTests : IAsyncLifetime
     private readonly FixedMemory _memory = new();
     private readonly PeriodicTimer _samples = new(TimeSpan.FromMilliseconds(5));
     private readonly TaskCompletionSource _transfersEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _uploadBegan = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<IDisposable> _clients = [];
     private readonly List<IAsyncDisposable> _running = [];
     private int _appPort;
@@ -47,6 +48,11 @@ public sealed class MemoryGateTests : IAsyncLifetime
         var app = await FakeApp.StartAsync(async context =>
         {
             await (context.Request.Path == "/transfer" ? _transfersEnd.Task : Task.CompletedTask);
+            if (context.Request.Path == "/upload")
+            {
+                _uploadBegan.TrySetResult();
+            }
+
             await context.Request.Body.CopyToAsync(Stream.Null);
             context.Response.ContentLength = 2;
             await context.Response.WriteAsync("ok");
@@ -276,6 +282,34 @@ public sealed class MemoryGateTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("Fast", true, "OM")]
+    [InlineData("Pipeline", true, "OM")]
+    [InlineData("Fast", false, "DC")]
+    [InlineData("Pipeline", false, "DC")]
+    public async Task Upload_ThatIsReset_IsFlaggedForWhoeverResetIt(string lane, bool isShed, string flag)
+    {
+        var (web, port) = await StartCallerAsync(Limited with { FastestLane = Enum.Parse<Lane>(lane), EventLoops = 1 });
+        var upload = await ConnectAsync(Hoarder, port);
+        await upload.WriteAsync("POST /upload HTTP/1.1\r\nHost: app\r\nContent-Length: 100000000\r\n\r\nfirst"u8.ToArray());
+        await _uploadBegan.Task.WaitAsync(Eventually.DefaultTimeout);
+
+        if (isShed)
+        {
+            _budget.AddHeld(64 * MiB);
+            await Assert.ThrowsAsync<IOException>(() => upload.WriteAsync(new byte[50 * MiB]).AsTask());
+        }
+        else
+        {
+            upload.Socket.Close(timeout: 0);
+        }
+
+        await Eventually.TrueAsync(() => Requests().Count > 0, Requests);
+        Assert.Contains($"\"{flag}\"", Assert.Single(Requests()), StringComparison.Ordinal);
+
+        List<string> Requests() => web.MetricLines("konsul_mesh_requests_total");
+    }
+
+    [Theory]
     [InlineData(32, 1)]
     [InlineData(40, 0)]
     public async Task MemoryLimit_BelowTheMinimum_IsASettingError(int mebibytes, int expected)
@@ -285,7 +319,7 @@ public sealed class MemoryGateTests : IAsyncLifetime
 
         var proxy = Keep(await Sidecar.StartAsync(_certs, "web", Limited with { Buffers = budget }));
 
-        Assert.Equal(expected, proxy.Engine.FindSettingErrors().Count(error => error.Setting == $"a memory limit of {mebibytes} MiB"));
+        Assert.Equal(expected, proxy.Engine.FindSettingErrors().Count(error => error.Kind == SettingError.Memory));
     }
 
     [Theory]

@@ -51,6 +51,22 @@ public sealed class WakingSocketTests
     }
 
     [Theory]
+    [InlineData(10, 3000, false)]
+    [InlineData(100, 1000, false)]
+    [InlineData(100, 3000, true)]
+    public void Burst_LeavesRoomForTheSocketsThatWereNotReadYet(int wakes, int idleSockets, bool sheds)
+    {
+        _budget.AddHeld(10 * MiB);
+        _budget.AddSockets(idleSockets);
+
+        Enumerable.Range(0, wakes).ToList().ForEach(_ => _budget.CountWake());
+        var inBurst = _budget.HasNoRoomToWake;
+        Enumerable.Range(0, 3).ToList().ForEach(_ => _budget.DecayStarting());
+
+        Assert.Equal((sheds, false), (inBurst, _budget.HasNoRoomToWake));
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task SmallMessageOrRunningTransfer_WhileOverdrawn_GoesOn(bool isRunning)

@@ -151,14 +151,14 @@ internal sealed class ProxyFindings(MeshFacts facts)
             shortage.Dropped > 0 ? Outcome.Error : Outcome.Warning,
             $"{facts.Name(proxy)} is short of memory at its limit of {shortage.LimitBytes >> 20} MiB. "
             + $"Requests and connections: {shortage.Waiting} waiting, {shortage.Dropped} refused or reset in the last 30s.",
-            "Raise its memory limit, or find the client that reads slowly or holds many connections.");
+            "Raise its memory limit, or stop the client that causes it. Its log names the one with the most connections.");
 
     private static string FixOf(string kind) => kind switch
     {
         SettingError.AccessLog => "Create the directory and let the proxy write to it, or correct the path.",
         SettingError.Certificate => "Put valid PEM files there, or correct the paths in the gateway's entry. No restart is needed.",
         SettingError.Jwks => "Make the JWKS available to the proxy, or correct JSONWebKeySet in the jwt-provider entry.",
-        SettingError.Memory => "Raise the limit to 64 MiB or more.",
+        SettingError.Memory => "Raise the proxy's memory limit.",
         SettingError.Passwords => "Correct the htpasswd file, and let the gateway read it. No restart is needed.",
         SettingError.Port => "Choose another port, or free this one and restart the proxy.",
         SettingError.Proxyless => ProxylessFindings.Fix,
