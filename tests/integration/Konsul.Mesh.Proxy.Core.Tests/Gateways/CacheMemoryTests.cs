@@ -12,6 +12,7 @@ public sealed class CacheMemoryTests
     private const int MiB = 1024 * 1024;
     private const int Files = 250;
     private const string Api = "api.default.dc1";
+    private const string Size = "konsul_proxy_response_cache_size_bytes";
     private static readonly byte[] File = new byte[60_000];
 
     [Fact]
@@ -43,6 +44,6 @@ public sealed class CacheMemoryTests
         budget.Resize(48 * MiB, otherBytes: 40 * MiB);
         await Eventually.TrueAsync(() => CachedBytes() < 4.1 * MiB, () => CachedBytes());
 
-        double CachedBytes() => double.Parse(gateway.MetricLines("konsul_proxy_response_cache_size_bytes").Single().Split(' ')[^1], CultureInfo.InvariantCulture);
+        double CachedBytes() => double.Parse(gateway.MetricLines(Size).Single().Split(' ')[^1], CultureInfo.InvariantCulture);
     }
 }
