@@ -19,7 +19,6 @@ public static partial class TcpOptions
     private const int TcpKeepInterval = 5;
     private const int TcpKeepCount = 6;
     private const int TcpSynCount = 7;
-    private const int TcpDeferAccept = 9;
     private const int TcpQuickAck = 12;
     private const int TcpCongestion = 13;
     private const int TcpUserTimeout = 18;
@@ -68,9 +67,6 @@ public static partial class TcpOptions
 
     /// <summary>Lets sockets of one user listen on overlapping addresses if all of them set it. Linux only.</summary>
     public static void ReusePort(Socket socket, bool isOn) => Set(socket.SafeHandle, SolSocket, SoReusePort, isOn ? 1 : 0);
-
-    /// <summary>Lets a listener report a connection only with its first bytes, or after a second without any. Linux only.</summary>
-    public static void DeferAccept(Socket listening, bool isOn) => Set(listening.SafeHandle, SolTcp, TcpDeferAccept, isOn ? 1 : 0);
 
     /// <summary>Lets ACKs wait for data to travel with, starting with the handshake's last one. Linux only.</summary>
     public static void DelayAcks(SafeHandle socket) => Set(socket, SolTcp, TcpQuickAck, 0);

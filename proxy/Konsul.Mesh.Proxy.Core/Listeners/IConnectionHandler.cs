@@ -8,9 +8,6 @@ internal interface IConnectionHandler
     /// <summary>Whether it may start on the accepting event loop. Handlers that perform handshakes start on the thread pool.</summary>
     bool BeginsOnLoop => false;
 
-    /// <summary>Whether every client speaks first, so that the listener need not wake for a connection before its first bytes.</summary>
-    bool DefersAccept => false;
-
     /// <summary>Whether the connection comes from a load balancer that names its client first.</summary>
     bool IsRelayed(SocketStream connection) => false;
 

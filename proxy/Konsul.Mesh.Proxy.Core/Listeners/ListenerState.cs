@@ -108,11 +108,6 @@ internal sealed class ListenerState : IGatedListener
     /// <summary>Starts accepting, or replaces the handler of later connections: a snapshot may give the address another purpose.</summary>
     public void Start(IConnectionHandler handler)
     {
-        if (_socket is not null && !_stopped && handler.DefersAccept != _handler?.DefersAccept)
-        {
-            TcpOptions.DeferAccept(_socket, handler.DefersAccept);
-        }
-
         _handler = handler;
         if (Interlocked.Exchange(ref _started, 1) == 0)
         {

@@ -20,8 +20,6 @@ internal sealed class SniPassthroughHandler(
 {
     public bool BeginsOnLoop => true;
 
-    public bool DefersAccept => true;
-
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
         using var entry = relays.Enter(client);

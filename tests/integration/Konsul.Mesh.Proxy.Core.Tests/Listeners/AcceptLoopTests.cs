@@ -60,50 +60,24 @@ public sealed class AcceptLoopTests : IAsyncDisposable
         await _sockets.SwitchToLoop(0);
         while (_clients.Count < Crowd)
         {
-            Connect();
+            _clients.Add(new TcpClient("127.0.0.1", _listener.Address.Port));
         }
 
-        await Eventually.TrueAsync(() => handler.Served.Count == Crowd, () => handler.Served.Count);
+        await Eventually.TrueAsync(() => handler.Turns.Count == Crowd, () => handler.Turns.Count);
 
-        var mostInOneTurn = handler.Served.CountBy(served => served.Turn).Max(turn => turn.Value);
+        var mostInOneTurn = handler.Turns.CountBy(turn => turn).Max(turn => turn.Value);
         Assert.InRange(mostInOneTurn, 1, 20);
-    }
-
-    [Fact]
-    public async Task DeferredAccept_TakesAClientThatSpeaksBeforeAnEarlierSilentOne()
-    {
-        var handler = new RecordingHandler { DefersAccept = true };
-        _listener.Start(handler);
-
-        var silent = Connect();
-        var speaker = Connect();
-        await speaker.GetStream().WriteAsync("x"u8.ToArray());
-        await Eventually.TrueAsync(() => !handler.Served.IsEmpty, () => _listener.Accepted);
-        await silent.GetStream().WriteAsync("x"u8.ToArray());
-        await Eventually.TrueAsync(() => handler.Served.Count == 2, () => _listener.Accepted);
-
-        Assert.Equal([PortOf(speaker), PortOf(silent)], handler.Served.Select(served => served.Port));
-
-        static int PortOf(TcpClient client) => ((IPEndPoint)client.Client.LocalEndPoint!).Port;
-    }
-
-    private TcpClient Connect()
-    {
-        _clients.Add(new TcpClient("127.0.0.1", _listener.Address.Port));
-        return _clients[^1];
     }
 
     private sealed class RecordingHandler : IConnectionHandler
     {
-        public ConcurrentQueue<(int Port, long Turn)> Served { get; } = new();
+        public ConcurrentQueue<int> Turns { get; } = new();
 
         public bool BeginsOnLoop => true;
 
-        public bool DefersAccept { get; init; }
-
         public Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
         {
-            Served.Enqueue((((IPEndPoint)client.RemoteEndPoint!).Port, EventLoop.Current?.Turn ?? 0));
+            Turns.Enqueue(EventLoop.Current?.Turn ?? 0);
             return Task.CompletedTask;
         }
     }
