@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Resilience;
@@ -69,10 +68,6 @@ internal readonly record struct AttemptResult(ForwarderError Error, Exception? C
     {
         _ when Find<BadHttpRequestException>() is { StatusCode: StatusCodes.Status413PayloadTooLarge } => LocalReply.BodyTooLarge,
         _ when Find<BadHttpRequestException>() is { } bad => new(bad.StatusCode, ResponseFlag.DPE, "malformed request"),
-
-        // Kestrel would otherwise try to read the rest of the body from the broken connection, and log an error.
-        ForwarderError.RequestBodyClient when Find<SocketException>() is not null =>
-            new(StatusCodes.Status499ClientClosedRequest, ResponseFlag.DC, "the client's connection broke") { AbortsConnection = true },
         ForwarderError.RequestBodyClient => new(StatusCodes.Status400BadRequest, ResponseFlag.DPE, "malformed request body"),
         _ when Find<DialException>() is { } dial => dial.IsOverflow
             ? LocalReply.Unavailable(ResponseFlag.UO, $"circuit breaker open: too many pending requests to {upstream}")

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Clusters;
@@ -38,12 +39,21 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
         var attributed = isAbandoned ? ForwarderError.RequestBodyClient
             : IsIdleDuringUpload(error, http.Response) ? ForwarderError.RequestTimedOut
             : Attribute(error, cause);
+
+        // Kestrel learns of a reset only later. Until then it would try to read the rest of the body, and log an error.
+        var isClientReset = attributed == ForwarderError.RequestBodyClient && !http.Response.HasStarted
+            && ExceptionChain.Find<SocketException>(cause) is not null;
+        if (isClientReset)
+        {
+            http.Abort();
+        }
+
         return new AttemptResult(attributed, cause)
         {
             HasResponse = context.HasResponse,
             HasStarted = http.Response.HasStarted,
             IsComplete = context.IsResponseComplete,
-            IsClientGone = isAbandoned || http.RequestAborted.IsCancellationRequested,
+            IsClientGone = isAbandoned || isClientReset || http.RequestAborted.IsCancellationRequested,
         };
     }
 

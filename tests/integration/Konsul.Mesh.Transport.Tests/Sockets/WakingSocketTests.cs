@@ -79,7 +79,7 @@ public sealed class WakingSocketTests
             _budget.Holders.Sample(TimeSpan.FromSeconds(2));
         }
 
-        _budget.AddHeld(64 * MiB);
+        _budget.AddHeld((MiB / 4) - _budget.Excess);
         for (var i = 0; i < 10; i++)
         {
             var size = isRunning ? Bulk : 1000;
