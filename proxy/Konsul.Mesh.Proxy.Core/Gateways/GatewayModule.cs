@@ -77,7 +77,8 @@ internal sealed class GatewayModule : IDisposable
     /// <summary>Once a second. Stored responses can be fetched again, so they give way to connections and to data in transit.</summary>
     public void YieldMemory()
     {
-        if (_buffers.IsFull || _buffers.Size < _buffers.MemoryLimit / 12)
+        var isBudgetNearlyGone = _buffers.Size < _buffers.MemoryLimit / 12;
+        if (_buffers.IsFull || isBudgetNearlyGone)
         {
             Cache?.EvictHalf();
         }

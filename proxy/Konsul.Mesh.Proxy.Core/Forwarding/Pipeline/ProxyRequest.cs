@@ -289,7 +289,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <param name="grpcStatus">The one in the response headers.</param>
     protected void End(int status, int? grpcStatus, long bytesReceived, long bytesSent, long now)
     {
-        if (Flag is ResponseFlag.DC or ResponseFlag.DPE && connection.IsShed)
+        var blamesClient = Flag is ResponseFlag.DC or ResponseFlag.DPE;
+        if (blamesClient && connection.IsShed)
         {
             Flag = ResponseFlag.OM;
             status = _hasResponse ? status : LocalReply.ShortOfMemory.Status;
