@@ -62,9 +62,13 @@ public sealed record ServiceInstance
 
     /// <summary>The weight in a state other than critical.</summary>
     /// <remarks>Up to 0.3.0, servers stored the zeros that Consul's Go client sends for unset weights. A peer's zeros are real.</remarks>
-    public int WeightWhen(CheckStatus status) => this is { PassingWeight: 0, WarningWeight: 0, PeerName: null } ? 1
-        : status == CheckStatus.Passing ? PassingWeight
-        : WarningWeight;
+    public int WeightWhen(CheckStatus status)
+    {
+        var hasUnsetWeights = this is { PassingWeight: 0, WarningWeight: 0, PeerName: null };
+        if (hasUnsetWeights)
+            return 1;
+        return status == CheckStatus.Passing ? PassingWeight : WarningWeight;
+    }
 
     /// <summary>Moves an instance with bare names into a namespace. Upstreams are left as they are.</summary>
     public ServiceInstance InNamespace(string? ns) =>

@@ -6,8 +6,8 @@ namespace Konsul.Mesh.Model.Warnings;
 
 /// <summary>Finds the settings that restrict traffic, and that one version of a config entry has but another lacks.</summary>
 /// <remarks>
-/// An entry has subjects, such as the services of a gateway. A subject has a setting if every way to it has that setting, so a service
-/// that moves to another port, or under a wildcard, keeps its identity. A subject that no traffic reaches any more has lost nothing.
+/// An entry has subjects, such as the services of a gateway. A subject has a setting if each of its entry points has that setting, so a
+/// service that moves to another port, or under a wildcard, keeps its identity. A subject that no traffic reaches has lost nothing.
 /// </remarks>
 public static class Protections
 {
@@ -19,8 +19,8 @@ public static class Protections
         if (after is MeshConfig { TransparentProxy.MeshDestinationsOnly: true })
             yield break;
 
-        var (earlier, later) = (WaysOf(before).ToList(), WaysOf(after).ToList());
-        foreach (var subject in earlier.Concat(later).Select(way => way.Subject).Distinct())
+        var (earlier, later) = (EntryPointsOf(before).ToList(), EntryPointsOf(after).ToList());
+        foreach (var subject in earlier.Concat(later).Select(point => point.Subject).Distinct())
         {
             var kept = SettingsOf(subject, later);
             if (kept is null && subject != Subject.WholeEntry)
@@ -30,33 +30,33 @@ public static class Protections
         }
     }
 
-    /// <returns>The settings that every way to the subject has; null if there is no way.</returns>
-    private static IEnumerable<string>? SettingsOf(Subject subject, List<Way> ways)
+    /// <returns>The settings that every entry point of the subject has; null if it has none.</returns>
+    private static IEnumerable<string>? SettingsOf(Subject subject, List<EntryPoint> points)
     {
         // On each port, a service's own name overrides the wildcards.
-        var settingsByWay = (
-            from way in ways
-            where way.Subject.Kind == subject.Kind && Intention.Covers(way.Subject.Name, subject.Name)
-            group way by way.Port into onPort
-            let named = onPort.Where(way => way.Subject == subject).ToList()
-            from way in named.Count > 0 ? named : [.. onPort]
-            select way.Settings.Where(setting => setting.IsOn).Select(setting => setting.Name)).ToList();
-        return settingsByWay.Count > 0 ? settingsByWay.Aggregate(Enumerable.Intersect) : null;
+        var settingsByEntryPoint = (
+            from point in points
+            where point.Subject.Kind == subject.Kind && Intention.Covers(point.Subject.Name, subject.Name)
+            group point by point.Port into onPort
+            let named = onPort.Where(point => point.Subject == subject).ToList()
+            from point in named.Count > 0 ? named : [.. onPort]
+            select point.Settings.Where(setting => setting.IsOn).Select(setting => setting.Name)).ToList();
+        return settingsByEntryPoint.Count > 0 ? settingsByEntryPoint.Aggregate(Enumerable.Intersect) : null;
     }
 
-    private static IEnumerable<Way> WaysOf(ConfigEntry? entry) => entry switch
+    private static IEnumerable<EntryPoint> EntryPointsOf(ConfigEntry? entry) => entry switch
     {
         IngressGateway gateway =>
             from listener in gateway.Listeners
             from service in listener.Services
-            select new Way(new("service", service.Name), Of(gateway.TlsOf(listener), listener, service), listener.Port),
+            select new EntryPoint(new("service", service.Name), Of(gateway.TlsOf(listener), listener, service), listener.Port),
         AttachedListeners gateway =>
             from listener in gateway.Listeners
             let verifiesClients = listener is { ClientCaFile: not "", AllowUnverifiedClients: false }
-            select new Way(new("listener", listener.Name), [new("the validation of client certificates", verifiesClients)]),
+            select new EntryPoint(new("listener", listener.Name), [new("the validation of client certificates", verifiesClients)]),
         AttachedRoute route => [new(new("the route", ""), [.. route.Rules.SelectMany(rule => Of(rule.Edge))])],
         TerminatingGateway gateway =>
-            gateway.Services.Select(service => new Way(new("service", service.Name), [new("CAFile", service.CaFile.Length > 0)])),
+            gateway.Services.Select(service => new EntryPoint(new("service", service.Name), [new("CAFile", service.CaFile.Length > 0)])),
         ServiceIntentions intentions => [new(Subject.WholeEntry, [new("JWT", RequiresJwt(intentions))])],
         ServiceDefaults service => [new(Subject.WholeEntry, [Of(service.EnvoyExtensions), Of(service.RateLimits?.InstanceLevel)])],
         ProxyDefaults common => [new(Subject.WholeEntry, [Of(common.EnvoyExtensions)])],
@@ -105,7 +105,7 @@ public static class Protections
         public static readonly Subject WholeEntry = new("", "");
     }
 
-    private sealed record Way(Subject Subject, Protection[] Settings, int Port = 0);
+    private sealed record EntryPoint(Subject Subject, Protection[] Settings, int Port = 0);
 
     private sealed record Protection(string Name, bool IsOn);
 }
