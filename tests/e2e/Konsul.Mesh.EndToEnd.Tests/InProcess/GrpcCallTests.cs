@@ -181,6 +181,29 @@ public sealed class GrpcCallTests(InProcessFixture fixture)
 
     [Theory]
     [MemberData(nameof(MeshedOrNot))]
+    public async Task Cancellation_OfAUnaryCallBeforeTheHead_ReachesTheServer(bool isMeshed)
+    {
+        await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed);
+        var entered = NewSignal();
+        var canceled = NewSignal();
+        grpc.OnCall = async (_, _, call) =>
+        {
+            using var registration = call.CancellationToken.Register(canceled.SetResult);
+            entered.SetResult();
+            await canceled.Task;
+        };
+        using var cancellation = new CancellationTokenSource();
+        using var call = grpc.Call("hello", new(cancellationToken: cancellation.Token));
+        await entered.Task.WaitAsync(Eventually.DefaultTimeout);
+
+        await cancellation.CancelAsync();
+
+        Assert.Equal(StatusCode.Cancelled, (await FailureOfAsync(call.ResponseAsync)).StatusCode);
+        await canceled.Task.WaitAsync(Eventually.DefaultTimeout);
+    }
+
+    [Theory]
+    [MemberData(nameof(MeshedOrNot))]
     public async Task Stream_ThatIsDisposed_DoesNotLookCompleteToTheServer(bool isMeshed)
     {
         await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed);
