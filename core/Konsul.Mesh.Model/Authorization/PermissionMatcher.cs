@@ -94,7 +94,12 @@ internal sealed class PermissionMatcher
 
     /// <summary>Fails closed: an invalid token's claims are unknown, so it matches a deny permission.</summary>
     private bool Has(IntentionJwtProvider wanted, TokenReading reading) =>
-        reading.Token is { } token ? wanted.VerifyClaims.All(c => ClaimMatches(token.Find(c.Path), c.Value)) : reading.IsPresent && !Allows;
+        reading.Token is { } token ? wanted.VerifyClaims.All(claim => Holds(claim, token)) : reading.IsPresent && !Allows;
+
+    /// <summary>Fails closed too: a claim that the issuer left out or cut short may have the value that a deny permission names.</summary>
+    private bool Holds(ClaimMatch claim, VerifiedJwt token) =>
+        ClaimMatches(token.Find(claim.Path), claim.Value)
+        || (!Allows && claim.Path is [var name, ..] && IncompleteClaims.Evidence(token, name) is not null);
 
     private static bool ClaimMatches(JsonElement? claim, string value) => claim is { } found && found.ValueKind switch
     {

@@ -32,7 +32,7 @@ public sealed record VerifiedJwt(JsonElement Claims, string Payload, DateTimeOff
         var claim = Claims;
         foreach (var token in selector[1..].Split('/'))
         {
-            var name = token.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
+            var name = Unescape(token);
             if (claim.ValueKind == JsonValueKind.Array && name is not ['0', _, ..]
                 && int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var index) && index < claim.GetArrayLength())
                 claim = claim[index];
@@ -42,4 +42,14 @@ public sealed record VerifiedJwt(JsonElement Claims, string Payload, DateTimeOff
 
         return claim;
     }
+
+    /// <summary>The name of the top-level claim that a selector of <see cref="Select"/> reads.</summary>
+    public static string RootOf(string selector)
+    {
+        ArgumentNullException.ThrowIfNull(selector);
+        return selector.StartsWith('/') ? Unescape(selector.Split('/')[1]) : selector;
+    }
+
+    private static string Unescape(string token) =>
+        token.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
 }

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <summary>The <c>Config</c> of an auth method of type <c>jwt</c>.</summary>
 internal sealed class JwtConfig
 {
-    private static readonly TimeSpan DefaultSkew = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan DefaultSkew = TimeSpan.FromMinutes(1);
 
     public JwtRequirements Rules { get; private set; } = new() { ClockSkew = DefaultSkew };
 
@@ -24,6 +24,9 @@ internal sealed class JwtConfig
     public JwtKeySet? Keys { get; private set; }
 
     public JwksLocation? Remote { get; private set; }
+
+    /// <summary>The names of, or pointers to, all claims that binding rules can use.</summary>
+    public IEnumerable<string> MappedClaims => Values.Keys.Concat(Lists.Keys);
 
     private JwksLocation Discovery { get; set; } = new("", IsDiscovery: true, "");
 
@@ -67,6 +70,19 @@ internal sealed class JwtConfig
             throw new FormatException(e.Message, e);
         }
     }
+
+    /// <summary>The settings for the ID tokens of an <c>oidc</c> method.</summary>
+    /// <exception cref="FormatException">The provider's URL or CA certificate is missing or invalid.</exception>
+    public static JwtConfig ForIdTokens(
+        JwksLocation provider, JwtRequirements rules, ImmutableSortedDictionary<string, string> values,
+        ImmutableSortedDictionary<string, string> lists) => new()
+        {
+            Remote = Validate(provider, "OIDCDiscoveryURL", "OIDCDiscoveryCACert")
+                ?? throw new FormatException("OIDCDiscoveryURL is required"),
+            Rules = rules,
+            Values = values,
+            Lists = lists,
+        };
 
     /// <summary>Discovery binds the issuer.</summary>
     /// <exception cref="FormatException"><c>BoundIssuer</c> names another one.</exception>

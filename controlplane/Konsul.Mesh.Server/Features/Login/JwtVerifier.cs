@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.Authorization;
 
@@ -32,6 +33,12 @@ internal static class JwtVerifier
         return Accept(result, config);
     }
 
+    /// <summary>Maps claims that are already verified.</summary>
+    /// <param name="sources">Each claim is taken from the first of these that has it.</param>
+    /// <exception cref="LoginRefusedException">A mapped claim is incomplete.</exception>
+    public static JsonObject IdentityOf(JwtConfig config, params VerifiedJwt[] sources) =>
+        Identity(config, selector => WholeClaim(selector, sources));
+
     private static JsonObject Accept(JwtResult result, JwtConfig config)
     {
         var jwt = result.Token ?? throw new LoginRefusedException(result.Error);
@@ -39,11 +46,22 @@ internal static class JwtVerifier
         // A provider signs tokens for all its clients with the same keys (RFC 7519 section 4.1.3).
         return config.Rules.Audiences.IsEmpty && jwt.Find("aud") is not null
             ? throw new LoginRefusedException("the JWT has an audience, but the auth method has no BoundAudiences")
-            : Identity(config, jwt);
+            : IdentityOf(config, jwt);
     }
 
-    private static JsonObject Identity(JwtConfig config, VerifiedJwt jwt) => Identity(
-        config, name => jwt.Select(name) is { } c ? JsonNode.Parse(c.GetRawText()) : null);
+    private static JsonNode? WholeClaim(string selector, VerifiedJwt[] sources)
+    {
+        var name = VerifiedJwt.RootOf(selector);
+        if (sources.Select(source => IncompleteClaims.Evidence(source, name)).FirstOrDefault(found => found is not null) is { } evidence)
+        {
+            throw new LoginRefusedException(
+                $"the provider left out all or part of the claim \"{JsonValues.Shown(name)}\" ({evidence}), so the binding rules cannot "
+                + "be applied. Providers do this for a user with many groups: have the provider send only the groups that the rules need");
+        }
+
+        var claim = sources.Select(source => source.Select(selector)).FirstOrDefault(found => found is not null);
+        return claim is { } value ? JsonNode.Parse(value.GetRawText()) : null;
+    }
 
     /// <summary>A claim that the JWT lacks is null: it reads as empty, but <c>"NAME" in value</c> is false.</summary>
     private static JsonObject Identity(JwtConfig config, Func<string, JsonNode?> claim)
