@@ -26,6 +26,9 @@ public static class CommandCodec
     /// <summary>For <see cref="ConfigCommand.UsesBudgets"/>, which 0.2.0 would ignore.</summary>
     private const byte BudgetsVersion = 4;
 
+    /// <summary>For <see cref="RevisionStamp.Username"/>, which 0.3.0 would ignore.</summary>
+    private const byte UsernameVersion = 5;
+
     private const int HeaderSize = 3;
     private const byte BatchKind = 1;
 
@@ -53,7 +56,7 @@ public static class CommandCodec
         }
 
         var type = StateView.Schema.Commands.GetValueOrDefault(bytes[1]);
-        var newest = type?.Type.BaseType == typeof(ConfigCommand) ? BudgetsVersion
+        var newest = type?.Type.BaseType == typeof(ConfigCommand) ? UsernameVersion
             : type?.Type == typeof(AssignManualAddresses) ? ExtendedVersion
             : NamespacesVersion;
         if (bytes[2] < Version || bytes[2] > newest || (type is null && bytes[1] != BatchKind))
@@ -77,6 +80,7 @@ public static class CommandCodec
 
     private static byte VersionOf(Command command) => command switch
     {
+        ConfigCommand change when change.HasUsername() => UsernameVersion,
         ConfigCommand { UsesBudgets: true } => BudgetsVersion,
         AssignManualAddresses { Cluster: not null } or ConfigCommand { Stamp: not null } => ExtendedVersion,
         _ => command.UsesNamespaces() ? NamespacesVersion : Version,

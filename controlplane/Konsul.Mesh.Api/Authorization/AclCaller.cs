@@ -18,6 +18,9 @@ public sealed record AclCaller(string AccessorId, IAclAuthorizer Authorizer)
     /// <summary>The auth method that issued the token; empty for other tokens.</summary>
     public string AuthMethod { get; init; } = "";
 
+    /// <summary>The person who got the token by logging in; null for other tokens.</summary>
+    public string? Username { get; init; }
+
     public bool IsAnonymous => AccessorId == AnonymousId;
 
     /// <exception cref="ApiException">403: the token does not allow it.</exception>

@@ -31,7 +31,7 @@ public static class ClientWrites
         var view = state.View;
         CommandPermissions.Require(access, view, command);
         if (command is ConfigCommand change)
-            command = change with { Stamp = (change.Stamp ?? new()) with { Actor = access.Actor } };
+            command = change with { Stamp = access.Attribute(change.Stamp) };
         if (readsOwners && state.IsServer)
             command = CheckTargets.Confine(access, view, InstanceAddresses.Pin(view.Catalog, command));
         return await state.TryProposeAsync(extend?.Invoke(view, command) ?? command, cancellation, readsOwners ? view : null);

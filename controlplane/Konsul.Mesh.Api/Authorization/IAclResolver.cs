@@ -18,6 +18,9 @@ public interface IAclResolver
     /// <param name="secret">As presented; null or empty for the anonymous token.</param>
     AclCaller? Find(string? secret);
 
+    /// <summary>If the token is unknown here, waits briefly for the writes that other servers have acknowledged.</summary>
+    ValueTask CatchUpAsync(string secret, CancellationToken cancellation) => default;
+
     /// <summary>The catalog's node, which tells whether a name is a pod's.</summary>
     Node? FindNode(string name);
 }

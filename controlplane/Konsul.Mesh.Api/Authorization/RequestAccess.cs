@@ -4,6 +4,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Api.Authorization;
@@ -39,9 +40,6 @@ public sealed class RequestAccess
     /// <summary>False while ACLs are off.</summary>
     public bool IsChecked => _acl is not null;
 
-    /// <summary>The token's accessor ID; empty while ACLs are off.</summary>
-    public string Actor => IsChecked ? Caller.AccessorId : "";
-
     /// <summary>What may change the result of <see cref="Renew"/>. Other tokens do not, and every pod creates one.</summary>
     public IReadOnlyList<Topic> Topics => string.IsNullOrEmpty(_secret) ? AclTopics.All : [Topic.AclGrants, Topic.AclSecret(_secret)];
 
@@ -49,6 +47,14 @@ public sealed class RequestAccess
     /// <param name="secret">As presented; null for the anonymous token.</param>
     public static RequestAccess Of(IAclResolver acl, string? secret) =>
         acl.Enabled ? new(acl, secret, AuditScope.Current) : AuditScope.Current is { } audit ? new(null, null, audit) : Unchecked;
+
+    /// <summary>Like <see cref="Of"/>, but also finds a token that another server has only just issued.</summary>
+    public static async ValueTask<RequestAccess> OfAsync(IAclResolver acl, string? secret, CancellationToken cancellation)
+    {
+        if (acl.Enabled && !string.IsNullOrEmpty(secret))
+            await acl.CatchUpAsync(secret, cancellation);
+        return Of(acl, secret);
+    }
 
     /// <exception cref="ApiException">403: the token does not allow it.</exception>
     /// <param name="name">Ignored for cluster-wide resources.</param>
@@ -71,6 +77,10 @@ public sealed class RequestAccess
     /// <summary>Requires access to every possible name with this prefix.</summary>
     public void RequireBelow(AclResource resource, AclAccess access, string prefix) =>
         RequireCore(new Requirement(resource, access, prefix, Below: true));
+
+    /// <summary>The stamp with the caller as its author. There is none while ACLs are off.</summary>
+    public RevisionStamp Attribute(RevisionStamp? stamp) =>
+        (stamp ?? new()) with { Actor = IsChecked ? Caller.AccessorId : "", Username = Caller.Username };
 
     /// <summary>A 403 that does not reveal the resource's name.</summary>
     public ApiException Refused(AclResource resource, AclAccess access) => new(403, Caller.Refusal(resource, access));

@@ -145,7 +145,7 @@ public sealed class ApiMiddleware
         if (context.Route.SpansDatacenters && context.Query.Has("datacenters"))
             _settings.Remote?.Span(context);
         if (isChecked)
-            context.Access = RequestAccess.Of(_acl, token);
+            context.Access = await RequestAccess.OfAsync(_acl, token, context.Aborted);
         rule.Authorize(context);
         if (context.Audit is { } audit)
             await audit.BeforeHandlerAsync();

@@ -92,6 +92,8 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
         await Features.RequireAsync(command, cancellationToken);
         if (command is ConfigCommand change)
         {
+            if (change.HasUsername() && !Features.IsEnabled(ServerFeatures.OidcLogin))
+                change = change.WithoutUsername();
             var stamp = (change.Stamp ?? new()) with { Time = time.GetUtcNow() };
             command = change with
             {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
@@ -15,6 +16,9 @@ namespace Konsul.Mesh.Server.Authorization;
 /// </summary>
 internal sealed class AclResolver(ReplicatedState state, AclSettings settings, string datacenter, TimeProvider time, ILogger<AclResolver> log) : IAclResolver
 {
+    /// <summary>Bounds the wait of a request with a wrong token while the leader is silent.</summary>
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
+
     private readonly ConditionalWeakTable<AclToken, Compiled> _callers = [];
     private readonly ConditionalWeakTable<AclPolicy, Parsed> _rules = [];
 
@@ -41,9 +45,25 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
         (string, string)[] rules = [.. policies.Select(p => (p.Id, p.Rules))];
         var caller = known is not null && known.Rules.SequenceEqual(rules)
             ? known.Caller
-            : new AclCaller(token.Id, Compile(policies)) { AuthMethod = token.AuthMethod };
+            : new AclCaller(token.Id, Compile(policies)) { AuthMethod = token.AuthMethod, Username = acl.UsernameOf(token) };
         _callers.AddOrUpdate(token, new Compiled(acl.GrantsIndex, rules, caller));
         return caller;
+    }
+
+    public async ValueTask CatchUpAsync(string secret, CancellationToken cancellation)
+    {
+        if (state.View.Acl.TokenBySecret(secret) is not null || state.Log.Status.Leader.Length == 0)
+            return;
+        using var timeout = new CancellationTokenSource(CatchUpTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        try
+        {
+            await state.BarrierAsync(either.Token);
+        }
+        catch (Exception e) when (e is ApiException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            // Without a leader, this server's own state decides.
+        }
     }
 
     private IAclAuthorizer Compile(AclPolicy[] policies)

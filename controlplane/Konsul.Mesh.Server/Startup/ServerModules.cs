@@ -29,6 +29,7 @@ using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Liveness;
 using Konsul.Mesh.Server.Features.Login;
 using Konsul.Mesh.Server.Features.Login.AppRole;
+using Konsul.Mesh.Server.Features.Login.Oidc;
 using Konsul.Mesh.Server.Features.Monitoring;
 using Konsul.Mesh.Server.Features.NodeAgents;
 using Konsul.Mesh.Server.Features.Peerings;
@@ -111,7 +112,8 @@ internal sealed class ServerModules
         Cluster = new ClusterModule(server, _links);
         Queries = new QueriesModule(server, api, _links);
         _storage = new StorageModule(server, Log.SlowSyncs, _audit?.Writer);
-        _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate, _storage);
+        var identityProviders = new ProviderHealth(state, server.Time, server.Logger<ProviderHealth>());
+        _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate, _storage, identityProviders);
         _database = new DatabaseModule(server, Keys.Cipher);
         Rollouts = new RolloutsModule(server, Traffic.Store, _discovery, _links, api);
 
@@ -126,7 +128,9 @@ internal sealed class ServerModules
         _liveness.Map();
         _database.Map(SecretsModule.Map(server, Keys.Cipher, _ca.Certificate));
         var acl = AclModule.Map(server, api, _links);
-        AppRoleModule.Map(server, acl, LoginModule.Map(server, acl, Keys.Cipher), Keys.Cipher);
+        var logins = LoginModule.Map(server, acl, Keys.Cipher, identityProviders);
+        AppRoleModule.Map(server, acl, logins, Keys.Cipher);
+        OidcModule.Map(server, acl, logins, Keys.Cipher, identityProviders.Keys);
         var ports = new AgentPorts(() => Listeners?.GrpcPort ?? 0, () => Queries.Dns?.EndPoint, settings.EnableScriptChecks);
         AgentModule.Map(server, api, Cluster, ports, ReloadAsync);
         CatalogModule.Map(server, api);

@@ -47,6 +47,9 @@ public sealed class AclView
 
     public AclAuthMethod? AuthMethod(string name) => Tables.AuthMethods.GetValueOrDefault(name);
 
+    /// <summary>The person who got the token by logging in; null for any other token.</summary>
+    public string? UsernameOf(AclToken token) => LoginDescription.UsernameOf(token, AuthMethod(token.AuthMethod));
+
     public AclBindingRule? BindingRule(string id) => Tables.BindingRules.GetValueOrDefault(id);
 
     /// <summary>The policies that make up a token's rights in a datacenter: its own, its roles', and those that identities and templates stand for.</summary>

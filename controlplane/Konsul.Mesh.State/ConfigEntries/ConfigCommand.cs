@@ -13,4 +13,10 @@ public abstract record ConfigCommand : Command
     /// <summary>Records the revisions under the history's separate budgets. False keeps the state equal to that of 0.2.0.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool UsesBudgets { get; init; }
+
+    /// <summary>Whether it holds a <see cref="RevisionStamp.Username"/>, which 0.3.0 would ignore.</summary>
+    public virtual bool HasUsername() => Stamp?.Username is not null;
+
+    /// <summary>The command as 0.3.0 would read it.</summary>
+    public virtual ConfigCommand WithoutUsername() => Stamp is null ? this : this with { Stamp = Stamp with { Username = null } };
 }

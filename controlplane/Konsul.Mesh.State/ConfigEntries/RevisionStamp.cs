@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Konsul.Mesh.State.ConfigEntries;
 
 /// <summary>Who changed a config entry, when and why.</summary>
@@ -8,6 +10,10 @@ namespace Konsul.Mesh.State.ConfigEntries;
 public sealed record RevisionStamp(
     string Actor = "", string Name = "", string Reason = "", string Rollout = "", DateTimeOffset? Time = null)
 {
+    /// <summary>The person who logged in to get the token. It is stored here because such a token is soon deleted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Username { get; init; }
+
     /// <summary>
     /// Whether two stamps belong to the same release, which is what one token wrote under one name. A release includes the steps of its
     /// rollouts, even if another token promoted them.

@@ -32,6 +32,7 @@ public static class SnapshotFeatures
                 .Select(service => new Register { Node = view.Catalog.Node(service.Node)!, Services = [service] }),
             .. view.History.All.Take(1).Select(r => new SetRollout { Rollout = new() { Id = "", Stamp = r.Stamp, Entries = [] } }),
             .. view.History.UsesBudgets ? [new FeatureSample(ServerFeatures.HistoryBudgets)] : Array.Empty<Command>(),
+            .. UsesOidcLogin(view) ? [new FeatureSample(ServerFeatures.OidcLogin)] : Array.Empty<Command>(),
 
             // The index outlives the last peering.
             .. view.Peerings.Index > 1 ? [new DeletePeering { Name = "" }] : Array.Empty<Command>(),
@@ -39,6 +40,11 @@ public static class SnapshotFeatures
         ];
         return records.DistinctBy(record => (record.RequiredFeature(), ReplicatedRecords.IsWrittenBy(record)));
     }
+
+    private static bool UsesOidcLogin(StateView view) =>
+        view.Acl.AuthMethods.Any(method => method.Type == AclAuthMethod.OidcType)
+        || view.History.All.Any(revision => revision.Stamp.Username is not null)
+        || view.Rollouts.All.Any(rollout => rollout.Stamp.Username is not null);
 
     /// <summary>Stands for data that no command of its own writes. It is never proposed.</summary>
     private sealed record FeatureSample(string Feature) : Command

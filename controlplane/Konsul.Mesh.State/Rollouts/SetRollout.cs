@@ -13,4 +13,9 @@ public sealed record SetRollout : ConfigCommand
     public ChangeSet? Changes { get; init; }
 
     public override string RequiredFeature() => ServerFeatures.ConfigHistory;
+
+    public override bool HasUsername() => base.HasUsername() || Rollout.Stamp.Username is not null;
+
+    public override ConfigCommand WithoutUsername() =>
+        (SetRollout)base.WithoutUsername() with { Rollout = Rollout with { Stamp = Rollout.Stamp with { Username = null } } };
 }

@@ -26,6 +26,9 @@ public record RevisionSummary
     /// <summary>The description of that token. It is empty without `acl:read`.</summary>
     public string ActorName { get; set; } = "";
 
+    /// <summary>The person who got that token from an `oidc` or `ldap` login. It is empty for other tokens.</summary>
+    public string Username { get; set; } = "";
+
     /// <summary>The name that the writer gave to the revision. It is empty if there is none.</summary>
     public string RevisionName { get; set; } = "";
 

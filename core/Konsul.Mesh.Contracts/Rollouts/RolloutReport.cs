@@ -36,6 +36,9 @@ public sealed record RolloutReport
     /// <summary>The accessor ID of the token that started the rollout. It is empty without ACLs.</summary>
     public string Actor { get; set; } = "";
 
+    /// <summary>The person who got that token from an `oidc` or `ldap` login. It is empty for other tokens.</summary>
+    public string Username { get; set; } = "";
+
     /// <summary>The name of the revisions that the rollout writes. It is empty if they have none.</summary>
     public string RevisionName { get; set; } = "";
 

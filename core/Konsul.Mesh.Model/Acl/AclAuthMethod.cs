@@ -3,7 +3,10 @@ namespace Konsul.Mesh.Model.Acl;
 /// <summary>Exchanges an external credential for an ACL token.</summary>
 public sealed record AclAuthMethod : AclRecord
 {
-    /// <summary><c>jwt</c> or <c>kubernetes</c>.</summary>
+    public const string LdapType = "ldap";
+    public const string OidcType = "oidc";
+
+    /// <summary><c>jwt</c>, <c>kubernetes</c>, <c>ldap</c> or <c>oidc</c>.</summary>
     public string Type { get; init => field = value ?? ""; } = "";
 
     public string DisplayName { get; init => field = value ?? ""; } = "";

@@ -25,6 +25,7 @@ public sealed class FilterParser
     private readonly FilterSchema? _schema;
     private readonly RegexBudget? _budget;
     private readonly List<string> _patterns = [];
+    private readonly List<string[]> _fields = [];
     private long _steps = MaxSteps;
     private int _at;
     private int _depth;
@@ -50,17 +51,25 @@ public sealed class FilterParser
     }
 
     /// <summary>The regular expressions of an expression; none if it is invalid.</summary>
-    public static IReadOnlyList<string> PatternsIn(string text)
+    public static IReadOnlyList<string> PatternsIn(string text) => AfterParsing(text)?._patterns ?? [];
+
+    /// <summary>
+    /// The paths of the fields that an expression reads; none if it is invalid. <c>"x" in a</c> gives both <c>a</c> and <c>a.x</c>, because
+    /// it reads the second if <c>a</c> is a map.
+    /// </summary>
+    public static IReadOnlyList<string[]> FieldsIn(string text) => AfterParsing(text)?._fields ?? [];
+
+    private static FilterParser? AfterParsing(string text)
     {
         try
         {
             var parser = new FilterParser(text, schema: null, budget: null);
             parser.Or();
-            return parser._patterns;
+            return parser;
         }
         catch (FormatException)
         {
-            return [];
+            return null;
         }
     }
 
@@ -151,8 +160,12 @@ public sealed class FilterParser
         throw new FormatException("expected an operator: ==, !=, is empty, in, contains or matches");
     }
 
-    private Func<JsonElement, bool> Contains(FilterToken container, string text, bool negated) =>
-        Selector(container, negated ? "Not In" : "In").Any(value => FilterOperators.Contains(value, text) != negated, withoutKey: negated);
+    private Func<JsonElement, bool> Contains(FilterToken container, string text, bool negated)
+    {
+        var selector = Selector(container, negated ? "Not In" : "In");
+        _fields.Add([.. container.Steps, text]);
+        return selector.Any(value => FilterOperators.Contains(value, text) != negated, withoutKey: negated);
+    }
 
     private Func<JsonElement, bool> Metered(Func<JsonElement, bool> comparison) => _budget is null ? comparison : item =>
     {
@@ -197,7 +210,11 @@ public sealed class FilterParser
     }
 
     /// <param name="token">The selector as written.</param>
-    private FilterSelector Selector(FilterToken token, string operation) => token.Kind == 'w'
-        ? _schema?.Resolve(token.Steps, operation) ?? new FilterSelector(token.Steps)
-        : throw new FormatException($"expected a selector, got \"{token.Text}\"");
+    private FilterSelector Selector(FilterToken token, string operation)
+    {
+        if (token.Kind != 'w')
+            throw new FormatException($"expected a selector, got \"{token.Text}\"");
+        _fields.Add(token.Steps);
+        return _schema?.Resolve(token.Steps, operation) ?? new FilterSelector(token.Steps);
+    }
 }

@@ -50,6 +50,9 @@ public static class ServerFeatures
     /// <summary>Service namespaces, pods, and the ACL rule kinds that version 1 commands cannot hold.</summary>
     public const string Namespaces = "namespaces";
 
+    /// <summary>Auth methods of type <c>oidc</c>, and the usernames of people in revisions and rollouts.</summary>
+    public const string OidcLogin = "oidc_login";
+
     public const string Peering = "peering";
 
     public const string Proxyless = "proxyless";
@@ -74,7 +77,7 @@ public static class ServerFeatures
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
             .AddRange(CaIssuer, ConfigSets, Edge, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
-            .AddRange(BasicAuth, ReportPacing)
+            .AddRange(BasicAuth, OidcLogin, ReportPacing)
             .Order(StringComparer.Ordinal),
     ];
 }

@@ -734,6 +734,8 @@ export interface components {
             Actor: string;
             /** @description The description of that token. It is empty without `acl:read`. */
             ActorName: string;
+            /** @description The person who got that token from an `oidc` or `ldap` login. It is empty for other tokens. */
+            Username: string;
             /** @description The name that the writer gave to the revision. It is empty if there is none. */
             RevisionName: string;
             /**
@@ -1031,6 +1033,8 @@ export interface components {
             Actor: string;
             /** @description The description of that token. It is empty without `acl:read`. */
             ActorName: string;
+            /** @description The person who got that token from an `oidc` or `ldap` login. It is empty for other tokens. */
+            Username: string;
             /** @description The name that the writer gave to the revision. It is empty if there is none. */
             RevisionName: string;
             /**
@@ -1090,6 +1094,8 @@ export interface components {
             Refused: boolean;
             /** @description The accessor ID of the token that started the rollout. It is empty without ACLs. */
             Actor: string;
+            /** @description The person who got that token from an `oidc` or `ldap` login. It is empty for other tokens. */
+            Username: string;
             /** @description The name of the revisions that the rollout writes. It is empty if they have none. */
             RevisionName: string;
             /**

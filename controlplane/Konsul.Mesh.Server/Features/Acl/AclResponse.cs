@@ -27,6 +27,7 @@ internal static class AclResponse
         WriteLinks(writer, "Roles", token.Roles.Select(acl.Role).OfType<AclRole>().Select(r => (r.Id, r.Name)));
         writer.WriteBoolean("Local", token.Local);
         writer.WriteNonEmpty("AuthMethod", token.AuthMethod);
+        writer.WriteNonEmpty("Username", acl.UsernameOf(token) ?? "");
         if (token.ExpirationTime is { } end)
             writer.WriteTime("ExpirationTime", end);
         writer.WriteTime("CreateTime", token.CreateTime);

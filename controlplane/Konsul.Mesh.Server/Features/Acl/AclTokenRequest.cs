@@ -34,7 +34,8 @@ internal sealed class AclTokenRequest
         .Add("Local", static (ref r, d, p) => d.Local = JsonValues.Bool(ref r, p))
         .Add("ExpirationTTL", static (ref r, d, p) => d.ExpirationTtl = JsonValues.Duration(ref r, p))
         .Add("ExpirationTime", static (ref r, d, p) => d.ExpirationTime = Time(JsonValues.String(ref r, p), p))
-        .Ignore("ID", "AuthMethod", "AuthMethodNamespace", "CreateTime", "Hash", "Legacy", "Rules", "CreateIndex", "ModifyIndex", "Namespace", "Partition");
+        .Ignore("ID", "AuthMethod", "AuthMethodNamespace", "Username", "CreateTime", "Hash", "Legacy", "Rules")
+        .Ignore("CreateIndex", "ModifyIndex", "Namespace", "Partition");
 
     private static DateTimeOffset? Time(string text, string path) =>
         !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)

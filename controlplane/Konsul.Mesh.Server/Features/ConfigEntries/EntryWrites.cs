@@ -42,7 +42,7 @@ internal sealed class EntryWrites(ReplicatedState state, TimeProvider time)
     private async Task<bool> TrySupersedeAsync(ApiContext context, Rollout rollout, string entry)
     {
         var ended = rollout.Ended(RolloutStatus.Superseded, $"{entry} was written again, so nothing was restored.", time.GetUtcNow());
-        var command = new SetRollout { Rollout = ended, Stamp = new(context.Access.Actor) };
+        var command = new SetRollout { Rollout = ended, Stamp = context.Access.Attribute(null) };
         var result = await state.TryProposeAsync(command, context.Aborted);
         if (!result.Success)
             return result.Failure == ApplyFailure.Conflict ? false : throw ReplicatedState.Refused(result);

@@ -17,6 +17,7 @@ using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Diagnostics.Explain;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.Server.Features.Login;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State.Authority;
 
@@ -25,7 +26,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <summary><c>/v1/mesh/check</c> and <c>/v1/mesh/explain</c>. Both work from this server's state when there is no leader.</summary>
 internal sealed class DiagnosticsEndpoints(
     ReplicatedState state, StatusCollector statuses, TrafficStore traffic, DatacenterLinks links, DiscoveryOptions options, CaSettings ca,
-    Func<CancellationToken, Task<ClusterHealth>> health, TimeProvider time) : IEndpoints
+    Func<CancellationToken, Task<ClusterHealth>> health, ProviderHealth providers, TimeProvider time) : IEndpoints
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RecentWindow = TimeSpan.FromSeconds(15);
@@ -66,6 +67,7 @@ internal sealed class DiagnosticsEndpoints(
             new("cluster", "peerings", "Peerings are active", Run(
                 context.Access.Allows(AclResource.Peering, AclAccess.Read, ""), "This token lacks peering:read.",
                 () => new PeeringFindings(facts).All(entry => ConfigPermissions.Sees(context.Access, entry)))),
+            .. await AuthMethodChecksAsync(context, facts),
             new("proxies", "proxy-connections", "Every registered proxy is connected", Catalog(services.Connected)),
             new("proxies", "proxy-sync", "Proxies have accepted their configuration", Catalog(services.InSync)),
             new("proxies", "proxy-settings", "Proxies can use all their settings", Catalog(services.Settings)),
@@ -100,6 +102,15 @@ internal sealed class DiagnosticsEndpoints(
         List<Finding> Operator(Func<IEnumerable<Finding>> check) => Run(isOperator, "This token lacks operator:read.", check);
 
         List<Finding> Catalog(Func<IEnumerable<Finding>> check) => Run(readsAny, "This token may read no service.", check);
+    }
+
+    /// <summary>Left out for a token without acl:read: as a skipped check it would fail --strict for an operator's token.</summary>
+    private async Task<CheckResult[]> AuthMethodChecksAsync(ApiContext context, MeshFacts facts)
+    {
+        if (!context.Access.Allows(AclResource.Acl, AclAccess.Read, "") || !facts.View.Acl.AuthMethods.Any())
+            return [];
+        var findings = await new AuthMethodChecks(facts, providers).AllAsync(context.Aborted);
+        return [new("cluster", "auth-methods", "Auth methods reach their providers, and their rules name mapped claims", findings)];
     }
 
     /// <summary>No leaf outlasts the active root.</summary>

@@ -5,6 +5,7 @@ using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
+using Konsul.Mesh.Server.Features.Login;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Overload;
 using Konsul.Mesh.Server.Replication;
@@ -17,7 +18,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <summary>Asks every server of the datacenter about itself and its discovery streams.</summary>
 internal sealed class StatusCollector(
     ReplicatedState state, DiscoveryService discovery, ServerCertificate certificate, MisdirectedClients misdirected,
-    SheddingRecord shedding, Func<StorageStatus> storage, Func<IServerPeers?> peers, TimeProvider time)
+    SheddingRecord shedding, Func<StorageStatus> storage, ProviderHealth providers, Func<IServerPeers?> peers, TimeProvider time)
 {
     private const int MaxUnreadable = 50;
 
@@ -53,6 +54,7 @@ internal sealed class StatusCollector(
             Streams = { streams },
             Storage = storage(),
             ShedsLoad = shedding.IsRecent,
+            ProviderFailures = { providers.RecentFailures() },
         };
     }
 

@@ -16,7 +16,7 @@ internal sealed class EtcdCaller(IAclResolver acl)
     {
         try
         {
-            return await work(request, Admit(call), call.CancellationToken);
+            return await work(request, await AdmitAsync(call), call.CancellationToken);
         }
         catch (ApiException e)
         {
@@ -25,9 +25,10 @@ internal sealed class EtcdCaller(IAclResolver acl)
     }
 
     /// <exception cref="ApiException">403: no token has that secret. 400: the namespace is invalid or reserved.</exception>
-    public EtcdPrincipal Admit(ServerCallContext call)
+    public async ValueTask<EtcdPrincipal> AdmitAsync(ServerCallContext call)
     {
-        var access = RequestAccess.Of(acl, call.RequestHeaders.GetValue("x-consul-token") ?? call.RequestHeaders.GetValue("token"));
+        var token = call.RequestHeaders.GetValue("x-consul-token") ?? call.RequestHeaders.GetValue("token");
+        var access = await RequestAccess.OfAsync(acl, token, call.CancellationToken);
         return new EtcdPrincipal(NamespaceField.Resolve(call.RequestHeaders.GetValue("x-consul-namespace"), ""), access);
     }
 }

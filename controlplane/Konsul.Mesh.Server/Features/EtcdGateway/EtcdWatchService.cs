@@ -27,7 +27,7 @@ internal sealed class EtcdWatchService(EtcdApi face, EtcdCaller caller, GrpcAudi
         // Watches run side by side, so each looks the token up itself. A denied one does not end the stream.
         Task AuditedAsync(WatchCreateRequest request, Func<WatchResponse, Task> send, CancellationToken cancelled)
         {
-            Task RunAsync() => face.Watcher.RunAsync(request, caller.Admit(context), send, cancelled);
+            async Task RunAsync() => await face.Watcher.RunAsync(request, await caller.AdmitAsync(context), send, cancelled);
             return audit is null ? RunAsync() : audit.RecordDenialAsync(context, RunAsync);
         }
     }

@@ -135,6 +135,7 @@ internal sealed class HistoryEndpoints(
         Time = revision.Stamp.Time,
         Actor = revision.Stamp.Actor,
         ActorName = ActorName(context.Access, view, revision.Stamp.Actor),
+        Username = revision.Stamp.Username ?? "",
         RevisionName = revision.Stamp.Name,
         Action = ActionOf(revision, view),
         Reason = revision.Stamp.Reason,

@@ -39,8 +39,25 @@ internal sealed class DataCipher(ReplicatedState state, Keyring keyring) : IData
 
     public byte[] Decrypt(ReadOnlySpan<byte> ciphertext, string context)
     {
-        if (ciphertext.Length < HeaderSize || ciphertext[0] != Version)
+        if (!HasHeader(ciphertext))
             throw ApiException.Failed("The encrypted value is damaged, or has an unknown format version");
+        return Open(ciphertext, context) ?? throw ApiException.Failed("The encrypted value is damaged");
+    }
+
+    public byte[]? TryDecrypt(ReadOnlySpan<byte> ciphertext, string context)
+    {
+        if (!HasHeader(ciphertext))
+            return null;
+        var keyId = Convert.ToHexStringLower(ciphertext[1..SaltOffset]);
+        var isOwnKey = DataKeys.Read(state.View) is { } record && record.Keys.Any(key => key.Id == keyId);
+        return isOwnKey ? Open(ciphertext, context) : null;
+    }
+
+    private static bool HasHeader(ReadOnlySpan<byte> ciphertext) => ciphertext.Length >= HeaderSize && ciphertext[0] == Version;
+
+    /// <returns>Null if the tag does not match.</returns>
+    private byte[]? Open(ReadOnlySpan<byte> ciphertext, string context)
+    {
         using var aes = CreateAes(ciphertext);
         var plaintext = new byte[ciphertext.Length - HeaderSize];
         try
@@ -52,7 +69,7 @@ internal sealed class DataCipher(ReplicatedState state, Keyring keyring) : IData
         }
         catch (CryptographicException)
         {
-            throw ApiException.Failed("The encrypted value is damaged");
+            return null;
         }
     }
 

@@ -9,4 +9,9 @@ internal interface IDataCipher
 
     /// <exception cref="Api.Errors.ApiException">503: this server does not have the key; 500: the ciphertext is damaged.</exception>
     byte[] Decrypt(ReadOnlySpan<byte> ciphertext, string context);
+
+    /// <summary>For a ciphertext that a client presents. The state must be current, or a new data key would count as foreign.</summary>
+    /// <returns>Null unless this datacenter made the ciphertext for this context.</returns>
+    /// <exception cref="Api.Errors.ApiException">503: this server does not have the key-encryption key.</exception>
+    byte[]? TryDecrypt(ReadOnlySpan<byte> ciphertext, string context);
 }

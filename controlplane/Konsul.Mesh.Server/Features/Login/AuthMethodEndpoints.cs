@@ -8,8 +8,10 @@ using Konsul.Mesh.State.Acl;
 namespace Konsul.Mesh.Server.Features.Login;
 
 /// <summary><c>/v1/acl/auth-method*</c> and <c>/v1/acl/binding-rule*</c></summary>
-internal sealed class AuthMethodEndpoints(AclApi api, Authenticator authenticator) : IEndpoints
+internal sealed class AuthMethodEndpoints(AclApi api, AuthMethodPreparer preparer) : IEndpoints
 {
+    private const int MaxWarnings = 10;
+
     public IEnumerable<ApiRoute> Routes =>
     [
         AclApi.Route("/v1/acl/auth-methods").Get(AclApi.Reads, ListAsync),
@@ -51,6 +53,7 @@ internal sealed class AuthMethodEndpoints(AclApi api, Authenticator authenticato
             throw ApiException.BadRequest("Changing an auth method's type is not permitted");
         method = await PrepareAsync(context, method, old);
         var acl = await api.WriteAsync(context, new SetAcl<AclAuthMethod> { Record = method, IsNew = old is null });
+        Warn(context, AuthMethodWarning.Of(method, acl.BindingRules));
         await context.JsonAsync(w => AuthMethodResponse.Write(w, acl.AuthMethod(method.Id) ?? method, secrets: true));
     }
 
@@ -58,7 +61,7 @@ internal sealed class AuthMethodEndpoints(AclApi api, Authenticator authenticato
     {
         try
         {
-            return await authenticator.PrepareAsync(method, old, context.Aborted);
+            return await preparer.PrepareAsync(method, old, context.Aborted);
         }
         catch (Exception e) when (e is FormatException or IdentityProviderException)
         {
@@ -93,10 +96,17 @@ internal sealed class AuthMethodEndpoints(AclApi api, Authenticator authenticato
             throw ApiException.BadRequest($"cannot find auth method with name \"{JsonValues.Shown(rule.AuthMethod)}\"");
         Checked("Binding Rule", () => Bindings.Check(rule, AuthMethodTypes.Sample(method)));
         var acl = await api.WriteAsync(context, new SetAcl<AclBindingRule> { Record = rule, IsNew = id.Length == 0 });
+        Warn(context, AuthMethodWarning.UnmappedClaims(method, [rule]));
         await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, acl.BindingRule(rule.Id) ?? rule));
     }
 
     private Task DeleteRuleAsync(ApiContext context) => api.DeleteAsync(context, AclKind.BindingRule, "binding rule", static (acl, id) => acl.BindingRule(id));
+
+    private static void Warn(ApiContext context, IEnumerable<AuthMethodWarning> warnings)
+    {
+        foreach (var warning in warnings.Take(MaxWarnings))
+            context.Warn(warning.Line);
+    }
 
     private static void Checked(string what, Action check)
     {

@@ -8,8 +8,6 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <summary>Auth methods and their binding rules as Consul shows them.</summary>
 internal static class AuthMethodResponse
 {
-    public const string Hidden = "<hidden>";
-
     private const string Secret = "ServiceAccountJWT";
 
     /// <param name="secrets">Whether the caller may see secrets.</param>
@@ -18,22 +16,13 @@ internal static class AuthMethodResponse
         WriteHead(writer, method);
         var config = JsonNode.Parse(method.Config)!.AsObject();
         if (!secrets)
-            Replace(config, Secret, Hidden);
-        Replace(config, LdapConfig.PasswordField, Hidden);
+            AuthMethodSecret.Hide(AuthMethodSecret.Find(config, Secret));
+        foreach (var secret in AuthMethodSecret.All)
+            secret.HideIn(config);
         writer.WritePropertyName("Config");
         config.WriteTo(writer);
         writer.WriteIndexes(method.CreateIndex, method.ModifyIndex);
         writer.WriteEndObject();
-    }
-
-    /// <summary>Replaces a field that has a value, in whatever case its name was written.</summary>
-    public static void Replace(JsonObject config, string field, string value)
-    {
-        if (config.FirstOrDefault(f => f.Key.Equals(field, StringComparison.OrdinalIgnoreCase)) is { Value: { } old } found
-            && old.ToString().Length > 0)
-        {
-            config[found.Key] = value;
-        }
     }
 
     /// <summary>The list form, without the configuration.</summary>

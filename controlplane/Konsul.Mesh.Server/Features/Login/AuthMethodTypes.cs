@@ -8,7 +8,8 @@ internal static class AuthMethodTypes
 {
     public const string Jwt = "jwt";
     public const string Kubernetes = "kubernetes";
-    public const string Ldap = "ldap";
+    public const string Ldap = AclAuthMethod.LdapType;
+    public const string Oidc = AclAuthMethod.OidcType;
 
     /// <summary>A sample identity with every field that the method's binding rules can use.</summary>
     /// <exception cref="FormatException">The type is not known, or its configuration is wrong.</exception>
@@ -17,7 +18,18 @@ internal static class AuthMethodTypes
         Jwt => JwtVerifier.Sample(JwtConfig.Parse(method.Config)),
         Kubernetes => KubernetesReview.Sample(KubernetesConfig.Parse(method.Config)),
         Ldap => LdapSample(method.Config),
-        _ => throw new FormatException($"unknown auth method type \"{JsonValues.Shown(method.Type)}\": expected jwt, kubernetes or ldap"),
+        Oidc => JwtVerifier.Sample(OidcConfig.Parse(method.Config).IdToken),
+        _ => throw new FormatException(
+            $"unknown auth method type \"{JsonValues.Shown(method.Type)}\": expected jwt, kubernetes, ldap or oidc"),
+    };
+
+    /// <summary>How the method verifies JWTs and maps their claims; null for a method that does not.</summary>
+    /// <exception cref="FormatException">The configuration is wrong.</exception>
+    public static JwtConfig? JwtConfigOf(AclAuthMethod method) => method.Type switch
+    {
+        Jwt => JwtConfig.Parse(method.Config),
+        Oidc => OidcConfig.Parse(method.Config).IdToken,
+        _ => null,
     };
 
     private static JsonObject LdapSample(string config)

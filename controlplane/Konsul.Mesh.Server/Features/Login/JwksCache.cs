@@ -21,7 +21,15 @@ internal sealed class JwksCache(TimeProvider time, ILogger log)
     /// <param name="refresh">A token names a key that the cached set lacks.</param>
     /// <param name="cancellation">Stops waiting, but not the download.</param>
     /// <exception cref="IdentityProviderException">There are no keys, or with <paramref name="refresh"/>, no current ones.</exception>
-    public async Task<RemoteKeys> GetAsync(JwksLocation location, bool refresh, CancellationToken cancellation)
+    public Task<RemoteKeys> GetAsync(JwksLocation location, bool refresh, CancellationToken cancellation) =>
+        GetAsync(location, refresh, MinRefreshInterval, cancellation);
+
+    /// <summary>Downloads the keys however recent they are. It is for a token that came from the provider and not from a caller.</summary>
+    /// <exception cref="IdentityProviderException">The download fails.</exception>
+    public Task<RemoteKeys> RefreshNowAsync(JwksLocation location, CancellationToken cancellation) =>
+        GetAsync(location, refresh: true, TimeSpan.Zero, cancellation);
+
+    private async Task<RemoteKeys> GetAsync(JwksLocation location, bool refresh, TimeSpan minInterval, CancellationToken cancellation)
     {
         if (_entries.Count > MaxEntries)
             _entries.Clear();
@@ -32,7 +40,7 @@ internal sealed class JwksCache(TimeProvider time, ILogger log)
             var cached = Usable(entry);
             if (cached is not null && !refresh && time.GetElapsedTime(entry.FetchedAt) < MaxAge)
                 return cached;
-            if (entry.Fetch is null || (entry.Fetch.IsCompleted && time.GetElapsedTime(entry.AttemptedAt) >= MinRefreshInterval))
+            if (entry.Fetch is null || (entry.Fetch.IsCompleted && time.GetElapsedTime(entry.AttemptedAt) >= minInterval))
                 entry.Fetch = Task.Run(() => FetchAsync(location, entry), CancellationToken.None);
 
             // During an outage, only the first login waits for the timeout.

@@ -11,4 +11,9 @@ internal sealed record JwksLocation(string Url, bool IsDiscovery, string CaCerti
     /// <returns>Null unless the URL is https, or http on loopback.</returns>
     public static Uri? Secure(string? url) => Uri.TryCreate(url, UriKind.Absolute, out var uri)
         && (uri.Scheme == Uri.UriSchemeHttps || (uri.Scheme == Uri.UriSchemeHttp && uri.IsLoopback)) ? uri : null;
+
+    /// <summary>A URL from a discovery document.</summary>
+    /// <returns>Null unless it is secure. Only an issuer that uses http itself may name an http URL on loopback.</returns>
+    public static Uri? Endpoint(string? url, string issuer) =>
+        Secure(url) is { } uri && (uri.Scheme == Uri.UriSchemeHttps || uri.Scheme == new Uri(issuer).Scheme) ? uri : null;
 }

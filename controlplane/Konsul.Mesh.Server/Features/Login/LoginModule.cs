@@ -7,13 +7,13 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <summary>Auth methods and login.</summary>
 internal static class LoginModule
 {
-    public static LoginService Map(ServerContext server, AclApi acl, IDataCipher cipher)
+    public static LoginService Map(ServerContext server, AclApi acl, IDataCipher cipher, ProviderHealth health)
     {
         var kubernetes = server.Own(new KubernetesApi(server.Parts.Variables));
-        var authenticator = new Authenticator(kubernetes, cipher, server.State.Features, server.Time, server.Logger<Authenticator>());
-        var logins = new LoginService(acl, authenticator, server.Datacenter, server.Time, server.Logger<LoginEndpoints>());
+        var authenticator = new Authenticator(kubernetes, health.Keys, cipher, server.Time, server.Logger<Authenticator>());
+        var logins = new LoginService(acl, authenticator, health, server.Datacenter, server.Time, server.Logger<LoginEndpoints>());
         server.Map(
-            new AuthMethodEndpoints(acl, authenticator),
+            new AuthMethodEndpoints(acl, new AuthMethodPreparer(cipher, server.State.Features, server.Time)),
             new LoginEndpoints(acl, logins),
             new VaultLoginEndpoints(acl, logins, new VaultAuth(server.Datacenter, server.Time)));
         return logins;

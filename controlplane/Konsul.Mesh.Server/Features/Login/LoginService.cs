@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Server.Features.Login;
 
 /// <summary>Issues and revokes the tokens of logins, for Consul's API and for Vault's.</summary>
 internal sealed class LoginService(
-    AclApi api, Authenticator authenticator, string datacenter, TimeProvider time, ILogger<LoginEndpoints> log)
+    AclApi api, Authenticator authenticator, ProviderHealth health, string datacenter, TimeProvider time, ILogger<LoginEndpoints> log)
 {
     /// <returns>The stored token, and the ACL state that holds it.</returns>
     /// <exception cref="ApiException">403: the login is denied. 503: the provider gave no verdict.</exception>
@@ -22,13 +22,58 @@ internal sealed class LoginService(
         if (request.Username.Length > 0)
             context.AuditResource($"user:{JsonValues.Shown(request.Username)}");
         var acl = await api.ReadConsistentAsync(context);
-        var method = acl.AuthMethod(request.AuthMethod)
-            ?? throw new ApiException(403, $"auth method \"{JsonValues.Shown(request.AuthMethod)}\" not found: {AclCaller.NotFound}");
-        var (identity, rights) = await VerifyAsync(context, acl, method, request);
-        var token = NewToken(method, rights, Metadata(request, identity));
+        var method = MethodNamed(request.AuthMethod, acl);
+        var token = await AttemptAsync(method, async () =>
+        {
+            var (identity, subject) = await authenticator.VerifyAsync(method, request, context.Aborted);
+            if (subject.Length > 0 && subject != request.Username)
+                context.AuditResource($"user:{JsonValues.Shown(subject)}");
+            return TokenFor(identity, method, acl, Metadata(request, identity));
+        });
         acl = await api.WriteAsync(context, new SetAcl<AclToken> { Record = token, IsNew = true });
         context.AuditResource($"token:{token.Id}");
         return (acl.Token(token.Id) ?? token, acl);
+    }
+
+    /// <exception cref="ApiException">403: there is no such method.</exception>
+    public static AclAuthMethod MethodNamed(string name, AclView acl) =>
+        acl.AuthMethod(name) ?? throw new ApiException(403, $"auth method \"{JsonValues.Shown(name)}\" not found: {AclCaller.NotFound}");
+
+    /// <summary>Runs a step of a login. Its refusals and its provider's failures are logged, and become the API's errors.</summary>
+    /// <exception cref="ApiException">403: the login is denied. 503: the provider gave no verdict.</exception>
+    public async Task<T> AttemptAsync<T>(AclAuthMethod method, Func<Task<T>> step)
+    {
+        try
+        {
+            return await step();
+        }
+        catch (Exception e) when (e is KubernetesApiException or IdentityProviderException)
+        {
+            log.LogWarning(
+                "Login with auth method {Method} failed: {Reason}",
+                method.Id, e.InnerException is { } cause ? $"{e.Message}: {cause.GetBaseException().Message}" : e.Message);
+            if (e is IdentityProviderException failure)
+                health.Failed(method, failure);
+            throw new ApiException(503, $"Cannot verify the {CredentialOf(method)}: {e.Message}");
+        }
+        catch (Exception e) when (e is LoginRefusedException or FormatException)
+        {
+            log.LogInformation(
+                "Login with auth method {Method} was denied: {Reason}",
+                method.Id, e.InnerException is { } inner ? $"{e.Message}: {inner.Message}" : e.Message);
+            throw new ApiException(403, $"Permission denied: {e.Message}");
+        }
+    }
+
+    /// <summary>The token that the binding rules give to a verified identity. It is not stored yet.</summary>
+    /// <exception cref="LoginRefusedException">The rules grant nothing.</exception>
+    public AclToken TokenFor(JsonObject identity, AclAuthMethod method, AclView acl, JsonObject metadata)
+    {
+        health.Succeeded(method);
+        var rights = Bindings.Of(acl, method, identity, datacenter);
+        return rights.IsNothing
+            ? throw new LoginRefusedException("no binding rule matches this identity")
+            : NewToken(method, rights, metadata);
     }
 
     /// <summary>A token that is not stored yet.</summary>
@@ -39,7 +84,7 @@ internal sealed class LoginService(
         {
             Id = SecretIds.New(),
             SecretId = SecretIds.New(),
-            Description = metadata.Count == 0 ? "token created via login" : $"token created via login: {metadata.ToJsonString()}",
+            Description = LoginDescription.Of(metadata),
             Grants = rights.Grants,
             Roles = rights.Roles,
             AuthMethod = method.Id,
@@ -69,35 +114,14 @@ internal sealed class LoginService(
         }
 
         if (identity["user"] is { } user)
-            meta["username"] = (string?)user["name"];
+            meta[LoginDescription.UsernameKey] = (string?)user["name"];
         return meta;
     }
 
-    private async Task<(JsonObject Identity, Bindings Rights)> VerifyAsync(
-        ApiContext context, AclView acl, AclAuthMethod method, LoginRequest request)
+    private static string CredentialOf(AclAuthMethod method) => method.Type switch
     {
-        try
-        {
-            var (identity, subject) = await authenticator.VerifyAsync(method, request, context.Aborted);
-            if (subject.Length > 0 && subject != request.Username)
-                context.AuditResource($"user:{JsonValues.Shown(subject)}");
-            var rights = Bindings.Of(acl, method, identity, datacenter);
-            return !rights.IsNothing ? (identity, rights) : throw new LoginRefusedException("no binding rule matches this identity");
-        }
-        catch (Exception e) when (e is KubernetesApiException or IdentityProviderException)
-        {
-            log.LogWarning(
-                "Login with auth method {Method} failed: {Reason}",
-                method.Id, e.InnerException is { } cause ? $"{e.Message}: {cause.GetBaseException().Message}" : e.Message);
-            var credential = method.Type == AuthMethodTypes.Ldap ? "password" : "bearer token";
-            throw new ApiException(503, $"Cannot verify the {credential}: {e.Message}");
-        }
-        catch (Exception e) when (e is LoginRefusedException or FormatException)
-        {
-            log.LogInformation(
-                "Login with auth method {Method} was denied: {Reason}",
-                method.Id, e.InnerException is { } inner ? $"{e.Message}: {inner.Message}" : e.Message);
-            throw new ApiException(403, $"Permission denied: {e.Message}");
-        }
-    }
+        AuthMethodTypes.Ldap => "password",
+        AuthMethodTypes.Oidc => "login",
+        _ => "bearer token",
+    };
 }

@@ -12,6 +12,9 @@ internal sealed record RemoteKeys(JwtKeySet Keys, string Issuer)
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>The discovery document; undefined without one.</summary>
+    public JsonElement Metadata { get; private init; }
+
     /// <exception cref="IdentityProviderException">There is no response, or it is invalid.</exception>
     public static async Task<RemoteKeys> FetchAsync(JwksLocation location, TimeProvider time)
     {
@@ -20,10 +23,10 @@ internal sealed record RemoteKeys(JwtKeySet Keys, string Issuer)
         using var fetcher = new JwksFetcher(tls, useProxy: !new Uri(location.Url).IsLoopback, Timeout, time);
         try
         {
-            var (keys, issuer) = location.IsDiscovery
+            var (keys, issuer, metadata) = location.IsDiscovery
                 ? await DiscoverAsync(fetcher, location.Url.TrimEnd('/'))
-                : (new Uri(location.Url), "");
-            return new RemoteKeys(JwtKeySet.Parse(await GetAsync(fetcher, keys)), issuer);
+                : (new Uri(location.Url), "", default);
+            return new RemoteKeys(JwtKeySet.Parse(await GetAsync(fetcher, keys)), issuer) { Metadata = metadata };
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
@@ -35,7 +38,7 @@ internal sealed record RemoteKeys(JwtKeySet Keys, string Issuer)
         }
     }
 
-    private static async Task<(Uri Keys, string Issuer)> DiscoverAsync(JwksFetcher fetcher, string expected)
+    private static async Task<(Uri Keys, string Issuer, JsonElement Metadata)> DiscoverAsync(JwksFetcher fetcher, string expected)
     {
         var url = new Uri(expected + JwksLocation.DiscoveryPath);
         JsonElement document;
@@ -55,8 +58,8 @@ internal sealed record RemoteKeys(JwtKeySet Keys, string Issuer)
         var issuer = Text("issuer");
         if (issuer.TrimEnd('/') != expected)
             throw new FormatException($"the discovery document is for the issuer \"{JsonValues.Shown(issuer)}\", not \"{expected}\"");
-        return JwksLocation.Secure(Text("jwks_uri")) is { } keys && (keys.Scheme == Uri.UriSchemeHttps || keys.Scheme == url.Scheme)
-            ? (keys, issuer)
+        return JwksLocation.Endpoint(Text("jwks_uri"), issuer) is { } keys
+            ? (keys, issuer, document)
             : throw new FormatException("the discovery document has no https URL in jwks_uri");
     }
 

@@ -107,7 +107,7 @@ internal sealed class RolloutEndpoints(
                 ConfigPermissions.RequireWrite(context.Access, write.Entry);
         }
 
-        await _state.ProposeAsync(command with { Stamp = (command.Stamp ?? new()) with { Actor = context.Access.Actor } }, context.Aborted);
+        await _state.ProposeAsync(command with { Stamp = context.Access.Attribute(command.Stamp) }, context.Aborted);
         emptySubsets.Warn(context, rollout.Entries.Select(entry => entry.Name), _state.View);
         await RespondAsync(context, command.Rollout);
     }
@@ -132,7 +132,7 @@ internal sealed class RolloutEndpoints(
         var rollout = new Rollout
         {
             Id = request.Id,
-            Stamp = new(context.Access.Actor, request.RevisionName, Rollout: request.Id),
+            Stamp = context.Access.Attribute(new(Name: request.RevisionName, Rollout: request.Id)),
             Entries = [],
             Canary = request.Canary?.ToPlan(entries[0].Name, view.Config),
             Duration = request.Duration,

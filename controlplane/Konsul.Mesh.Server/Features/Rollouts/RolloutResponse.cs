@@ -29,6 +29,7 @@ internal sealed class RolloutResponse(Rollout rollout, RequestAccess access, str
             Restored = rollout.IsRestored,
             Refused = ForecastSteps.IsRefused(rollout),
             Actor = rollout.Stamp.Actor,
+            Username = rollout.Stamp.Username ?? "",
             RevisionName = rollout.Stamp.Name,
             StartedAt = rollout.StartedAt,
             StepStartedAt = rollout.StepStartedAt,

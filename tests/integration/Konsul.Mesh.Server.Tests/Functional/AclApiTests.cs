@@ -86,7 +86,7 @@ public sealed class AclApiTests : IAsyncLifetime
     [InlineData("PUT", "/v1/acl/token", """{"ServiceIdentities":[{"ServiceName":"a\" {"}]}""", 400, "invalid name")]
     [InlineData("PUT", "/v1/acl/token", """{"TemplatedPolicies":[{"TemplateName":"none"}]}""", 400, "no such ACL templated policy")]
     [InlineData("DELETE", "/v1/acl/token/00000000-0000-0000-0000-000000000002", null, 400, "anonymous")]
-    [InlineData("PUT", "/v1/acl/auth-method", """{"Name":"m","Type":"oidc"}""", 400, "expected jwt, kubernetes or ldap")]
+    [InlineData("PUT", "/v1/acl/auth-method", """{"Name":"m","Type":"aws-iam"}""", 400, "expected jwt, kubernetes, ldap or oidc")]
     [InlineData("PUT", "/v1/acl/auth-method", """{"Name":"m","Type":"jwt","Config":{}}""", 400, "JWTValidationPubKeys or JWKS is required")]
     [InlineData("PUT", "/v1/acl/binding-rule", """{"AuthMethod":"none","BindName":"a"}""", 400, "cannot find auth method")]
     [InlineData("PUT", "/v1/acl/bootstrap", "", 403, "Permission denied: ACL bootstrap no longer allowed (reset index: ")]

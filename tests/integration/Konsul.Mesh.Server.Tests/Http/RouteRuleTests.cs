@@ -48,8 +48,10 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>, IA
             [
                 "GET /", "GET /health", "GET /health/live", "GET /health/ready", "GET /metrics", "GET /ready", "GET /ui/",
                 "GET /v1/agent/connect/ca/roots", "GET /v1/catalog/datacenters",
-                "GET /v1/connect/ca/roots", "GET /v1/internal/agent/cluster",
-                "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/auth/", "POST /v1/auth/approle/login",
+                "GET /v1/connect/ca/roots", "GET /v1/internal/agent/cluster", "GET /v1/internal/ui/oidc-auth-methods",
+                "GET /v1/status/leader", "GET /v1/status/peers", "POST /v1/acl/login", "POST /v1/acl/oidc/auth-url",
+                "POST /v1/acl/oidc/callback", "POST /v1/acl/oidc/device-auth", "POST /v1/acl/oidc/device-token",
+                "POST /v1/auth/", "POST /v1/auth/approle/login",
                 "POST /v1/internal/federation/status", "POST /v1/internal/federation/trust", "PUT /v1/acl/bootstrap", "PUT /v1/auth/",
                 "PUT /v1/auth/approle/login",
             ],

@@ -97,7 +97,8 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
     private string Describe(Rise rise)
     {
         var (revision, stamp) = (rise.Revision, rise.Revision.Stamp);
-        var actor = HistoryEndpoints.ActorName(access, facts.View, stamp.Actor) is [_, ..] name ? Quoted(name) : stamp.Actor;
+        var name = stamp.Username ?? HistoryEndpoints.ActorName(access, facts.View, stamp.Actor);
+        var actor = name.Length > 0 ? Quoted(name) : stamp.Actor;
         var (number, label) = (isPrimary ? $"revision {revision.Number}" : "", stamp.Name.Length > 0 ? Quoted(stamp.Name) : "");
         string[] notes = [number, label, stamp.Reason, actor.Length > 0 ? $"by {actor}" : ""];
         var argument = revision.Name.Contains('*') ? $"'{revision.Name}'" : revision.Name;

@@ -12,7 +12,7 @@ internal static class Marks
     /// <summary>In data that needs write access or a rule of its own.</summary>
     public static readonly string[] Privileged = ["mark-credential", "mark-secret", AclServer.Root];
 
-    /// <summary>In data that no token may read as a key.</summary>
+    /// <summary>In data that no token may read: reserved keys, and an auth method's client secret.</summary>
     public const string Reserved = "mark-reserved";
 
     private static readonly (string Mark, byte[] Form)[] Forms =

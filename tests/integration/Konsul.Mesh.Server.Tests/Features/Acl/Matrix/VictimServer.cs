@@ -4,6 +4,7 @@ using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Server.Tests.Features.Login.Oidc;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Kv;
@@ -29,6 +30,7 @@ internal sealed class VictimServer : IAsyncDisposable
     ];
 
     private readonly List<string> _violations = [];
+    private readonly MockProvider _provider = new() { ClientSecret = Marks.Reserved };
     private string _victim = "";
 
     public AclServer Acl { get; } = new();
@@ -83,7 +85,11 @@ internal sealed class VictimServer : IAsyncDisposable
 
     public Task SetDnsTokenAsync(string? token) => Acl.MustAsync("PUT", "/v1/agent/token/dns", $$"""{"Token":"{{token}}"}""");
 
-    public ValueTask DisposeAsync() => Acl.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await Acl.DisposeAsync();
+        await _provider.DisposeAsync();
+    }
 
     private async Task PlantAsync()
     {
@@ -127,6 +133,8 @@ internal sealed class VictimServer : IAsyncDisposable
             await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(key));
         }
 
+        await _provider.StartAsync();
+        await Acl.MustAsync("PUT", "/v1/acl/auth-method", $$"""{"Name":"sso","Type":"oidc","Config":{{_provider.Config()}}}""");
         await PlantImportAsync();
         await SetDnsTokenAsync(AclServer.Root);
     }

@@ -7,15 +7,15 @@ using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Server.Tests.Features.Login;
 
-public sealed class AuthenticatorTests
+public sealed class AuthMethodPreparerTests
 {
     [Theory]
     [InlineData("ldap", """{"URLs":["ldaps://127.0.0.1:1"],"UserDN":"dc=com"}""")]
     [InlineData("jwt", """{"JWKSURL":"https://127.0.0.1:1"}""")]
+    [InlineData("oidc", "{}")]
     public async Task Prepare_WhileAServerIsOld_IsRefused(string type, string config)
     {
         var time = new ManualTimeProvider();
@@ -23,10 +23,10 @@ public sealed class AuthenticatorTests
         state.Attach(new ManualRoleLog(), null);
         var old = new ServerMember { Id = "old", Name = "old", RaftAddress = "x", Version = "0.1.0" };
         state.Store.Apply(state.View.Index + 1, CommandCodec.Encode(new RegisterServer { Server = old }));
-        var authenticator = new Authenticator(null!, null!, state.Features, time, NullLogger<Authenticator>.Instance);
+        var preparer = new AuthMethodPreparer(null!, state.Features, time);
 
         var refusal = await Assert.ThrowsAsync<ApiException>(
-            () => authenticator.PrepareAsync(new AclAuthMethod { Id = "m", Type = type, Config = config }, null, CancellationToken.None));
+            () => preparer.PrepareAsync(new AclAuthMethod { Id = "m", Type = type, Config = config }, null, CancellationToken.None));
 
         Assert.Equal(503, refusal.Status);
     }

@@ -14,7 +14,7 @@ using Provider = Konsul.Mesh.TestKit.Apps.FakeApp;
 namespace Konsul.Mesh.Server.Tests.Features.Login;
 
 /// <summary>The mock provider publishes one key under the ID <c>_keyId</c>.</summary>
-public sealed class OidcLoginTests(AclServer acl) : IClassFixture<AclServer>, IAsyncLifetime
+public sealed class RemoteKeysTests(AclServer acl) : IClassFixture<AclServer>, IAsyncLifetime
 {
     private readonly X509Certificate2 _certificate = LoopbackCertificate.Create();
     private readonly ManualTimeProvider _time = new();

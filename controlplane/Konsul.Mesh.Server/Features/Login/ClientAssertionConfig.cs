@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using Konsul.Mesh.Api.Json;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary>An <c>OIDCClientAssertion</c>: the servers authenticate to the provider with a JWT that they sign (RFC 7523).</summary>
+internal sealed class ClientAssertionConfig
+{
+    public const string Algorithm = "RS256";
+
+    private const int MinKeyBits = 2048;
+
+    private static readonly JsonShape<ClientAssertionConfig> KeyShape = new JsonShape<ClientAssertionConfig>(() => new())
+        .Add("PemKey", static (ref r, d, p) => d.PemKey = JsonValues.String(ref r, p));
+
+    public static JsonShape<ClientAssertionConfig> Shape { get; } = new JsonShape<ClientAssertionConfig>(() => new())
+        .Add("Audience", static (ref r, d, p) => d.Audience = JsonValues.Strings(ref r, p))
+        .Add("KeyAlgorithm", static (ref r, d, p) => d.KeyAlgorithm = JsonValues.String(ref r, p))
+        .Add("PrivateKey", static (ref r, d, p) => d.PemKey = KeyShape.Read(ref r, p).PemKey);
+
+    /// <summary>Empty for the provider's issuer.</summary>
+    public ImmutableArray<string> Audience { get; private set; } = [];
+
+    /// <summary>Plain text in a request, and base64 of the ciphertext once stored.</summary>
+    public string PemKey { get; private set; } = "";
+
+    private string KeyAlgorithm { get; set; } = "";
+
+    /// <exception cref="FormatException">The text is not a private key that can sign assertions.</exception>
+    public static RSA ReadKey(string pem)
+    {
+        var key = RSA.Create();
+        try
+        {
+            key.ImportFromPem(pem);
+
+            // This throws for a public key.
+            CryptographicOperations.ZeroMemory(key.ExportRSAPrivateKey());
+            return key.KeySize >= MinKeyBits ? key : throw new CryptographicException();
+        }
+        catch (Exception e) when (e is ArgumentException or CryptographicException)
+        {
+            key.Dispose();
+            throw new FormatException(
+                $"OIDCClientAssertion.PrivateKey.PemKey must be an unencrypted RSA private key of at least {MinKeyBits} bits, as PEM");
+        }
+    }
+
+    /// <exception cref="FormatException">A setting is missing or not supported.</exception>
+    public void Validate()
+    {
+        if (PemKey.Length == 0)
+            throw new FormatException("OIDCClientAssertion.PrivateKey.PemKey is required");
+        if (KeyAlgorithm is not ("" or Algorithm))
+            throw new FormatException($"OIDCClientAssertion.KeyAlgorithm must be {Algorithm}");
+    }
+}

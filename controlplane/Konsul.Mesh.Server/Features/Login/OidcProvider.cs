@@ -1,0 +1,39 @@
+using System.Text.Json;
+
+namespace Konsul.Mesh.Server.Features.Login;
+
+/// <summary>What a provider's discovery document says about logging in (OpenID Connect Discovery 1.0, section 3).</summary>
+internal sealed class OidcProvider(RemoteKeys discovered)
+{
+    public string Issuer => discovered.Issuer;
+
+    /// <exception cref="IdentityProviderException">The document has no secure URL for it.</exception>
+    public Uri AuthorizationEndpoint => Required("authorization_endpoint");
+
+    /// <exception cref="IdentityProviderException">The document has no secure URL for it.</exception>
+    public Uri TokenEndpoint => Required("token_endpoint");
+
+    public Uri? UserInfoEndpoint => Optional("userinfo_endpoint");
+
+    /// <summary>Null if the provider lacks the device flow (RFC 8628).</summary>
+    public Uri? DeviceAuthorizationEndpoint => Optional("device_authorization_endpoint");
+
+    public IReadOnlyList<string> Scopes => List("scopes_supported");
+
+    /// <summary>The ways in which a client can authenticate, such as <c>client_secret_post</c>.</summary>
+    public IReadOnlyList<string> ClientAuthentication => List("token_endpoint_auth_methods_supported");
+
+    /// <summary>Some issuers only sign tokens for workloads, and nobody can log in at them.</summary>
+    /// <exception cref="IdentityProviderException">An endpoint of the code flow is missing.</exception>
+    public void RequireCodeFlow() => _ = (AuthorizationEndpoint, TokenEndpoint);
+
+    private Uri Required(string name) =>
+        Optional(name) ?? throw new IdentityProviderException($"the provider's discovery document has no https URL in {name}");
+
+    private Uri? Optional(string name) =>
+        discovered.Metadata.TryGetProperty(name, out var url) ? JwksLocation.Endpoint(url.ToString(), Issuer) : null;
+
+    private string[] List(string name) => discovered.Metadata.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array
+        ? [.. list.EnumerateArray().Select(item => item.ToString())]
+        : [];
+}
