@@ -15,7 +15,7 @@ internal static class GlobalOptions
 
     public static readonly Option<string?> Token = new("--token")
     {
-        Description = "ACL token (KONSUL_TOKEN, CONSUL_HTTP_TOKEN)",
+        Description = "ACL token (KONSUL_TOKEN, CONSUL_HTTP_TOKEN) [default: the one that login saved]",
         HelpName = "TOKEN",
         Recursive = true,
     };

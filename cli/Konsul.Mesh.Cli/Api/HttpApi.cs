@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Net;
 
@@ -18,6 +19,7 @@ internal sealed class HttpApi : IDisposable
     private readonly Uri _first;
     private readonly Settings _settings;
     private readonly CliEnvironment _environment;
+    private readonly SavedTokens _savedTokens;
 
     /// <summary>Null: the server's own.</summary>
     private string? _datacenter;
@@ -28,6 +30,7 @@ internal sealed class HttpApi : IDisposable
         _first = addresses[0];
         _settings = settings;
         _environment = environment;
+        _savedTokens = new SavedTokens(addresses, environment);
         _datacenter = settings.Datacenter;
         var handler = environment.Transport ?? new SocketsHttpHandler
         {
@@ -45,6 +48,9 @@ internal sealed class HttpApi : IDisposable
 
     /// <summary>The node that IDs in the agent API refer to; null for any.</summary>
     public string? Node { get; set; }
+
+    /// <summary>Whether requests that are given no token use the one that <c>konsulctl login</c> saved.</summary>
+    public bool UsesSavedToken { get; init; } = true;
 
     /// <summary>Sends later requests to the primary datacenter.</summary>
     public async Task UsePrimaryAsync(CancellationToken cancellation)
@@ -109,7 +115,8 @@ internal sealed class HttpApi : IDisposable
         }
 
         var uri = ApiCall.ExactUri(_first.GetLeftPart(UriPartial.Authority) + pathAndQuery);
-        using var request = ApiCall.Request(method, _settings.Token, content, uri);
+        var savedToken = _settings.Token is null && UsesSavedToken ? _savedTokens.Find(_datacenter) : null;
+        using var request = ApiCall.Request(method, _settings.Token ?? savedToken, content, uri);
         if (_settings.Namespace is { } ns)
         {
             request.Headers.Add("X-Consul-Namespace", ns);
@@ -147,7 +154,7 @@ internal sealed class HttpApi : IDisposable
                 Renderer.WriteError(_environment.Error, $"konsulctl: warning: {Line(warning)}\n");
             }
 
-            return EnsureSuccess(new ApiResponse(response, body));
+            return EnsureSuccess(new ApiResponse(response, body), hasSavedToken: savedToken is not null);
         }
         catch (OperationCanceledException e)
         {
@@ -186,12 +193,14 @@ internal sealed class HttpApi : IDisposable
     private static CliException Unreachable(Uri server, string why) =>
         new(CliExit.Unreachable, $"cannot reach {server.GetLeftPart(UriPartial.Authority)}: {why.TrimEnd('.')}");
 
-    private static ApiResponse EnsureSuccess(ApiResponse response)
+    private static ApiResponse EnsureSuccess(ApiResponse response, bool hasSavedToken)
     {
         var status = (int)response.Status;
         if (response.Status is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized)
         {
             var message = response.Text.Length > 0 ? Line(response.Text) : "permission denied";
+            if (hasSavedToken && response.Error.Code == ApiErrorCode.UnknownToken)
+                message += "; the saved login has expired, was revoked or is for another datacenter, so run `konsulctl login`";
             throw new CliException(CliExit.PermissionDenied, message) { Error = response.Error };
         }
 

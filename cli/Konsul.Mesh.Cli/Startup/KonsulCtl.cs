@@ -12,6 +12,7 @@ using Konsul.Mesh.Cli.Commands.Inject;
 using Konsul.Mesh.Cli.Commands.Intention;
 using Konsul.Mesh.Cli.Commands.Kv;
 using Konsul.Mesh.Cli.Commands.Lock;
+using Konsul.Mesh.Cli.Commands.Login;
 using Konsul.Mesh.Cli.Commands.Migrate;
 using Konsul.Mesh.Cli.Commands.Peering;
 using Konsul.Mesh.Cli.Commands.Proxy;
@@ -94,6 +95,8 @@ internal static class KonsulCtl
             ConnectCommands.Create(environment),
             InjectCommand.Create(environment),
             CaCommands.Create(environment),
+            LoginCommands.Login(environment),
+            LoginCommands.Logout(environment),
             AclCommands.Create(environment),
             RbacCommands.Create(environment),
             RaftCommands.Create(environment),

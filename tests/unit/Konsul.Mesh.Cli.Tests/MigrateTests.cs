@@ -131,6 +131,23 @@ public sealed class MigrateTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Migrate_OidcMethod_IsCopiedWithItsSecretOnce()
+    {
+        const string List = """[{"Name":"sso","Type":"oidc"}]""";
+        _consul.On("GET /v1/acl/auth-methods", List)
+            .On("GET /v1/acl/auth-method/sso", """{"Name":"sso","Type":"oidc","Config":{"OIDCClientSecret":"s3cret"}}""");
+        await MigrateAsync("--only", "acl");
+        _target.On("GET /v1/acl/auth-methods", List).On(
+            "GET /v1/acl/auth-method/sso",
+            """{"Name":"sso","Type":"oidc","MaxTokenTTL":"1h0m0s","Config":{"OIDCClientSecret":"<hidden>"}}""");
+
+        var (_, again) = await MigrateAsync("--only", "acl", "--overwrite");
+
+        Assert.Equal("s3cret", (string?)Assert.Single(Written("PUT /v1/acl/auth-method"))["Config"]!["OIDCClientSecret"]);
+        Assert.Equal(["auth-method sso"], Items(again, "unchanged"));
+    }
+
+    [Fact]
     public async Task Migrate_TransactionFails_ReportsOnlyTheKeyThatWasRejected()
     {
         _consul.On("GET /v1/kv/?recurse", """[{"Key":"a","Flags":1,"Value":"AP8="},{"Key":"b","Flags":0,"Value":null}]""");

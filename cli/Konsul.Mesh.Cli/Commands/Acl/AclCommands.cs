@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 
 namespace Konsul.Mesh.Cli.Commands.Acl;
@@ -59,7 +60,8 @@ internal static class AclCommands
         "auth-method", "auth-methods", "Manage ACL auth methods", "Name", ["Name", "Type", "Description"],
         [
             AclField.Text("--name", "Name", "Unique name"),
-            AclField.Text("--type", "Type", "Auth method type: jwt, kubernetes or ldap"),
+            AclField.Text("--type", "Type", "Auth method type: jwt, kubernetes, ldap or oidc"),
+            AclField.Text("--display-name", "DisplayName", "Name on the web UI's sign-in button"),
             AclField.Text("--description", "Description", "Human-readable description"),
             AclField.Text("--max-token-ttl", "MaxTokenTTL", "Lifetime of the tokens it creates"),
             AclField.Text("--token-locality", "TokenLocality", "Scope of the tokens it creates: local or global"),
@@ -104,6 +106,9 @@ internal static class AclCommands
     private static async Task<CommandResult> LogoutAsync(Invocation run)
     {
         await run.Api.PostAsync("/v1/acl/logout", run.Cancellation);
+        var saved = new SavedTokens(run.Settings.Addresses, run.Environment);
+        if (run.Settings.Token is null && saved.FilesInUse(run.Settings.Datacenter) is [_, ..] files)
+            saved.Remove(files);
         return new CommandResult { Message = "Logged out." };
     }
 }

@@ -52,6 +52,9 @@ internal static class ConfigHistoryCommand
     private static string[] Row(RevisionSummary revision) =>
     [
         ConfigHistory.KeyOf(revision), $"{revision.Revision}", revision.RevisionName, TimeCell.Of(revision.Time), revision.Action,
-        revision.ActorName.Length > 0 ? revision.ActorName : revision.Actor, revision.Rollout, $"{revision.Index}", revision.Reason,
+        AuthorOf(revision), revision.Rollout, $"{revision.Index}", revision.Reason,
     ];
+
+    private static string AuthorOf(RevisionSummary revision) =>
+        new[] { revision.Username, revision.ActorName }.FirstOrDefault(name => name.Length > 0) ?? revision.Actor;
 }

@@ -47,7 +47,7 @@ internal sealed class AclMigration(Migration migration)
 
     private static string? MethodProblem(JsonObject method) => method switch
     {
-        _ when method.Text("Type") is not ("jwt" or "kubernetes") => $"the type \"{method.Text("Type")}\" is not supported",
+        _ when method.Text("Type") is not ("jwt" or "kubernetes" or "oidc") => $"the type \"{method.Text("Type")}\" is not supported",
         _ when method.ContainsKey("NamespaceRules") => "NamespaceRules are not supported",
         _ when method["Config"].Text("ServiceAccountJWT") == AclRecords.Hidden => "its secret is hidden; the source token needs acl:write",
         _ => null,
@@ -133,7 +133,8 @@ internal sealed class AclMigration(Migration migration)
             }
             else if (await ReadAsync(migration.Target, kind, name, namesake, idField) is { } old)
             {
-                await ReplaceAsync(kind, name, record, namesake.Text(idField), AclRecords.Difference(record, old));
+                var difference = AclRecords.Difference(AclRecords.AsShownByTarget(record, old), old);
+                await ReplaceAsync(kind, name, record, namesake.Text(idField), difference);
             }
         }
     }

@@ -60,6 +60,24 @@ internal static class AclRecords
         return portable;
     }
 
+    /// <summary>
+    /// A source's record as the target would show its copy. The target hides the secrets of an <c>oidc</c> method, and gives it a token
+    /// lifetime if it has none.
+    /// </summary>
+    public static JsonObject AsShownByTarget(JsonObject source, JsonObject target)
+    {
+        if (source.Text("Type") != AclAuthMethod.OidcType)
+            return source;
+
+        var shown = source.DeepClone().AsObject();
+        var config = shown["Config"];
+        var clientKey = config.Member("OIDCClientAssertion").Member("PrivateKey").Member("PemKey");
+        foreach (var secret in new[] { config.Member("OIDCClientSecret"), clientKey }.OfType<JsonNode>())
+            secret.Parent![secret.GetPropertyName()] = Hidden;
+        shown["MaxTokenTTL"] ??= target["MaxTokenTTL"]?.DeepClone();
+        return shown;
+    }
+
     /// <summary>The names of the fields that differ, or null.</summary>
     public static string? Difference(JsonObject a, JsonObject b, params string[] ignored) =>
         a.Concat(b).Select(p => p.Key).Except(ignored).Where(f => !JsonNode.DeepEquals(a[f], b[f])).ToList() is { Count: > 0 } fields

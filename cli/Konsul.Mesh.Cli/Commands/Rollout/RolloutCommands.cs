@@ -64,7 +64,7 @@ internal static class RolloutCommands
                 rollouts.Select(string[] (r) =>
                 [
                     r.ShortId, r.Report.Type, r.Status, TimeCell.Of(r.Report.StartedAt), r.Subject, r.Step,
-                    r.Report.RevisionName, r.Report.Actor, r.Report.Reason,
+                    r.Report.RevisionName, r.Author, r.Report.Reason,
                 ])),
             Names = [.. rollouts.Select(r => r.Id)],
         };

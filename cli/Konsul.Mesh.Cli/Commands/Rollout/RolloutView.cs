@@ -18,6 +18,8 @@ internal sealed record RolloutView(RolloutReport Report, JsonNode Json)
 
     public string ShortId => Id.Split('-')[0];
 
+    public string Author => Report.Username.Length > 0 ? Report.Username : Report.Actor;
+
     public string Status => Report.Status;
 
     public bool IsRunning => Status == RolloutStatusName.Running;
