@@ -79,7 +79,7 @@ suite manifests programs shared eng/test-manifests.sh \
   "${toolchain[@]}" eng/test-manifests.sh tests/e2e/Konsul.Mesh.Manifests.Tests deploy/{argocd,k8s} "$controller" "$core.Injection" \
   cli/Konsul.Mesh.Cli/Commands/{Inject,Migrate/Ingress,Rbac} docs/guides/{gateway-api,gateway-policies,ingress-nginx}.md
 suite ui programs shared 'eng/test.sh ui' \
-  "${harness[@]}" "$e2e/WebUi" ui eng/ui.sh "$core.Contracts" "$features/WebUi"
+  "${harness[@]}" "$e2e/WebUi" ui eng/ui.sh "$core.Contracts" "$features"/{Login,WebUi} cli/Konsul.Mesh.Cli/Commands/Login
 suite library programs shared 'eng/test.sh library' \
   "${harness[@]}" "$e2e"/{InProcess,Library} "${engine[@]}" "${library[@]}" \
   tests/integration/Konsul.Mesh.Proxy.Core.Tests/{Fidelity,Interop}

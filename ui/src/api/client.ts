@@ -27,12 +27,16 @@ export const isUnreachable = (error: Error) => hasCode(error, 'datacenter-unreac
 export const isUnsupported = (error: unknown) => hasCode(error, 'unknown-route');
 
 export const selfUrl = '/v1/acl/token/self';
+export const logoutUrl = '/v1/acl/logout';
+export const oidcUrl = '/v1/acl/oidc/';
+export const oidcMethodsUrl = '/v1/internal/ui/oidc-auth-methods';
 export const datacentersUrl = '/v1/catalog/datacenters';
 
 /** The session and the list of datacenters stay local, so that the user can leave a datacenter that is down. */
 function inDatacenter(url: string) {
   const dc = chosenDatacenter();
-  if (!dc || url === selfUrl || url === datacentersUrl) return url;
+  const isLocal = [selfUrl, logoutUrl, oidcMethodsUrl, datacentersUrl].includes(url) || url.startsWith(oidcUrl);
+  if (!dc || isLocal) return url;
   return `${url}${url.includes('?') ? '&' : '?'}dc=${encodeURIComponent(dc)}`;
 }
 
@@ -52,7 +56,7 @@ export async function request(url: string, init: RequestInit = {}, secret = toke
     if (url === selfUrl) tokenEvents.dispatchEvent(new Event('rejected'));
     else if (await request(selfUrl, { signal: init.signal }).catch(() => null)) {
       throw new ApiError(403, 'Your token is not valid in the datacenter that handles this request.');
-    }
+    } else if (!token.get()) throw new ApiError(403, 'Your session had ended, so this was not done. Try again.', code);
   }
   throw new ApiError(response.status, message, code);
 }

@@ -1,10 +1,15 @@
+import { hasUnsavedChanges } from '../lib/router';
 import { createStore } from '../lib/store';
-import { hasStatus, request, selfUrl, toError, token, tokenEvents } from './client';
+import { hasCode, hasStatus, logoutUrl, request, selfUrl, toError, token, tokenEvents } from './client';
 
 export interface AclToken {
   AccessorID: string;
   Description: string;
   ExpirationTime?: string;
+  /** Set if the token came from a login. */
+  AuthMethod?: string;
+  /** Set if that was the login of a person. */
+  Username?: string;
 }
 
 export type Session =
@@ -13,18 +18,27 @@ export type Session =
   | { state: 'acl-disabled' }
   | { state: 'anonymous' }
   | { state: 'signed-in'; token: AclToken }
-  | { state: 'signed-out'; reason?: string };
+  /** `keepsPage`: the page has unsaved changes, so it waits behind the sign-in form. `failure`: why the provider's login failed. */
+  | { state: 'signed-out'; reason?: string; keepsPage?: boolean; failure?: Error }
+  /** The browser has returned from the provider. `done`: it did so in a window that another tab opened, which takes over. */
+  | { state: 'returning'; done?: boolean };
 
 const anonymousId = '00000000-0000-0000-0000-000000000002';
 
 export const session = createStore<Session>({ state: 'loading' });
 
-tokenEvents.addEventListener('rejected', () => signOut('Your token has expired or was revoked. Sign in again to continue.'));
+export const isSignedOut = (current = session.get()) => current.state === 'signed-out';
+
+tokenEvents.addEventListener('rejected', () => {
+  token.set(null);
+  const reason = 'Your token has expired or was revoked. Sign in again to continue.';
+  session.set({ state: 'signed-out', reason, keepsPage: hasUnsavedChanges() });
+});
 
 async function identify(secret: string | null): Promise<Session> {
   const response = await request(selfUrl, {}, secret);
-  const { AccessorID, Description, ExpirationTime } = (await response.json()) as AclToken;
-  if (secret) return { state: 'signed-in', token: { AccessorID, Description, ExpirationTime } };
+  const { AccessorID, Description, ExpirationTime, AuthMethod, Username } = (await response.json()) as AclToken;
+  if (secret) return { state: 'signed-in', token: { AccessorID, Description, ExpirationTime, AuthMethod, Username } };
   const isOpen = AccessorID !== anonymousId || response.headers.get('X-Consul-Default-ACL-Policy') === 'allow';
   return { state: isOpen ? 'anonymous' : 'signed-out' };
 }
@@ -35,7 +49,7 @@ export async function restoreSession() {
   } catch (error) {
     if (hasStatus(error, 401)) session.set({ state: 'acl-disabled' });
     else if (!hasStatus(error, 403)) session.set({ state: 'failed', error: toError(error) });
-    else if (session.get().state !== 'signed-out') signOut();
+    else if (!isSignedOut()) forgetToken();
   }
 }
 
@@ -49,7 +63,21 @@ export async function signIn(secret: string) {
   session.set(identified);
 }
 
-export function signOut(reason?: string) {
+export function forgetToken(reason?: string) {
   token.set(null);
   session.set({ state: 'signed-out', reason });
+}
+
+/** A token from a login is also deleted on the servers. Any other may be in use elsewhere. */
+export async function signOut() {
+  const current = session.get();
+  const secret = token.get();
+  forgetToken();
+  if (current.state !== 'signed-in' || !current.token.AuthMethod) return;
+  try {
+    await request(logoutUrl, { method: 'POST', keepalive: true }, secret);
+  } catch (error) {
+    if (hasCode(error, 'unknown-token') || !isSignedOut()) return;
+    forgetToken(`You are signed out here, but your token stays valid until it expires. ${toError(error).message}`);
+  }
 }

@@ -1,6 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { createStore } from '../lib/store';
 import { ApiError, get, hasStatus, toError } from './client';
+import { isSignedOut, session } from './session';
 
 export const paused = createStore(false);
 export const visible = createStore(!document.hidden);
@@ -20,12 +21,14 @@ export function useQuery<T>(key: string, load: (signal: AbortSignal) => Promise<
   const [state, setState] = useState<{ key: string; data?: T; error?: Error }>({ key });
   const [reloads, setReloads] = useState(0);
   const [isVisible, isPaused] = [visible.use(), paused.use()];
+  // A page that waits behind the sign-in form keeps what it has loaded.
+  const isWaiting = isSignedOut(session.use());
   const live = isVisible && !isPaused && refreshMs > 0;
   const request = `${reloads} ${key}`;
   const loaded = useRef<string | null>(null);
 
   useLayoutEffect(() => {
-    if (!live && loaded.current === request) return;
+    if (isWaiting || (!live && loaded.current === request)) return;
     let timer: number | undefined;
     let current: AbortController;
     let stopped = false;
@@ -33,7 +36,7 @@ export function useQuery<T>(key: string, load: (signal: AbortSignal) => Promise<
       current = new AbortController();
       timer = setTimeout(() => current.abort(new ApiError(0, `No response within ${timeoutMs / 1000} seconds.`)), timeoutMs);
       const result = await load(current.signal).then((data) => ({ data }), (error: unknown) => ({ error: toError(error) }));
-      if (stopped) return;
+      if (stopped || isSignedOut()) return;
       clearTimeout(timer);
       loaded.current = request;
       const forbidden = 'error' in result && hasStatus(result.error, 403);
@@ -46,7 +49,7 @@ export function useQuery<T>(key: string, load: (signal: AbortSignal) => Promise<
       clearTimeout(timer);
       current.abort();
     };
-  }, [request, live]);
+  }, [request, live, isWaiting]);
 
   return { ...(state.key === key && state), reload: () => setReloads((value) => value + 1) };
 }

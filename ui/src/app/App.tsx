@@ -22,7 +22,7 @@ import { RolloutPage } from '../pages/rollouts/RolloutPage';
 import { RolloutsPage } from '../pages/rollouts/RolloutsPage';
 import { ServicePage } from '../pages/services/ServicePage';
 import { ServicesPage } from '../pages/services/ServicesPage';
-import { Login } from './Login';
+import { Login, LoginOverPage, Returning } from './Login';
 import { href, route } from '../lib/router';
 import { Shell } from './Shell';
 
@@ -62,10 +62,16 @@ export function App() {
   const current = session.use();
   const { path, params } = route.use();
   if (current.state === 'loading') return null;
-  if (current.state === 'signed-out') return <Login reason={current.reason} />;
+  if (current.state === 'returning') return <Returning done={current.done} />;
+  if (current.state === 'signed-out' && !current.keepsPage) return <Login {...current} />;
   if (current.state === 'failed') {
     return <main class="login"><ErrorNotice error={current.error} retry={() => void restoreSession()} /></main>;
   }
   // The key drops one datacenter's data, drafts and streams before another is shown.
-  return <Shell><Content key={JSON.stringify([params.dc, path])} path={path} /></Shell>;
+  return (
+    <>
+      <Shell><Content key={JSON.stringify([params.dc, path])} path={path} /></Shell>
+      {current.state === 'signed-out' && <LoginOverPage {...current} />}
+    </>
+  );
 }

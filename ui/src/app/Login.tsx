@@ -1,36 +1,58 @@
-import { useLayoutEffect, useRef } from 'preact/hooks';
-import { session, signIn } from '../api/session';
-import { useAction } from '../api/useQuery';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { forgetToken, session } from '../api/session';
 import { Command } from '../components/Command';
-import { Form } from '../components/Form';
+import { Dialog } from '../components/Dialog';
 import { Logo } from '../components/Icon';
-import { ErrorNotice, Notice } from '../components/Notice';
+import { SignInForm, type SignInProps } from './SignInForm';
 
-export function Login({ reason }: { reason?: string }) {
-  const input = useRef<HTMLInputElement>(null);
-  const action = useAction();
+export function Login(props: SignInProps) {
   useLayoutEffect(() => {
     document.title = 'Sign in · Konsul Mesh';
-    input.current?.focus();
   }, []);
 
+  const firstToken = (
+    <footer class="stack tight">
+      <p class="muted small">On a new cluster, this command creates the first token:</p>
+      <Command>konsulctl acl bootstrap</Command>
+    </footer>
+  );
   return (
     <main class="login">
-      <Form class="card stack" onSubmit={() => action.run(() => signIn(input.current?.value.trim() ?? ''))}>
+      <div class="card stack">
         <Logo />
         <div>
           <h1>Sign in to Konsul Mesh</h1>
-          <p class="muted">The token stays in this browser tab until you close it.</p>
+          <p class="muted">You stay signed in only in this browser tab.</p>
         </div>
-        {action.error ? <ErrorNotice title="Sign-in failed" error={action.error} /> : reason && <Notice status="warning">{reason}</Notice>}
-        <label class="field">ACL token<input ref={input} type="password" required autocomplete="off" /></label>
-        <button class="button primary" aria-busy={action.busy}>Sign in</button>
-        <button class="button quiet" type="button" onClick={() => session.set({ state: 'anonymous' })}>Continue without a token</button>
-        <footer class="stack tight">
-          <p class="muted small">On a new cluster, this command creates the first token:</p>
-          <Command>konsulctl acl bootstrap</Command>
-        </footer>
-      </Form>
+        <SignInForm {...props} withoutProvider={firstToken}>
+          <button class="button quiet" type="button" onClick={() => session.set({ state: 'anonymous' })}>Continue without a token</button>
+        </SignInForm>
+      </div>
+    </main>
+  );
+}
+
+/** Covers a page with unsaved changes. It is a dialog because the page may have one open, which makes everything else inert. */
+export function LoginOverPage(props: SignInProps) {
+  // A browser lets Escape close any dialog, so this one opens again.
+  const [closings, setClosings] = useState(0);
+  return (
+    <Dialog key={closings} title="Sign in again" class="cover" onClose={() => setClosings(closings + 1)}>
+      <p class="muted">Your unsaved changes are kept.</p>
+      <SignInForm {...props}>
+        <button class="button quiet" type="button" onClick={() => forgetToken()}>Discard my changes</button>
+      </SignInForm>
+    </Dialog>
+  );
+}
+
+export function Returning({ done }: { done?: boolean }) {
+  return (
+    <main class="login">
+      <div class="card stack" role="status">
+        <Logo />
+        <h1>{done ? 'You can close this window' : 'Signing in…'}</h1>
+      </div>
     </main>
   );
 }

@@ -12,14 +12,15 @@ function Account() {
   const current = session.use();
   if (current.state === 'acl-disabled') return <p class="account"><Icon name="unlock" /><span>ACLs are disabled</span></p>;
   const token = current.state === 'signed-in' ? current.token : null;
+  const name = token ? token.Username || token.Description || token.AccessorID : 'No token';
   return (
     <div class="account">
       <Icon name={token ? 'lock' : 'unlock'} />
       <span>
-        <span class="truncate">{token ? token.Description || token.AccessorID : 'No token'}</span>
+        <span class="truncate" title={name}>{name}</span>
         {token?.ExpirationTime && <small>Expires <Time value={token.ExpirationTime} /></small>}
       </span>
-      <button onClick={() => mayLeave() && signOut()}>{token ? 'Sign out' : 'Sign in'}</button>
+      <button onClick={() => mayLeave() && void signOut()}>{token ? 'Sign out' : 'Sign in'}</button>
     </div>
   );
 }

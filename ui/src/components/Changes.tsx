@@ -13,8 +13,8 @@ export const changeKey = ({ Kind, Name, Index }: RevisionSummary) => `${Kind} ${
 export const changeHref = ({ Kind, Name, Revision }: RevisionSummary) => entryHref(Kind, Name, { revision: Revision || null });
 
 /** "Updated by deploy bot". There is no actor without ACLs, and no description of the token without acl:read. */
-export const authorship = ({ Action, Actor, ActorName }: RevisionSummary) =>
-  Actor ? `${verbs[Action]} by ${ActorName || `token ${Actor.slice(0, 8)}`}` : verbs[Action];
+export const authorship = ({ Action, Actor, ActorName, Username }: RevisionSummary) =>
+  Actor ? `${verbs[Action]} by ${Username || ActorName || `token ${Actor.slice(0, 8)}`}` : verbs[Action];
 
 export const describe = (change: TimedChange) => `${change.Kind} ${change.Name} · ${authorship(change)} at ${clock(change.Time)}`;
 

@@ -31,6 +31,8 @@ export function useLeaveGuard(dirty: boolean) {
   return release;
 }
 
+export const hasUnsavedChanges = () => unsaved;
+
 export const mayLeave = () => !unsaved || confirm('Discard your unsaved changes?');
 
 /** A link within the UI. The datacenter, the namespace and the time window carry over. */
@@ -64,11 +66,14 @@ export function navigate(url: string) {
 /** The current URL with some parameters changed. */
 export const hrefWith = (params: Params) => withParams(location.pathname, { ...route.get().params, ...params });
 
-/** Changes parameters without adding a history entry. */
-export function setParams(params: Params) {
-  history.replaceState(null, '', hrefWith(params));
+/** Goes to a page in place of the current history entry. */
+export function replacePage(url: string) {
+  history.replaceState(null, '', url);
   route.set(read());
 }
+
+/** Changes parameters without adding a history entry. */
+export const setParams = (params: Params) => replacePage(hrefWith(params));
 
 export const windows = { '1m': 'Last minute', '5m': 'Last 5 minutes', '15m': 'Last 15 minutes', '1h': 'Last hour' };
 

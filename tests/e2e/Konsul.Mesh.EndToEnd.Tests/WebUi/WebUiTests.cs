@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
@@ -75,6 +76,46 @@ public sealed class WebUiTests
             webOptions.AddRange(["--upstream", $"{service}:{port}"]);
             environment[variable] = Url(port);
         }
+    }
+
+    /// <summary>The script runs the provider, and kills the leader.</summary>
+    [Fact]
+    public async Task Login_AtARealProviderThroughHaProxy_Passes()
+    {
+        Assert.SkipWhen(Programs.Find("chromium") is null || Programs.Find("haproxy") is null, "chromium and haproxy are needed");
+        await InstallPackagesAsync();
+        var token = Guid.NewGuid().ToString();
+        var plan = new ClusterPlan { Options = ["--acl-enabled", "--initial-management-token", token] };
+        await using var cluster = await ClusterProcesses.StartAsync(plan);
+        var servers = Enumerable.Range(0, cluster.Size).ToList();
+        using var folder = new TemporaryFolder();
+        var port = FreePorts.Next();
+
+        // No connection is reused, so that the two requests of a login reach different servers.
+        await File.WriteAllTextAsync(folder.File("haproxy.cfg"), $"""
+            listen api
+                bind 127.0.0.1:{port}
+                mode http
+                timeout connect 2s
+                timeout client 1m
+                timeout server 1m
+                option httpclose
+                option httpchk GET /ready
+                balance roundrobin
+                http-response set-header X-Server %s
+            {string.Concat(servers.Select(server => $"    server s{server} {cluster.HttpAddress(server).Authority} check inter 1s\n"))}
+            """);
+        await using var balancer = ProgramProcess.Start("haproxy", Programs.Find("haproxy")!, ["-db", "-f", folder.File("haproxy.cfg")]);
+        var environment = new Dictionary<string, string>
+        {
+            ["UI_SERVER"] = Url(port),
+            ["UI_TOKEN"] = token,
+            ["UI_KONSULCTL"] = Programs.Ctl,
+            ["UI_FOLDER"] = folder.File(""),
+            ["UI_PROCESSES"] = JsonSerializer.Serialize(servers.ToDictionary(cluster.RaftAddress, server => cluster.Process(server).Id)),
+        };
+
+        AssertPassed(await RunAsync("npm", ["run", "test:browser", "--", "tests/browser/login.test.js"], environment));
     }
 
     private static Task FailPostsAsync(HttpContext context)

@@ -26,6 +26,7 @@ function Details({ rollout }: { rollout: RolloutReport }) {
           Started: <Time value={rollout.StartedAt} />,
           Ended: EndedAt !== null && <Time value={EndedAt} />,
           'Calls observed': count(rollout.Calls),
+          'Started by': rollout.Username || undefined,
           Token: rollout.Actor !== '' && <code title={rollout.Actor}>{rollout.Actor.slice(0, 8)}</code>,
           ID: <code>{rollout.ID}</code>,
         }} />

@@ -30,7 +30,7 @@ export function RolloutsPage() {
   const [{ ns }, filter] = [useScope(), useFilter()];
   const query = useQuery(ns, (signal) => list<RolloutReport>(withParams('/v1/mesh/rollouts', { ns }), signal));
   const isShown = (one: RolloutReport) =>
-    matches(filter, subject(one), one.Status, one.RevisionName, ...one.Entries.map(({ Name }) => Name));
+    matches(filter, subject(one), one.Status, one.RevisionName, one.Username || '', ...one.Entries.map(({ Name }) => Name));
   return (
     <Page title="Rollouts" summary="Guarded changes and canary releases" actions={<Filter label="Filter rollouts" />}>
       {query.data?.partial && <PartialList />}
