@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Cli.Output;
-using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Net;
 
@@ -19,7 +18,7 @@ internal sealed class HttpApi : IDisposable
     private readonly Uri _first;
     private readonly Settings _settings;
     private readonly CliEnvironment _environment;
-    private readonly SavedTokens _savedTokens;
+    private readonly SavedLoginSender _savedLogin;
 
     /// <summary>Null: the server's own.</summary>
     private string? _datacenter;
@@ -30,7 +29,7 @@ internal sealed class HttpApi : IDisposable
         _first = addresses[0];
         _settings = settings;
         _environment = environment;
-        _savedTokens = new SavedTokens(addresses, environment);
+        _savedLogin = new SavedLoginSender(addresses, environment, IdentifyAsync);
         _datacenter = settings.Datacenter;
         var handler = environment.Transport ?? new SocketsHttpHandler
         {
@@ -100,9 +99,25 @@ internal sealed class HttpApi : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<ApiResponse> SendAsync(
+    private async Task IdentifyAsync(SavedLogin login, CancellationToken cancellation)
+    {
+        using var issuer = new HttpApi(login.Addresses, login.Applied(_settings), _environment);
+        await issuer.GetAsync("/v1/acl/token/self", cancellation);
+    }
+
+    private Task<ApiResponse> SendAsync(
         HttpMethod method, string pathAndQuery, HttpContent? content, CancellationToken cancellation,
         Func<Uri, Stream, Task>? download = null)
+    {
+        Task<ApiResponse> SendWith(string? token) => SendAsync(method, pathAndQuery, token, content, download, cancellation);
+        return _settings.Token is null && UsesSavedToken
+            ? _savedLogin.SendAsync(_datacenter, isRepeatable: method == HttpMethod.Get, SendWith, cancellation)
+            : SendWith(_settings.Token);
+    }
+
+    private async Task<ApiResponse> SendAsync(
+        HttpMethod method, string pathAndQuery, string? token, HttpContent? content, Func<Uri, Stream, Task>? download,
+        CancellationToken cancellation)
     {
         if (_settings.Namespace == "*" && method != HttpMethod.Get)
         {
@@ -115,8 +130,7 @@ internal sealed class HttpApi : IDisposable
         }
 
         var uri = ApiCall.ExactUri(_first.GetLeftPart(UriPartial.Authority) + pathAndQuery);
-        var savedToken = _settings.Token is null && UsesSavedToken ? _savedTokens.Find(_datacenter) : null;
-        using var request = ApiCall.Request(method, _settings.Token ?? savedToken, content, uri);
+        using var request = ApiCall.Request(method, token, content, uri);
         if (_settings.Namespace is { } ns)
         {
             request.Headers.Add("X-Consul-Namespace", ns);
@@ -154,7 +168,7 @@ internal sealed class HttpApi : IDisposable
                 Renderer.WriteError(_environment.Error, $"konsulctl: warning: {Line(warning)}\n");
             }
 
-            return EnsureSuccess(new ApiResponse(response, body), hasSavedToken: savedToken is not null);
+            return EnsureSuccess(new ApiResponse(response, body));
         }
         catch (OperationCanceledException e)
         {
@@ -193,14 +207,12 @@ internal sealed class HttpApi : IDisposable
     private static CliException Unreachable(Uri server, string why) =>
         new(CliExit.Unreachable, $"cannot reach {server.GetLeftPart(UriPartial.Authority)}: {why.TrimEnd('.')}");
 
-    private static ApiResponse EnsureSuccess(ApiResponse response, bool hasSavedToken)
+    private static ApiResponse EnsureSuccess(ApiResponse response)
     {
         var status = (int)response.Status;
         if (response.Status is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized)
         {
             var message = response.Text.Length > 0 ? Line(response.Text) : "permission denied";
-            if (hasSavedToken && response.Error.Code == ApiErrorCode.UnknownToken)
-                message += "; the saved login has expired, was revoked or is for another datacenter, so run `konsulctl login`";
             throw new CliException(CliExit.PermissionDenied, message) { Error = response.Error };
         }
 

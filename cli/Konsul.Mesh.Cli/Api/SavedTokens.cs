@@ -14,12 +14,21 @@ internal sealed class SavedTokens(IReadOnlyList<Uri> addresses, CliEnvironment e
     /// <summary>Null if the user has no home directory.</summary>
     private readonly string? _folder = StateFolder(environment) is { } state ? Path.Combine(state, "konsul", "tokens") : null;
 
-    /// <param name="datacenter">The one that requests name, if any. Without a login for it, the one for the servers' own applies.</param>
-    /// <returns>Null unless every address has the same token, because a request may go to any of them.</returns>
-    public string? Find(string? datacenter)
+    /// <param name="datacenter">The one that a request names, if any. Without a login for it, that of the servers' own applies.</param>
+    /// <returns>Null if there is none. It may be for only some of the addresses.</returns>
+    /// <exception cref="CliException">A file cannot be read, or holds no token.</exception>
+    public SavedLogin? Find(string? datacenter) =>
+        LoginsIn(datacenter, Read).FirstOrDefault() ?? LoginsIn(datacenter: null, Read).FirstOrDefault();
+
+    /// <summary>The logins at any of the addresses for exactly this datacenter. Damaged files are skipped.</summary>
+    public List<SavedLogin> For(string? datacenter) => LoginsIn(datacenter, ReadIfIntact);
+
+    /// <summary>The logins at any of the addresses, for every datacenter. Damaged files are skipped.</summary>
+    public List<SavedLogin> All()
     {
-        var tokens = addresses.Select(address => FileInUse(address, datacenter) is { } file ? Read(file) : null);
-        return tokens.Distinct().ToList() is [var token] ? token : null;
+        var files = Directory.Exists(_folder) ? Directory.GetFiles(_folder).Select(Path.GetFileName) : [];
+        var datacenters = files.Select(name => name!.Split('@') is [_, var datacenter] ? Uri.UnescapeDataString(datacenter) : null);
+        return [.. datacenters.Distinct().SelectMany(For)];
     }
 
     /// <summary>Fails before a login starts, and not after the person has gone through it.</summary>
@@ -41,18 +50,25 @@ internal sealed class SavedTokens(IReadOnlyList<Uri> addresses, CliEnvironment e
         return FileOf(addresses[0], datacenter);
     }
 
-    /// <summary>The files from which <see cref="Find"/> reads.</summary>
-    public IReadOnlyList<string> FilesInUse(string? datacenter) =>
-        [.. addresses.Select(address => FileInUse(address, datacenter)).OfType<string>()];
-
-    /// <summary>Deletes these files, and the copies of them that a login with more addresses made.</summary>
+    /// <summary>Deletes every file that holds the token, also those for other addresses.</summary>
     /// <exception cref="CliException">A file cannot be deleted.</exception>
-    public void Remove(IReadOnlyList<string> files) => Writing(() =>
+    public void Remove(SavedLogin login) => Writing(() =>
     {
-        var tokens = files.Select(File.ReadAllText).ToHashSet(StringComparer.Ordinal);
-        foreach (var file in Directory.GetFiles(_folder!).Where(file => tokens.Contains(File.ReadAllText(file))))
+        foreach (var file in Directory.GetFiles(_folder!).Where(file => ReadIfIntact(file) == login.Token))
             PrivateFiles.Delete(file);
     });
+
+    private static string? ReadIfIntact(string file)
+    {
+        try
+        {
+            return Read(file);
+        }
+        catch (CliException)
+        {
+            return null;
+        }
+    }
 
     private static string? Read(string file)
     {
@@ -76,8 +92,15 @@ internal sealed class SavedTokens(IReadOnlyList<Uri> addresses, CliEnvironment e
         return environment.Variable("HOME") is { } home ? Path.Combine(home, ".local", "state") : null;
     }
 
-    private string? FileInUse(Uri address, string? datacenter) =>
-        _folder is null ? null : new[] { FileOf(address, datacenter), FileOf(address, null) }.FirstOrDefault(File.Exists);
+    private List<SavedLogin> LoginsIn(string? datacenter, Func<string, string?> read) => _folder is null ? [] :
+    [
+        .. from address in addresses
+           let file = FileOf(address, datacenter)
+           let token = File.Exists(file) ? read(file) : null
+           where token is not null
+           group address by token into holders
+           select new SavedLogin(holders.Key, [.. holders], datacenter),
+    ];
 
     private string FileOf(Uri address, string? datacenter)
     {

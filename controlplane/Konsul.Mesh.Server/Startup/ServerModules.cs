@@ -128,7 +128,7 @@ internal sealed class ServerModules
         _liveness.Map();
         _database.Map(SecretsModule.Map(server, Keys.Cipher, _ca.Certificate));
         var acl = AclModule.Map(server, api, _links);
-        var logins = LoginModule.Map(server, acl, Keys.Cipher, identityProviders);
+        var logins = LoginModule.Map(server, acl, Keys.Cipher, identityProviders, new ClientProbe(Keys.Cipher, server.Time).RunAsync);
         AppRoleModule.Map(server, acl, logins, Keys.Cipher);
         OidcModule.Map(server, acl, logins, Keys.Cipher, identityProviders.Keys);
         var ports = new AgentPorts(() => Listeners?.GrpcPort ?? 0, () => Queries.Dns?.EndPoint, settings.EnableScriptChecks);

@@ -42,6 +42,8 @@ public sealed class FakeServer : IAsyncLifetime
         return this;
     }
 
+    public void On(string request, Func<HttpContext, Task> respond) => _answers[request] = respond;
+
     /// <summary>Adds a header to a response that is already set up.</summary>
     public void WithHeader(string request, string name, string value)
     {

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.TestKit;
+using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Cli.Tests;
 
@@ -185,8 +186,9 @@ public sealed class LoginVerbTests : IAsyncLifetime
 
         foreach (var addresses in new[] { other.Address, $"{other.Address},{_server.Address}" })
         {
-            await CliRun.OfAsync(["acl", "token", "list", "--address", addresses], _variables);
+            var run = await CliRun.OfAsync(["acl", "token", "list", "--address", addresses], _variables);
             Assert.Equal("", other.LastToken);
+            Assert.Equal(addresses != other.Address, run.Error.Contains($"it is not for {other.Address}", StringComparison.Ordinal));
         }
     }
 
@@ -195,6 +197,7 @@ public sealed class LoginVerbTests : IAsyncLifetime
     {
         await LogInAsync();
         Fail("GET /v1/acl/tokens", 403, "unknown-token");
+        Fail("GET /v1/acl/token/self", 403, "unknown-token");
 
         var expired = await RunAsync("acl", "token", "list");
         await File.WriteAllTextAsync(Directory.GetFiles(Folder)[0], "");
@@ -203,6 +206,62 @@ public sealed class LoginVerbTests : IAsyncLifetime
         Assert.Equal((77, 65), (expired.Code, damaged.Code));
         Assert.All([expired, damaged], run => Assert.EndsWith("run `konsulctl login`\n", run.Error, StringComparison.Ordinal));
         await LogInAsync();
+    }
+
+    [Fact]
+    public async Task SavedToken_UnknownOnlyInAnotherDatacenter_SaysToLogInThere()
+    {
+        await LogInAsync();
+        Fail("GET /v1/acl/tokens?dc=dc2", 403, "unknown-token");
+        _server.On("GET /v1/acl/token/self", "{}");
+
+        var run = await RunAsync("acl", "token", "list", "--datacenter", "dc2");
+
+        Assert.Equal(77, run.Code);
+        Assert.Contains("not valid in the datacenter that handles this request", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Login_Again_RevokesThePreviousToken_AndAWaitingReadGoesOnWithTheNewOne()
+    {
+        await LogInAsync();
+        var revoked = new TaskCompletionSource();
+        _server.On("GET /v1/acl/tokens", async context =>
+        {
+            await revoked.Task;
+            var isCurrent = context.Request.Headers["X-Consul-Token"] == "newer";
+            context.Response.StatusCode = isCurrent ? 200 : 403;
+            await context.Response.WriteAsync(isCurrent ? "[]" : "ACL not found");
+        });
+        var reading = RunAsync("acl", "token", "list");
+        await Eventually.TrueAsync(() => _server.Requests.Contains("GET /v1/acl/tokens"), () => "the read did not start");
+        _server.On(Poll, """{"SecretID":"newer"}""");
+
+        await LogInAsync();
+        Assert.Equal(("POST /v1/acl/logout", "s3cret"), (_server.Requests[^1], _server.LastToken));
+        revoked.SetResult();
+
+        Assert.Equal((0, "newer"), ((await reading).Code, _server.LastToken));
+    }
+
+    [Fact]
+    public async Task Logout_EndsEveryLoginAtTheAddresses_EachWhereItWasIssued()
+    {
+        await using var other = new FakeServer();
+        await other.InitializeAsync();
+        other.On(DeviceAuth, "{}").On(Poll, """{"SecretID":"elsewhere"}""").On("POST /v1/acl/logout", "true");
+        _server.On($"{DeviceAuth}?dc=dc2", "{}").On($"{Poll}?dc=dc2", """{"SecretID":"in-dc2"}""").On("POST /v1/acl/logout?dc=dc2", "true");
+        string[] login = ["login", "--method", "sso", "--flow", "device"];
+        await LogInAsync();
+        await WhileTimePassesAsync(RunAsync([.. login, "--datacenter", "dc2"]));
+        await WhileTimePassesAsync(CliRun.OfAsync([.. login, "--timeout", "24h", "--address", other.Address], _variables, time: _time));
+        Assert.Equal(3, Directory.GetFiles(Folder).Length);
+
+        var run = await CliRun.OfAsync(["logout", "--address", $"{_server.Address},{other.Address}"], _variables);
+
+        Assert.Equal((0, "elsewhere"), (run.Code, other.LastToken));
+        Assert.Equal(["POST /v1/acl/logout", "POST /v1/acl/logout?dc=dc2"], _server.Requests.TakeLast(2).Order(StringComparer.Ordinal));
+        Assert.Empty(Directory.GetFiles(Folder));
     }
 
     [Theory]

@@ -13,6 +13,12 @@ export interface OidcMethod {
   DisplayName: string;
 }
 
+export interface SignInChoice {
+  method: string;
+  /** Has the provider ask for an account even if it remembers one. */
+  asksAgain: boolean;
+}
+
 interface PendingLogin {
   method: string;
   clientNonce: string;
@@ -44,11 +50,12 @@ export async function listMethods(signal: AbortSignal): Promise<OidcMethod[]> {
   return (await request(oidcMethodsUrl, { signal }, null)).json() as Promise<OidcMethod[]>;
 }
 
-async function start(method: string) {
+async function start({ method, asksAgain }: SignInChoice) {
   const clientNonce = Array.from(crypto.getRandomValues(new Uint8Array(32)), (byte) => byte.toString(16).padStart(2, '0')).join('');
   const body = { AuthMethod: method, ClientNonce: clientNonce, RedirectURI: `${location.origin}/ui/${callbackPath}` };
-  const { AuthURL: address } = await post<{ AuthURL: string }>('auth-url', body);
-  const state = new URL(address).searchParams.get('state') ?? '';
+  const address = new URL((await post<{ AuthURL: string }>('auth-url', body)).AuthURL);
+  if (asksAgain) address.search += '&prompt=login';
+  const state = address.searchParams.get('state') ?? '';
   const pending: PendingLogin = { method, clientNonce, state, page: location.pathname + location.search };
   return { address, pending };
 }
@@ -59,13 +66,12 @@ function isServerAway(error: unknown) {
   return isFromNetwork || hasCode(error, 'no-leader') || hasCode(error, 'too-many-requests');
 }
 
-/** Repeats the request through an election, so that the person need not log in twice. */
-async function redeem({ method, clientNonce, state }: PendingLogin, { code, iss }: ProviderResponse) {
+/** Repeats a request through an election, so that the person need not log in twice. */
+async function throughOutage<T>(send: () => Promise<T>): Promise<T> {
   const deadline = Date.now() + retryForMs;
-  const body = { AuthMethod: method, ClientNonce: clientNonce, State: state, Code: code, Iss: iss };
   for (;;) {
     try {
-      return (await post<{ SecretID: string }>('callback', body)).SecretID;
+      return await send();
     } catch (error) {
       if (!isServerAway(error) || Date.now() > deadline) throw error;
       await sleep(retryPauseMs);
@@ -73,10 +79,12 @@ async function redeem({ method, clientNonce, state }: PendingLogin, { code, iss 
   }
 }
 
-async function finish(pending: PendingLogin, response: ProviderResponse) {
+async function finish({ method, clientNonce, state }: PendingLogin, response: ProviderResponse) {
   try {
     if (response.error) throw new Error(`The provider refused the login: ${response.error_description ?? response.error}`);
-    await signIn(await redeem(pending, response));
+    const body = { AuthMethod: method, ClientNonce: clientNonce, State: state, Code: response.code, Iss: response.iss };
+    const { SecretID } = await throughOutage(() => post<{ SecretID: string }>('callback', body));
+    await throughOutage(() => signIn(SecretID));
   } catch (error) {
     const current = session.get();
     if (current.state === 'returning') session.set({ state: 'signed-out', failure: toError(error) });
@@ -84,18 +92,18 @@ async function finish(pending: PendingLogin, response: ProviderResponse) {
   }
 }
 
-export async function signInInTab(method: string) {
-  const { address, pending } = await start(method);
+export async function signInInTab(choice: SignInChoice) {
+  const { address, pending } = await start(choice);
   pendingInTab.set(JSON.stringify(pending));
   location.assign(address);
 }
 
 /** Resolves once the window is on its way. There is no telling whether the person closes it, so nothing waits for the end. */
-export async function signInInWindow(method: string) {
+export async function signInInWindow(choice: SignInChoice) {
   // A window that opens after a request would count as a pop-up that nobody asked for.
   const opened = window.open('', '_blank', 'popup,width=560,height=720');
   if (!opened) throw new Error('The browser blocked the sign-in window. Allow pop-ups for this site, and try again.');
-  const { address, pending } = await start(method).catch((error: unknown) => {
+  const { address, pending } = await start(choice).catch((error: unknown) => {
     opened.close();
     throw error;
   });

@@ -1,4 +1,4 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useLayoutEffect } from 'preact/hooks';
 import { forgetToken, session } from '../api/session';
 import { Command } from '../components/Command';
 import { Dialog } from '../components/Dialog';
@@ -34,10 +34,8 @@ export function Login(props: SignInProps) {
 
 /** Covers a page with unsaved changes. It is a dialog because the page may have one open, which makes everything else inert. */
 export function LoginOverPage(props: SignInProps) {
-  // A browser lets Escape close any dialog, so this one opens again.
-  const [closings, setClosings] = useState(0);
   return (
-    <Dialog key={closings} title="Sign in again" class="cover" onClose={() => setClosings(closings + 1)}>
+    <Dialog title="Sign in again" class="cover">
       <p class="muted">Your unsaved changes are kept.</p>
       <SignInForm {...props}>
         <button class="button quiet" type="button" onClick={() => forgetToken()}>Discard my changes</button>

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { isUnsupported, toError } from '../api/client';
+import { hasStatus, isUnsupported, toError } from '../api/client';
 import { listMethods, signInInTab, signInInWindow, type OidcMethod } from '../api/oidc';
 import { signIn } from '../api/session';
 import { useAbortable, useAction } from '../api/useQuery';
@@ -48,7 +48,9 @@ export function SignInForm({ reason, failure, keepsPage, withoutProvider, childr
   }, [hasProvider]);
 
   const error = action.error ?? failure;
-  const signInAt = (method: string) => action.run(() => (keepsPage ? signInInWindow(method) : signInInTab(method)));
+  const signInAtProvider = keepsPage ? signInInWindow : signInInTab;
+  // After a refusal, the account that the provider remembers may be the wrong one.
+  const signInAt = (method: string) => action.run(() => signInAtProvider({ method, asksAgain: hasStatus(failure, 403) }));
   return (
     <Form class="stack" onSubmit={() => action.run(() => signIn(input.current?.value.trim() ?? ''))}>
       {error ? <ErrorNotice title="Sign-in failed" error={error} /> : reason && <Notice status="warning">{reason}</Notice>}
@@ -62,7 +64,10 @@ export function SignInForm({ reason, failure, keepsPage, withoutProvider, childr
           ))}
         </div>
       )}
-      <label class="field">ACL token<input ref={input} type="password" required autocomplete="off" /></label>
+      <label class="field">
+        {hasProvider ? 'Or use an ACL token' : 'ACL token'}
+        <input ref={input} type="password" required autocomplete="off" />
+      </label>
       <button class={hasProvider ? 'button' : 'button primary'} aria-busy={action.busy}>Sign in</button>
       {children}
       {methods?.length === 0 && withoutProvider}

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 
-/** A modal dialog, open while it is rendered. The browser traps the focus and gives it back. */
-export function Dialog(props: { title: string; class?: string; onClose: () => void; children: ComponentChildren }) {
+/** A modal dialog, open while it is rendered. The browser traps the focus and gives it back. Without `onClose`, it stays open. */
+export function Dialog(props: { title: string; class?: string; onClose?: () => void; children: ComponentChildren }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const titleId = useId();
   useLayoutEffect(() => {
@@ -10,9 +10,11 @@ export function Dialog(props: { title: string; class?: string; onClose: () => vo
     element?.showModal();
     return () => element?.close();
   }, []);
+  // A browser lets Escape close any dialog.
+  const reopen = () => dialog.current?.isConnected && dialog.current.showModal();
   return (
-    <dialog ref={dialog} class={props.class} aria-labelledby={titleId} onClose={props.onClose}
-      onPointerDown={(event) => event.target === dialog.current && props.onClose()}>
+    <dialog ref={dialog} class={props.class} aria-labelledby={titleId} onClose={props.onClose ?? reopen}
+      onPointerDown={(event) => event.target === dialog.current && props.onClose?.()}>
       <div><h2 id={titleId}>{props.title}</h2>{props.children}</div>
     </dialog>
   );

@@ -21,7 +21,8 @@ async function createMethod(name, client) {
   const file = join(home, `${name}.json`);
   const common = { OIDCDiscoveryURL: provider.issuer, OIDCDiscoveryCACert: provider.certificate, AllowedRedirectURIs: redirectUris };
   writeFileSync(file, JSON.stringify({ ...common, ListClaimMappings: { groups: 'groups' }, ...client }));
-  await asAdmin('acl', 'auth-method', 'create', '--name', name, '--type', 'oidc', '--display-name', `${name} <i>`, '--config', `@${file}`);
+  const method = ['--name', name, '--type', 'oidc', '--display-name', `${name} <i>`, '--config', `@${file}`];
+  assert.doesNotMatch(await asAdmin('acl', 'auth-method', 'create', ...method), /warning/);
   const binding = ['--bind-type', 'policy', '--bind-name', 'platform'];
   await asAdmin('acl', 'binding-rule', 'create', '--method', name, '--selector', '"platform" in list.groups', ...binding);
 }
@@ -125,15 +126,19 @@ test('a login ends on another server than it began on, and cannot be replayed th
   assert.equal(new Set([started, finished, replayed].map(({ headers }) => headers.get('X-Server'))).size, 3);
 });
 
-test('refusals by the provider and by the binding rules are shown as text', async () => {
+test('refusals are shown as text, and the person can then choose another account', async () => {
   await startSignIn();
   await logInAtProvider('nobody');
   await page.getByRole('alert').getByText('<b>Unknown</b> account').waitFor();
 
   await button('Sign in with sso <i>').click();
   await logInAtProvider('mallory');
-  await page.getByRole('alert').getByText('no binding rule matches').waitFor();
+  await page.getByRole('alert').getByText('no binding rule matches this identity (mallory@example.com)').waitFor();
   assert.equal(page.url(), `${server}/ui/`);
+
+  await button('Sign in with sso <i>').click();
+  await logInAtProvider('alice');
+  await signedInAs('alice');
 });
 
 test('a callback that the tab did not ask for changes no session', async () => {
@@ -201,6 +206,7 @@ test('konsulctl logs in through the browser, uses the token, and logs out', asyn
   await konsulctl(['config', 'apply', file, '--guard', '--detach']);
   assert.match(await konsulctl(['config', 'history', 'service-defaults', 'api']), /bob@example.com/);
   assert.match(await konsulctl(['rollout', 'list', '-o', 'wide']), /bob@example.com/);
+  assert.match(await konsulctl(['rollout', 'status']), /Started: .* by bob@example.com/);
 
   const count = (await loginTokens()).length;
   await konsulctl(['logout']);
@@ -230,6 +236,11 @@ test('a client with a key and one without a secret work in both flows', async ()
   }
 });
 
+test('a wrong client secret draws a warning when it is written', async () => {
+  const config = { ...(await api('acl/auth-method/public')).Config, OIDCClientID: 'konsul', OIDCClientSecret: 'wrong' };
+  assert.match(await asAdmin('acl', 'auth-method', 'update', 'public', '--config', JSON.stringify(config)), /warning: .*invalid_client/);
+});
+
 test('the provider changes its keys in the middle of a login', async () => {
   // The servers have the old keys, and the login's address is issued.
   await asAdmin('check');
@@ -252,6 +263,8 @@ test('the leader dies in the middle of a login in the UI and of one over SSH', a
   // The browser is back, and about to send its callback.
   const leader = JSON.parse(process.env.UI_PROCESSES)[await api('status/leader')];
   await page.route('**/v1/acl/oidc/callback', (route) => process.kill(leader, 'SIGKILL') && route.continue(), { times: 1 });
+  // A load balancer may take all servers out for a moment after the election.
+  await page.route('**/v1/acl/token/self', (route) => route.fulfill({ status: 503, body: 'No server is available' }), { times: 1 });
   await logInAtProvider('alice');
   await signedInAs('alice');
 

@@ -65,7 +65,7 @@ internal static class AclCommands
             AclField.Text("--description", "Description", "Human-readable description"),
             AclField.Text("--max-token-ttl", "MaxTokenTTL", "Lifetime of the tokens it creates"),
             AclField.Text("--token-locality", "TokenLocality", "Scope of the tokens it creates: local or global"),
-            AclField.Json("--config", "Config", "Auth method configuration"),
+            AclField.Json("--config", "Config", "Whole configuration of the auth method"),
         ]);
 
     public static AclResourceCommands BindingRule { get; } = new(
@@ -107,8 +107,8 @@ internal static class AclCommands
     {
         await run.Api.PostAsync("/v1/acl/logout", run.Cancellation);
         var saved = new SavedTokens(run.Settings.Addresses, run.Environment);
-        if (run.Settings.Token is null && saved.FilesInUse(run.Settings.Datacenter) is [_, ..] files)
-            saved.Remove(files);
+        if (run.Settings.Token is null && saved.Find(run.Settings.Datacenter) is { } login)
+            saved.Remove(login);
         return new CommandResult { Message = "Logged out." };
     }
 }

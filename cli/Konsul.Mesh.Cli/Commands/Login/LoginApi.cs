@@ -7,8 +7,9 @@ using Konsul.Mesh.Contracts.Errors;
 
 namespace Konsul.Mesh.Cli.Commands.Login;
 
-/// <summary>The requests of one login. They carry no token, and each has its own --timeout, because a person acts between them.</summary>
-internal sealed class LoginApi(Invocation run) : IDisposable
+/// <summary>The requests of one login. Each has its own --timeout, because a person acts between them.</summary>
+/// <param name="token">The token to log out. The other requests need none.</param>
+internal sealed class LoginApi(Invocation run, string? token = null) : IDisposable
 {
     private const string Feature = "login in a browser";
 
@@ -19,7 +20,7 @@ internal sealed class LoginApi(Invocation run) : IDisposable
 
     private readonly string _clientNonce = RandomNumberGenerator.GetHexString(64);
     private readonly HttpApi _http =
-        new(run.Settings.Addresses, run.Settings with { Token = null, Namespace = null }, run.Environment) { UsesSavedToken = false };
+        new(run.Settings.Addresses, run.Settings with { Token = token, Namespace = null }, run.Environment) { UsesSavedToken = false };
 
     public TimeProvider Time => run.Environment.Time;
 
@@ -59,6 +60,8 @@ internal sealed class LoginApi(Invocation run) : IDisposable
             }
         }
     }
+
+    public Task LogOutAsync() => SendAsync(timeout => _http.PostAsync("/v1/acl/logout", timeout));
 
     public void Dispose() => _http.Dispose();
 

@@ -76,9 +76,10 @@ internal static class RolloutCommands
         var rollout = RolloutView.Read(await run.Api.GetAsync(path, run.Cancellation));
         if (run.Value(Watch))
             return await new RolloutWatcher(run).WatchAsync(rollout);
+        var author = rollout.Report.Username is [_, ..] name ? $" by {name}" : "";
         string[] lines =
         [
-            $"ID: {rollout.Id}", $"Started: {TimeCell.Of(rollout.Report.StartedAt)}",
+            $"ID: {rollout.Id}", $"Started: {TimeCell.Of(rollout.Report.StartedAt)}{author}",
             .. rollout.Report.Canary is null ? new[] { $"Guard: {rollout.Subject}" } : [], .. rollout.Plan, .. rollout.Outcome,
         ];
         return rollout.Result with { Raw = Encoding.UTF8.GetBytes(TableView.PrintableLines(lines)), Message = null };

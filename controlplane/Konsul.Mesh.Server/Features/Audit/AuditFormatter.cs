@@ -42,6 +42,7 @@ internal sealed class AuditFormatter(string server, Func<X509Certificate2, strin
         w.WriteStartObject("actor"u8);
         Text(w, "accessor"u8, scope.Caller?.AccessorId);
         Text(w, "auth_method"u8, scope.Caller?.AuthMethod);
+        Text(w, "username"u8, scope.Caller?.Username);
         Text(w, "identity"u8, IdentityOf(record.Http));
         if (scope.HasInvalidToken)
             w.WriteBoolean("invalid_token"u8, true);

@@ -8,7 +8,9 @@ using Konsul.Mesh.State.Acl;
 namespace Konsul.Mesh.Server.Features.Login;
 
 /// <summary><c>/v1/acl/auth-method*</c> and <c>/v1/acl/binding-rule*</c></summary>
-internal sealed class AuthMethodEndpoints(AclApi api, AuthMethodPreparer preparer) : IEndpoints
+/// <param name="probe">Tries a stored method's credentials at its provider.</param>
+internal sealed class AuthMethodEndpoints(
+    AclApi api, AuthMethodPreparer preparer, Func<AclAuthMethod, Task<AuthMethodWarning?>> probe) : IEndpoints
 {
     private const int MaxWarnings = 10;
 
@@ -53,7 +55,8 @@ internal sealed class AuthMethodEndpoints(AclApi api, AuthMethodPreparer prepare
             throw ApiException.BadRequest("Changing an auth method's type is not permitted");
         method = await PrepareAsync(context, method, old);
         var acl = await api.WriteAsync(context, new SetAcl<AclAuthMethod> { Record = method, IsNew = old is null });
-        Warn(context, AuthMethodWarning.Of(method, acl.BindingRules));
+        var rejection = method.Config == old?.Config ? null : await probe(method);
+        Warn(context, [rejection, AuthMethodWarning.GlobalTokens(method), .. AuthMethodWarning.Of(method, acl.BindingRules)]);
         await context.JsonAsync(w => AuthMethodResponse.Write(w, acl.AuthMethod(method.Id) ?? method, secrets: true));
     }
 
@@ -96,15 +99,15 @@ internal sealed class AuthMethodEndpoints(AclApi api, AuthMethodPreparer prepare
             throw ApiException.BadRequest($"cannot find auth method with name \"{JsonValues.Shown(rule.AuthMethod)}\"");
         Checked("Binding Rule", () => Bindings.Check(rule, AuthMethodTypes.Sample(method)));
         var acl = await api.WriteAsync(context, new SetAcl<AclBindingRule> { Record = rule, IsNew = id.Length == 0 });
-        Warn(context, AuthMethodWarning.UnmappedClaims(method, [rule]));
+        Warn(context, [AuthMethodWarning.MissingGrant(rule, acl), .. AuthMethodWarning.UnmappedClaims(method, [rule])]);
         await context.JsonAsync(w => AuthMethodResponse.WriteRule(w, acl.BindingRule(rule.Id) ?? rule));
     }
 
     private Task DeleteRuleAsync(ApiContext context) => api.DeleteAsync(context, AclKind.BindingRule, "binding rule", static (acl, id) => acl.BindingRule(id));
 
-    private static void Warn(ApiContext context, IEnumerable<AuthMethodWarning> warnings)
+    private static void Warn(ApiContext context, IEnumerable<AuthMethodWarning?> warnings)
     {
-        foreach (var warning in warnings.Take(MaxWarnings))
+        foreach (var warning in warnings.OfType<AuthMethodWarning>().Take(MaxWarnings))
             context.Warn(warning.Line);
     }
 

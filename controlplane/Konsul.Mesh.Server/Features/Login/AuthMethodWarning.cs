@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Filtering;
+using Konsul.Mesh.State.Acl;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
@@ -36,6 +37,25 @@ internal sealed record AuthMethodWarning(string Problem, string Fix)
             _ => false,
         };
     }
+
+    /// <returns>Null unless the rule names a role or a policy that does not exist, whoever logs in.</returns>
+    public static AuthMethodWarning? MissingGrant(AclBindingRule rule, AclView acl)
+    {
+        var hasVariable = rule.BindName.Contains("${", StringComparison.Ordinal);
+        var missing = rule.BindType switch
+        {
+            AclBindType.Role when acl.RoleByName(rule.BindName) is null => "role",
+            AclBindType.Policy when acl.PolicyByName(rule.BindName) is null => "policy",
+            _ => null,
+        };
+        return hasVariable || missing is null ? null : new AuthMethodWarning(
+            $"There is no {missing} \"{JsonValues.Shown(rule.BindName)}\", so the binding rule grants nothing.",
+            $"Create the {missing}, or correct the name.");
+    }
+
+    public static AuthMethodWarning? GlobalTokens(AclAuthMethod method) => method.TokenLocality != "global" ? null : new AuthMethodWarning(
+        "TokenLocality is global, but the tokens of a login are not replicated to other datacenters.",
+        "Create an auth method in each datacenter that needs one.");
 
     private static IEnumerable<AuthMethodWarning> PlaintextRedirects(AclAuthMethod method) =>
         from address in method.Type == AuthMethodTypes.Oidc ? OidcConfig.Parse(method.Config).AllowedRedirectUris : []

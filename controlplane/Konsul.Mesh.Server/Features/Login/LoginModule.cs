@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Acl;
 using Konsul.Mesh.Server.Features.Keys;
@@ -7,13 +8,14 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <summary>Auth methods and login.</summary>
 internal static class LoginModule
 {
-    public static LoginService Map(ServerContext server, AclApi acl, IDataCipher cipher, ProviderHealth health)
+    public static LoginService Map(
+        ServerContext server, AclApi acl, IDataCipher cipher, ProviderHealth health, Func<AclAuthMethod, Task<AuthMethodWarning?>> probe)
     {
         var kubernetes = server.Own(new KubernetesApi(server.Parts.Variables));
         var authenticator = new Authenticator(kubernetes, health.Keys, cipher, server.Time, server.Logger<Authenticator>());
         var logins = new LoginService(acl, authenticator, health, server.Datacenter, server.Time, server.Logger<LoginEndpoints>());
         server.Map(
-            new AuthMethodEndpoints(acl, new AuthMethodPreparer(cipher, server.State.Features, server.Time)),
+            new AuthMethodEndpoints(acl, new AuthMethodPreparer(cipher, server.State.Features, server.Time), probe),
             new LoginEndpoints(acl, logins),
             new VaultLoginEndpoints(acl, logins, new VaultAuth(server.Datacenter, server.Time)));
         return logins;

@@ -54,7 +54,7 @@ internal sealed class LoginService(
                 method.Id, e.InnerException is { } cause ? $"{e.Message}: {cause.GetBaseException().Message}" : e.Message);
             if (e is IdentityProviderException failure)
                 health.Failed(method, failure);
-            throw new ApiException(503, $"Cannot verify the {CredentialOf(method)}: {e.Message}");
+            throw new ApiException(503, $"Cannot {PurposeOf(method)}: {e.Message}");
         }
         catch (Exception e) when (e is LoginRefusedException or FormatException)
         {
@@ -71,9 +71,12 @@ internal sealed class LoginService(
     {
         health.Succeeded(method);
         var rights = Bindings.Of(acl, method, identity, datacenter);
-        return rights.IsNothing
-            ? throw new LoginRefusedException("no binding rule matches this identity")
-            : NewToken(method, rights, metadata);
+        if (!rights.IsNothing)
+            return NewToken(method, rights, metadata);
+
+        // A provider logs a browser in without asking, so the person may not know which account it used.
+        var account = method.Type == AuthMethodTypes.Oidc ? $" ({metadata[LoginDescription.UsernameKey]})" : "";
+        throw new LoginRefusedException($"no binding rule matches this identity{account}");
     }
 
     /// <summary>A token that is not stored yet.</summary>
@@ -118,10 +121,10 @@ internal sealed class LoginService(
         return meta;
     }
 
-    private static string CredentialOf(AclAuthMethod method) => method.Type switch
+    private static string PurposeOf(AclAuthMethod method) => method.Type switch
     {
-        AuthMethodTypes.Ldap => "password",
-        AuthMethodTypes.Oidc => "login",
-        _ => "bearer token",
+        AuthMethodTypes.Ldap => "verify the password",
+        AuthMethodTypes.Oidc => "log in",
+        _ => "verify the bearer token",
     };
 }

@@ -123,6 +123,7 @@ public sealed class CodeFlowTests(OidcServer server) : OidcTest(server)
     {
         var (state, code) = Provider.Authorize(await StartAsync());
         AssertOk(await WriteMethodAsync(name: "other"));
+        Provider.Requests.Clear();
         var other = await PostAsync("auth-url", new { AuthMethod = "other", RedirectURI = MockProvider.RedirectUri, ClientNonce });
         int[] positions = [0, 1, 20, 40, 60];
         var ofOtherMethod = Provider.Authorize(other.Json.Text("AuthURL")).State;

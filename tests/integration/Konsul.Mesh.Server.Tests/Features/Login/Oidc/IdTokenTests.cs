@@ -15,7 +15,7 @@ public sealed class IdTokenTests(OidcServer server) : OidcTest(server)
     [InlineData("""{"aud":["konsul","other"],"azp":"other"}""", "issued to another client")]
     [InlineData("""{"exp":1}""", "has expired")]
     [InlineData("""{"sub":null}""", "no subject")]
-    [InlineData("""{"groups":["dev","contractors"]}""", "no binding rule matches")]
+    [InlineData("""{"groups":["dev","contractors"]}""", "no binding rule matches this identity (alice@example.com)")]
     [InlineData("""{"groups":null,"_claim_names":{"groups":"src1"}}""", "_claim_names")]
     public async Task Login_IdTokenIsNotAcceptable_IsRefusedWithTheCause(string claims, string cause)
     {

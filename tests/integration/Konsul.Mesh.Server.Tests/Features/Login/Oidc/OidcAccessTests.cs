@@ -68,6 +68,7 @@ public sealed class OidcAccessTests(OidcServer server) : OidcTest(server)
         const string Guarded = """{"Entries":[{"Kind":"service-defaults","Name":"shop-b","Protocol":"http","Meta":{"a":"b"}}]}""";
         var id = AssertOk(await Acl.AsAsync(token, "POST", "/v1/mesh/rollouts", Guarded)).Json.Text("ID");
         AssertOk(await Acl.AsAsync(token, "POST", "/v1/acl/logout"));
+        Assert.Matches("\"username\":\"alice@example.com\".*config:service-defaults/shop-b", await File.ReadAllTextAsync(Server.AuditFile));
         await Acl.MustAsync("POST", $"/v1/mesh/rollout/{id}?action=abort");
 
         var colleague = await TokenAsync();

@@ -45,6 +45,41 @@ public sealed class OidcMethodTests(OidcServer server) : OidcTest(server)
     }
 
     [Fact]
+    public async Task Write_WrongSecret_DrawsAWarning_AndTheRightOneNone()
+    {
+        var wrong = AssertOk(await WriteMethodAsync("""{"OIDCClientSecret":"wrong"}"""));
+        var right = AssertOk(await WriteMethodAsync());
+
+        Assert.Contains("invalid_client: wrong secret", wrong.Headers["X-Konsul-Warning"], StringComparison.Ordinal);
+        Assert.DoesNotContain("X-Konsul-Warning", right.Headers.Keys);
+    }
+
+    [Fact]
+    public async Task Write_GlobalTokens_DrawsAWarning()
+    {
+        var method = new { Name = Method, Type = "oidc", TokenLocality = "global", Config = Provider.Config() };
+
+        var reply = await Acl.MustAsync("PUT", "/v1/acl/auth-method", JsonSerializer.Serialize(method));
+
+        Assert.Contains("not replicated", reply.Headers["X-Konsul-Warning"], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("policy", "develper", true)]
+    [InlineData("role", "developer", true)]
+    [InlineData("policy", "developer", false)]
+    [InlineData("role", "team-${value.team}", false)]
+    public async Task BindingRule_NamesAMissingRoleOrPolicy_DrawsAWarning(string type, string name, bool warns)
+    {
+        AssertOk(await WriteMethodAsync("""{"ClaimMappings":{"team":"team"}}"""));
+        var rule = new { AuthMethod = Method, BindType = type, BindName = name };
+
+        var reply = await Acl.MustAsync("PUT", "/v1/acl/binding-rule", JsonSerializer.Serialize(rule));
+
+        Assert.Equal(warns, reply.Headers.ContainsKey("X-Konsul-Warning"));
+    }
+
+    [Fact]
     public async Task ClientSecret_IsStoredEncrypted_AndSurvivesAnUpdateWithWhatWasRead()
     {
         var read = await Acl.MustAsync("GET", $"/v1/acl/auth-method/{Method}");

@@ -25,6 +25,7 @@ public abstract class OidcTest(OidcServer server) : IClassFixture<OidcServer>, I
         AssertOk(await WriteMethodAsync());
         var rule = new { AuthMethod = Method, Selector = "contractors not in list.groups", BindType = "policy", BindName = "developer" };
         await Acl.MustAsync("PUT", "/v1/acl/binding-rule", JsonSerializer.Serialize(rule));
+        Provider.Requests.Clear();
     }
 
     public async ValueTask DisposeAsync()

@@ -6,8 +6,8 @@ using Konsul.Mesh.Contracts.Errors;
 
 namespace Konsul.Mesh.Cli.Commands.Login;
 
-/// <summary><c>login</c> and <c>logout</c>, with which a person never sees a token.</summary>
-internal static class LoginCommands
+/// <summary><c>login</c>, with which a person never sees a token.</summary>
+internal static class SingleSignOnCommand
 {
     private const int DefaultCallbackPort = 8550;
 
@@ -31,14 +31,11 @@ internal static class LoginCommands
         HelpName = "PORT",
     };
 
-    public static Command Login(CliEnvironment environment) =>
+    public static Command Create(CliEnvironment environment) =>
         new Command("login", "Log in with your company account, and keep the token for later commands")
         {
             Method, Flow, NoBrowser, CallbackPort,
         }.Runs(environment, LoginAsync);
-
-    public static Command Logout(CliEnvironment environment) =>
-        new Command("logout", "Delete the token that login saved, here and on the servers").Runs(environment, LogoutAsync);
 
     private static async Task<CommandResult> LoginAsync(Invocation run)
     {
@@ -47,9 +44,12 @@ internal static class LoginCommands
         saved.RequireWritable();
 
         using var api = new LoginApi(run);
-        var method = run.Value(Method) ?? await OnlyMethodAsync(api);
+        var method = run.Value(Method) ?? await OnlyMethodAsync(api, run.Settings.Datacenter);
         var token = await AuthenticateAsync(run, api, method);
+        var replaced = saved.For(run.Settings.Datacenter);
         var file = saved.Save(token.Text("SecretID"), run.Settings.Datacenter);
+        if (await LogoutCommand.EndAsync(run, saved, replaced) is { } failure)
+            api.Tell($"konsulctl: warning: the token of the previous login stays valid until it expires: {failure.Message}");
         if (run.Settings.Token is not null)
             api.Tell("konsulctl: warning: a token from an option or a variable, such as KONSUL_TOKEN, takes precedence over this login");
 
@@ -73,22 +73,22 @@ internal static class LoginCommands
             throw new CliException(CliExit.Usage, "--callback-port cannot be combined with --flow device");
     }
 
-    private static async Task<string> OnlyMethodAsync(LoginApi api) => await api.MethodsAsync() switch
+    private static async Task<string> OnlyMethodAsync(LoginApi api, string? datacenter) => await api.MethodsAsync() switch
     {
         [var only] => only,
         [] => throw new CliException(
-            CliExit.Failed, "the servers have no auth method of type oidc; for a JWT or an LDAP password, use `konsulctl acl login`"),
+            CliExit.Failed,
+            $"{datacenter ?? "this datacenter"} has no auth method of type oidc; for a JWT or a password, use `konsulctl acl login`"),
         var several => throw new CliException(CliExit.Usage, $"choose an auth method with --method: {string.Join(", ", several)}"),
     };
 
     private static async Task<JsonObject> AuthenticateAsync(Invocation run, LoginApi api, string method)
     {
-        if (run.Value(Flow) == "device")
-            return await DeviceFlow.LogInAsync(api, method);
-
         // A browser on the user's own machine cannot reach this one's loopback address.
         var isRemote = run.Environment.Variable("SSH_CONNECTION", "SSH_TTY") is not null;
-        if (isRemote && run.Value(Flow) is null && run.Value(CallbackPort) is null)
+        var requiresDevice = run.Value(Flow) == "device";
+        var prefersDevice = isRemote && run.Value(Flow) is null && run.Value(CallbackPort) is null;
+        if (requiresDevice || prefersDevice)
         {
             try
             {
@@ -96,6 +96,8 @@ internal static class LoginCommands
             }
             catch (CliException e) when (e.Error.Code == ApiErrorCode.BadRequest)
             {
+                if (requiresDevice)
+                    throw new CliException(e.Code, $"{e.Message}; use --flow browser");
                 api.Tell($"{e.Message}.");
             }
         }
@@ -118,46 +120,5 @@ internal static class LoginCommands
             api.Tell($"Port {DefaultCallbackPort} is in use, so the browser returns to port {listener.Port}. Some providers refuse that.");
             return listener;
         }
-    }
-
-    /// <summary>The files go first, so that a server that is down cannot leave the token on a shared machine.</summary>
-    private static async Task<CommandResult> LogoutAsync(Invocation run)
-    {
-        var saved = new SavedTokens(run.Settings.Addresses, run.Environment);
-        var files = saved.FilesInUse(run.Settings.Datacenter);
-        if (files.Count == 0)
-        {
-            var server = run.Settings.Addresses[0].GetLeftPart(UriPartial.Authority);
-            return new CommandResult { Message = $"You are not logged in to {server}." };
-        }
-
-        string? token;
-        try
-        {
-            token = saved.Find(run.Settings.Datacenter);
-        }
-        finally
-        {
-            saved.Remove(files);
-        }
-
-        const string Kept = "the saved token is removed, but stays valid until it expires";
-        if (token is null)
-            throw new CliException(CliExit.Failed, $"{Kept}: the addresses did not share one login");
-        using var api = new HttpApi(run.Settings.Addresses, run.Settings with { Token = token, Namespace = null }, run.Environment);
-        try
-        {
-            await api.PostAsync("/v1/acl/logout", run.Cancellation);
-        }
-        catch (CliException e) when (e.Error.Code is not (ApiErrorCode.UnknownToken or ApiErrorCode.AclDisabled))
-        {
-            throw new CliException(e.Code, $"{Kept}: {e.Message}");
-        }
-        catch (CliException)
-        {
-            // The servers no longer know the token.
-        }
-
-        return new CommandResult { Message = "Logged out." };
     }
 }
