@@ -38,7 +38,7 @@ internal sealed record AuthMethodWarning(string Problem, string Fix)
         };
     }
 
-    /// <returns>Null unless the rule names a role or a policy that does not exist, whoever logs in.</returns>
+    /// <summary>Warns of a binding rule whose role or policy does not exist. A bind name with a variable is not checked.</summary>
     public static AuthMethodWarning? MissingGrant(AclBindingRule rule, AclView acl)
     {
         var hasVariable = rule.BindName.Contains("${", StringComparison.Ordinal);

@@ -23,7 +23,7 @@ internal sealed class OidcProvider(RemoteKeys discovered)
     /// <summary>The ways in which a client can authenticate, such as <c>client_secret_post</c>.</summary>
     public IReadOnlyList<string> ClientAuthentication => List("token_endpoint_auth_methods_supported");
 
-    /// <summary>Some issuers only sign tokens for workloads, and nobody can log in at them.</summary>
+    /// <summary>Checks that the provider has the code flow's endpoints, which an issuer of workload tokens lacks.</summary>
     /// <exception cref="IdentityProviderException">An endpoint of the code flow is missing.</exception>
     public void RequireCodeFlow() => _ = (AuthorizationEndpoint, TokenEndpoint);
 
