@@ -12,4 +12,7 @@ internal sealed class CliException(int code, string message) : Exception(message
 
     /// <summary>The cause that the HTTP response gave.</summary>
     public ApiError Error { get; init; } = ApiError.Unknown;
+
+    public static CliException TimedOut(Uri server, TimeSpan timeout) =>
+        new(CliExit.Timeout, $"request to {server.GetLeftPart(UriPartial.Authority)} timed out after {timeout.TotalSeconds:0.###} s");
 }

@@ -62,8 +62,8 @@ internal static class CommandHandler
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
-            var server = ((e as RequestCanceledException)?.Address ?? settings.Addresses[0]).GetLeftPart(UriPartial.Authority);
-            throw new CliException(CliExit.Timeout, $"request to {server} timed out after {settings.Timeout.TotalSeconds:0.###} s");
+            var server = (e as RequestCanceledException)?.Address ?? settings.Addresses[0];
+            throw CliException.TimedOut(server, settings.Timeout);
         }
 
         Renderer.Write(result, settings, environment);

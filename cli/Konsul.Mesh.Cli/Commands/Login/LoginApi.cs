@@ -81,8 +81,7 @@ internal sealed class LoginApi(Invocation run, string? token = null) : IDisposab
         }
         catch (RequestCanceledException e) when (!Interrupt.IsCancellationRequested)
         {
-            var server = e.Address.GetLeftPart(UriPartial.Authority);
-            throw new CliException(CliExit.Timeout, $"request to {server} timed out after {run.Settings.Timeout.TotalSeconds:0.###} s");
+            throw CliException.TimedOut(e.Address, run.Settings.Timeout);
         }
     }
 }
