@@ -80,6 +80,24 @@ public sealed class LoginVerbTests : IAsyncLifetime
         Assert.Equal((0, "1:https://sso.invalid/auth?state=s1&x=$(id)"), ((await login).Code, await File.ReadAllTextAsync(opened)));
     }
 
+    [Theory]
+    [InlineData(false, "Log in in your browser.")]
+    [InlineData(true, "To log in, open this address:")]
+    public async Task Login_ListensOnTheChosenPort_AndOpensABrowserUnlessToldNotTo(bool noBrowser, string prompt)
+    {
+        _variables["BROWSER"] = "true";
+        var port = FreePorts.Next();
+        string[] options = noBrowser ? ["--no-browser"] : [];
+
+        var login = RunAsync(["login", "--callback-port", $"{port}", .. options]);
+        var redirect = await RedirectUriAsync();
+        await VisitAsync($"{redirect}?code=c&state=s1");
+
+        var run = await login;
+        Assert.Equal((0, $"http://localhost:{port}/oidc/callback"), (run.Code, redirect));
+        Assert.StartsWith(prompt, run.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Login_ProviderRefuses_ShowsItsWordsAsText()
     {
