@@ -47,6 +47,9 @@ public static class ServerFeatures
     /// <summary>AppRole, LDAP, and JWT methods with remote keys.</summary>
     public const string LoginMethods = "login_methods";
 
+    /// <summary>MySQL connections of the database secrets engine, and the allowed roles of any connection.</summary>
+    public const string MySqlCredentials = "mysql_credentials";
+
     /// <summary>Service namespaces, pods, and the ACL rule kinds that version 1 commands cannot hold.</summary>
     public const string Namespaces = "namespaces";
 
@@ -77,7 +80,7 @@ public static class ServerFeatures
     [
         .. ImpliedByNamespaces.AddRange(ConfigHistory, Egress, ExternalAuthorization, GatewayApi, KubernetesClusters, Peering, Proxyless)
             .AddRange(CaIssuer, ConfigSets, Edge, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
-            .AddRange(BasicAuth, OidcLogin, ReportPacing)
+            .AddRange(BasicAuth, MySqlCredentials, OidcLogin, ReportPacing)
             .Order(StringComparer.Ordinal),
     ];
 }

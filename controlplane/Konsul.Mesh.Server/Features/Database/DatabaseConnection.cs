@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
@@ -5,15 +6,19 @@ using Npgsql;
 
 namespace Konsul.Mesh.Server.Features.Database;
 
-/// <summary>A PostgreSQL database and the user that manages credentials in it. Stored encrypted.</summary>
-/// <param name="Url">A libpq connection URL without the user and the password.</param>
+/// <summary>A database and the user that manages credentials in it. Stored encrypted.</summary>
+/// <param name="Url">A libpq connection URL or a <see cref="MySqlDsn"/>, without the user and the password.</param>
 internal sealed partial record DatabaseConnection(string Url, string Username, string Password)
 {
     private const int TimeoutSeconds = 10;
 
-    /// <summary>The URL may hold the user and the password, or Vault's placeholders for them.</summary>
+    /// <summary>Null for PostgreSQL.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MySqlSettings? MySql { get; init; }
+
+    /// <summary>Reads a connection to PostgreSQL. The URL may hold the user and the password, or Vault's placeholders for them.</summary>
     /// <exception cref="ApiException">400: something is missing or malformed.</exception>
-    public static DatabaseConnection Parse(string url, string? username, string? password)
+    public static DatabaseConnection ParsePostgres(string url, string? username, string? password)
     {
         var parts = Match(url).Groups;
         string? Own(string name) => parts[name].Value is { Length: > 0 } text && !text.StartsWith("{{", StringComparison.Ordinal)
@@ -25,13 +30,13 @@ internal sealed partial record DatabaseConnection(string Url, string Username, s
         // Npgsql would otherwise use the server process's own PGUSER and .pgpass.
         if (connection.Username.Length == 0 || connection.Password.Length == 0)
             throw ApiException.BadRequest("The fields \"username\" and \"password\" must be set");
-        _ = connection.ToConnectionString();
+        _ = connection.ToPostgresConnectionString();
         return connection;
     }
 
     public override string ToString() => Url;
 
-    public string ToConnectionString()
+    public string ToPostgresConnectionString()
     {
         var parts = Match(Url).Groups;
         var builder = new NpgsqlConnectionStringBuilder

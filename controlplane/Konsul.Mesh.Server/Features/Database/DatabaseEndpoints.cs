@@ -1,10 +1,10 @@
-using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Secrets;
 using Konsul.Mesh.Server.Features.Vault;
 using Konsul.Mesh.Server.Replication;
@@ -16,15 +16,10 @@ namespace Konsul.Mesh.Server.Features.Database;
 /// Database connections and roles, at the paths of Vault's database secrets engine. Defining a role sets its privileges in the database, so
 /// these routes require write access to all roles.
 /// </summary>
-internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore store, BlockingQueries queries, SecretGuard guard) : IEndpoints
+internal sealed class DatabaseEndpoints(
+    ReplicatedState state, DatabaseStore store, DatabaseSessions sessions, BlockingQueries queries, SecretGuard guard) : IEndpoints
 {
-    private const string Plugin = "postgresql-database-plugin";
-
-    /// <summary>PostgreSQL truncates longer names, which could then name another role.</summary>
-    private const int MaxIdentifierBytes = 63;
-
-    private static readonly TimeSpan DefaultTtl = TimeSpan.FromHours(1);
-    private static readonly TimeSpan DefaultMaxTtl = TimeSpan.FromHours(24);
+    private const string PostgresPlugin = "postgresql-database-plugin";
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -46,14 +41,46 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
         await context.NoContentAsync();
     });
 
-    private static JsonObject? ShowRole(StateView view, string name) =>
-        DatabaseStore.Roles.Read(view, name) is not { } role ? null : new()
+    private static JsonObject? ShowRole(StateView view, string name)
+    {
+        if (DatabaseStore.Roles.Read(view, name) is not { } role)
+            return null;
+
+        var shown = new JsonObject { ["db_name"] = role.Connection };
+        if (role.Statements is { } statements)
         {
-            ["db_name"] = role.Connection,
-            ["member_of"] = VaultApi.Strings(role.MemberOf),
-            ["default_ttl"] = (long)role.DefaultTtl.TotalSeconds,
-            ["max_ttl"] = (long)role.MaxTtl.TotalSeconds,
-        };
+            shown[RoleStatements.CreationField] = VaultApi.Strings(statements.Creation);
+            shown[RoleStatements.RevocationField] = VaultApi.Strings(statements.Revocation);
+        }
+        else
+        {
+            shown["member_of"] = VaultApi.Strings(role.MemberOf);
+        }
+
+        shown["default_ttl"] = (long)role.DefaultTtl.TotalSeconds;
+        shown["max_ttl"] = (long)role.MaxTtl.TotalSeconds;
+        return shown;
+    }
+
+    private static DatabaseConnection ReadConnection(VaultRequest request)
+    {
+        var plugin = request.Text("plugin_name") ?? PostgresPlugin;
+        if (MySqlSettings.Plugins.Contains(plugin))
+            return MySqlSettings.ReadConnection(request, plugin);
+        if (plugin != PostgresPlugin)
+            throw ApiException.BadRequest($"plugin_name must be {PostgresPlugin} or {MySqlSettings.Plugins[0]}");
+
+        request.Refuse($"needs plugin_name={MySqlSettings.Plugins[0]}", MySqlSettings.Fields);
+        return DatabaseConnection.ParsePostgres(request.Required("connection_url"), request.Text("username"), request.Text("password"));
+    }
+
+    /// <summary>Whether a role or a lease needs the connection to stay with its present kind of database.</summary>
+    private static bool WouldStrandUsers(StateView view, string name, DatabaseConnection next)
+    {
+        var roles = DatabaseStore.Roles.Ids(view).Select(id => DatabaseStore.Roles.Read(view, id)!);
+        var leased = DatabaseStore.Leases.Ids(view).Select(id => DatabaseStore.Leases.Read(view, id)!.Role);
+        return roles.Concat(leased).Any(role => role.Connection == name && !role.Suits(next));
+    }
 
     private ApiRoute[] Collection<T>(
         string path, RecordStore<T> table, Func<StateView, string, JsonObject?> show, Func<ApiContext, string, Task> write,
@@ -75,29 +102,41 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
         ];
     }
 
-    private JsonObject? ShowConnection(StateView view, string name) => store.Connection(view, name) is not { } connection ? null : new()
+    private JsonObject? ShowConnection(StateView view, string name) => store.Connection(view, name) switch
     {
-        ["plugin_name"] = Plugin,
-        ["connection_details"] = new JsonObject { ["connection_url"] = connection.Url, ["username"] = connection.Username },
+        null => null,
+        { MySql: { } settings } connection => settings.Show(connection),
+        var connection => new JsonObject
+        {
+            ["plugin_name"] = PostgresPlugin,
+            ["connection_details"] = new JsonObject { ["connection_url"] = connection.Url, ["username"] = connection.Username },
+        },
     };
 
     private async Task WriteConnectionAsync(ApiContext context, string name)
     {
-        var request = await VaultRequest.ReadAsync(context, "connection_url", "username", "password", "plugin_name", "verify_connection");
-        if (request.Text("plugin_name") is not (null or Plugin))
-            throw ApiException.BadRequest($"The only plugin is {Plugin}");
+        var request = await VaultRequest.ReadAsync(
+            context, ["connection_url", "username", "password", "plugin_name", "verify_connection", .. MySqlSettings.Fields]);
 
         // Always written whole: a stored password must not be sent to a new URL by someone who does not know it.
-        var connection = DatabaseConnection.Parse(request.Required("connection_url"), request.Text("username"), request.Text("password"));
+        var connection = ReadConnection(request);
+
+        // An older leader could not revoke the users.
+        if (connection.MySql is not null)
+            await state.Features.RequireAsync(ServerFeatures.MySqlCredentials, context.Aborted);
         if (request.Flag("verify_connection") != false)
         {
-            await using var session = await PostgresSession.OpenAsync(connection, context.Aborted);
-            if (!await session.CanCreateUsersAsync())
-                throw ApiException.BadRequest("The database user lacks the CREATEROLE attribute");
+            await using var session = await sessions.OpenAsync(connection, context.Aborted);
+            if (await session.FindMissingPrivilegeAsync() is { } privilege)
+                throw ApiException.BadRequest($"The database user lacks {privilege}");
         }
 
         var encrypted = await store.EncryptAsync(name, connection, context.Aborted);
-        await state.ProposeAsync(DatabaseStore.Connections.Write(encrypted, name), context.Aborted);
+        await state.UpdateAsync(
+            view => WouldStrandUsers(view, name, connection)
+                ? throw new ApiException(409, "Roles or leases use this connection with another plugin; delete and revoke them first")
+                : [DatabaseStore.Connections.Write(encrypted, name)],
+            context.Aborted);
     }
 
     private Task DeleteConnectionAsync(ApiContext context, string name) => state.UpdateAsync(
@@ -114,31 +153,15 @@ internal sealed class DatabaseEndpoints(ReplicatedState state, DatabaseStore sto
 
     private async Task WriteRoleAsync(ApiContext context, string name)
     {
-        var request = await VaultRequest.ReadAsync(context, "db_name", "member_of", "default_ttl", "max_ttl");
+        var request = await VaultRequest.ReadAsync(context, RoleRequest.Fields);
         await state.UpdateAsync(
             view =>
             {
                 var (old, index) = DatabaseStore.Roles.ReadWithIndex(view, name);
-                var connection = request.Text("db_name") ?? old?.Connection ?? request.Required("db_name");
-                if (DatabaseStore.Connections.Read(view, connection) is null)
-                    throw ApiException.BadRequest("db_name must name a connection under database/config");
-                if ((request.List("member_of") ?? old?.MemberOf) is not [_, ..] groups
-                    || groups.Any(group => Encoding.UTF8.GetByteCount(group) is 0 or > MaxIdentifierBytes || group.Contains('\0')))
-                {
-                    throw ApiException.BadRequest(
-                        $"member_of must list PostgreSQL roles, with names of at most {MaxIdentifierBytes} bytes");
-                }
-
-                var (ttl, max) = (Positive("default_ttl") ?? old?.DefaultTtl, Positive("max_ttl") ?? old?.MaxTtl);
-                max ??= ttl > DefaultMaxTtl ? ttl : DefaultMaxTtl;
-                ttl ??= max < DefaultTtl ? max : DefaultTtl;
-                return ttl <= max
-                    ? [DatabaseStore.Roles.Write(new DatabaseRole(connection, groups, ttl.Value, max.Value), name, index)]
-                    : throw ApiException.BadRequest("default_ttl must not exceed max_ttl");
+                var role = RoleRequest.Read(request, old, connection => store.Connection(view, connection));
+                return [DatabaseStore.Roles.Write(role, name, index)];
             },
             context.Aborted);
-
-        TimeSpan? Positive(string field) => request.Duration(field) is { Ticks: > 0 } duration ? duration : null;
     }
 
     private Task DeleteRoleAsync(ApiContext context, string name) => state.ProposeAsync(DatabaseStore.Roles.Delete(name), context.Aborted);

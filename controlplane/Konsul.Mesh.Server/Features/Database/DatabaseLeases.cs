@@ -10,13 +10,13 @@ namespace Konsul.Mesh.Server.Features.Database;
 /// Issues, renews and revokes database credentials, on any server. Each step is in the log before it reaches the database, so the leader's
 /// <see cref="LeaseExpiry"/> finishes whatever a crash or an outage interrupts.
 /// </summary>
-internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store, TimeProvider time, ILogger<DatabaseLeases> log)
+internal sealed class DatabaseLeases(
+    ReplicatedState state, DatabaseStore store, DatabaseSessions sessions, TimeProvider time, ILogger<DatabaseLeases> log)
 {
     /// <summary>A lease ID is this, the role, a slash and a random part.</summary>
     public const string IdPrefix = "database/creds/";
 
-    private const string Lowercase = "abcdefghijklmnopqrstuvwxyz0123456789";
-    private const string Alphanumeric = Lowercase + "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    private const string Alphanumeric = "abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
     public static ApiException InvalidLease() => ApiException.BadRequest("invalid lease: it is unknown, expired or revoked");
 
@@ -26,10 +26,16 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
         if (DatabaseStore.Roles.ReadWithIndex(state.View, name) is not ({ } role, var index))
             throw ApiException.BadRequest($"unknown role: {name}");
 
+        var connection = ConnectionNamed(role.Connection);
+        if (!role.Suits(connection))
+            throw ApiException.BadRequest($"The role {name} was defined for another kind of database than {role.Connection}");
+        if (connection.MySql?.Allows(name) == false)
+            throw ApiException.BadRequest($"The role {name} is not among the allowed_roles of the connection {role.Connection}");
+
         // Connecting first keeps an outage from filling the state with leases.
-        await using var session = await OpenAsync(role.Connection, cancellation);
+        await using var session = await sessions.OpenAsync(connection, cancellation);
         var (now, id) = (time.GetUtcNow(), $"{IdPrefix}{name}/{RandomNumberGenerator.GetString(Alphanumeric, 24)}");
-        var username = $"konsul-{name[..Math.Min(name.Length, 32)]}-{RandomNumberGenerator.GetString(Lowercase, 16)}";
+        var username = connection.MySql is null ? Usernames.ForPostgres(name) : Usernames.ForMySql(name);
         var lease = new Lease(username, role, now, now + role.DefaultTtl);
 
         // Rewriting the role unchanged proves that it, and so its connection, still exists.
@@ -71,9 +77,7 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
                 renewed = lease with { Expires = wanted < latest ? wanted : latest };
 
                 // The database comes first here: if the log write is lost, the lease still ends at its recorded time.
-                await using var session = await OpenAsync(lease.Role.Connection, cancellation);
-                if (!await session.TryExtendAsync(renewed))
-                    throw InvalidLease();
+                await ExtendInDatabaseAsync(renewed, cancellation);
                 return [DatabaseStore.Leases.Write(renewed, id, index)];
             },
             cancellation);
@@ -90,15 +94,14 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
         cancellation);
 
     /// <summary>Drops the user of a revoked lease and then removes the lease.</summary>
-    public async Task DropAsync(PostgresSession session, string id, CancellationToken cancellation)
+    public async Task DropAsync(IDatabaseSession session, string id, CancellationToken cancellation)
     {
         if (DatabaseStore.Leases.ReadWithIndex(state.View, id) is not ({ Revoked: true } lease, var index))
             return;
-        if (!await session.DropAsync(lease))
+        if (await session.DropAsync(lease) is { } problem)
         {
             log.LogWarning(
-                "Disabled the database user {User} on {Connection} but cannot drop it: it owns objects or has privileges of its own",
-                lease.Username, lease.Role.Connection);
+                "Revoked the database user {User} on {Connection}, but {Problem}", lease.Username, lease.Role.Connection, problem);
         }
 
         await state.ProposeAsync(DatabaseStore.Leases.Delete(id, index), cancellation);
@@ -107,6 +110,20 @@ internal sealed class DatabaseLeases(ReplicatedState state, DatabaseStore store,
     /// <summary>Removes a lease without dropping its user.</summary>
     public Task ForgetAsync(string id, CancellationToken cancellation) => state.ProposeAsync(DatabaseStore.Leases.Delete(id), cancellation);
 
-    public Task<PostgresSession> OpenAsync(string connection, CancellationToken cancellation) => PostgresSession.OpenAsync(
-        store.Connection(state.View, connection) ?? throw ApiException.Failed($"unknown database connection: {connection}"), cancellation);
+    public Task<IDatabaseSession> OpenAsync(string connection, CancellationToken cancellation) =>
+        sessions.OpenAsync(ConnectionNamed(connection), cancellation);
+
+    private DatabaseConnection ConnectionNamed(string name) =>
+        store.Connection(state.View, name) ?? throw ApiException.Failed($"unknown database connection: {name}");
+
+    /// <summary>A MySQL user has no expiry time, so its renewal does not need the database.</summary>
+    private async Task ExtendInDatabaseAsync(Lease lease, CancellationToken cancellation)
+    {
+        if (ConnectionNamed(lease.Role.Connection) is not { MySql: null } postgres)
+            return;
+
+        await using var session = await PostgresSession.OpenAsync(postgres, cancellation);
+        if (!await session.TryExtendAsync(lease))
+            throw InvalidLease();
+    }
 }

@@ -8,11 +8,13 @@ namespace Konsul.Mesh.Server.Features.Database;
 internal sealed class DatabaseModule(ServerContext server, IDataCipher cipher)
 {
     private readonly DatabaseStore _store = new(cipher);
+    private readonly DatabaseSessions _sessions = new();
 
-    private DatabaseLeases Leases => field ??= new(server.State, _store, server.Time, server.Logger<DatabaseLeases>());
+    private DatabaseLeases Leases => field ??= new(server.State, _store, _sessions, server.Time, server.Logger<DatabaseLeases>());
 
     public void Map(SecretGuard guard) => server.Map(
-        new DatabaseEndpoints(server.State, _store, server.Queries, guard), new LeaseEndpoints(Leases, server.Queries, guard, server.Time));
+        new DatabaseEndpoints(server.State, _store, _sessions, server.Queries, guard),
+        new LeaseEndpoints(Leases, server.Queries, guard, server.Time));
 
     public void Start() => server.Own(new LeaseExpiry(server.State, Leases, server.Time, server.Logger<LeaseExpiry>())).Start();
 }

@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Server.Features.Database;
 
-/// <summary>A PostgreSQL user that exists, or may. It is stored before the user is created and removed after the user is dropped.</summary>
+/// <summary>A database user that exists, or may. It is stored before the user is created and removed after the user is dropped.</summary>
 /// <param name="Role">As it was at issue, so that changing or deleting the role does not affect revocation.</param>
 internal sealed record Lease(string Username, DatabaseRole Role, DateTimeOffset Issued, DateTimeOffset Expires)
 {

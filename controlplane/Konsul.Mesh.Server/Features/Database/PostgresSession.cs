@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Server.Features.Database;
 /// Creates, extends and drops users over one connection. These statements take no parameters, so PostgreSQL's <c>format</c> quotes every
 /// name and value from bound parameters. Every failure is an <see cref="ApiException"/>.
 /// </summary>
-internal sealed class PostgresSession : IAsyncDisposable
+internal sealed class PostgresSession : IDatabaseSession
 {
     /// <summary>PostgreSQL's default.</summary>
     private const int ScramIterations = 4096;
@@ -28,7 +28,7 @@ internal sealed class PostgresSession : IAsyncDisposable
 
     public static async Task<PostgresSession> OpenAsync(DatabaseConnection database, CancellationToken cancellation)
     {
-        var connection = new NpgsqlConnection(database.ToConnectionString());
+        var connection = new NpgsqlConnection(database.ToPostgresConnectionString());
         try
         {
             await connection.OpenAsync(cancellation);
@@ -47,8 +47,10 @@ internal sealed class PostgresSession : IAsyncDisposable
     /// <summary>The database's clock, by which it enforces <c>VALID UNTIL</c>.</summary>
     public async Task<DateTimeOffset> GetTimeAsync() => (DateTime)(await QueryAsync("SELECT now()"))!;
 
-    public async Task<bool> CanCreateUsersAsync() =>
-        await QueryAsync("SELECT rolsuper OR rolcreaterole FROM pg_roles WHERE rolname = current_user") is true;
+    public async Task<string?> FindMissingPrivilegeAsync() =>
+        await QueryAsync("SELECT rolsuper OR rolcreaterole FROM pg_roles WHERE rolname = current_user") is true
+            ? null
+            : "the CREATEROLE attribute";
 
     /// <summary>
     /// The password expires with the lease even if no server is left to drop the user. The managing user becomes a member, which it
@@ -66,15 +68,15 @@ internal sealed class PostgresSession : IAsyncDisposable
     public Task<bool> TryExtendAsync(Lease lease) =>
         TryExecuteAsync(PostgresErrorCodes.UndefinedObject, "ALTER ROLE %I VALID UNTIL %L", lease.Username, Timestamp(lease.Expires));
 
-    /// <summary>Does nothing if the user does not exist.</summary>
-    /// <returns>False if the user is only disabled, because objects in another database depend on it.</returns>
-    public async Task<bool> DropAsync(Lease lease)
+    public async Task<string?> DropAsync(Lease lease)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                return await DropOnceAsync(lease);
+                return await DropOnceAsync(lease)
+                    ? null
+                    : "it is disabled instead of dropped, because it owns objects or has privileges of its own";
             }
             catch (ApiException) when (attempt < DropAttempts && IsOpen)
             {
@@ -83,6 +85,7 @@ internal sealed class PostgresSession : IAsyncDisposable
         }
     }
 
+    /// <returns>False if the user is only disabled, because objects in another database depend on it.</returns>
     private async Task<bool> DropOnceAsync(Lease lease)
     {
         var user = lease.Username;

@@ -97,6 +97,17 @@ internal sealed class VaultRequest
         : value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray().Select(item => Scalar(name, item))]
         : Scalar(name, value).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
+    /// <summary>An array, or one string that is not split.</summary>
+    public string[]? Texts(string name) => Field(name) is { ValueKind: not JsonValueKind.Array } value ? [Scalar(name, value)] : List(name);
+
+    /// <summary>Refuses fields that the route knows, but that do not go with the others.</summary>
+    /// <param name="reason">Continues a sentence that starts with the field.</param>
+    public void Refuse(string reason, params string[] fields)
+    {
+        if (fields.FirstOrDefault(name => Field(name) is not null) is { } present)
+            throw ApiException.BadRequest($"The field \"{present}\" {reason}");
+    }
+
     public int[]? Numbers(string name) => List(name)?.Select(text => WholeNumber(name, text)).ToArray();
 
     public static int WholeNumber(string name, string text) =>

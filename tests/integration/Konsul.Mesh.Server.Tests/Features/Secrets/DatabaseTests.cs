@@ -178,7 +178,8 @@ public sealed class DatabaseTests(DatabaseFixture db) : IClassFixture<DatabaseFi
         await db.ConnectAsync("bad", "postgresql://127.0.0.1:99999/db").ExpectErrorAsync(503, "Cannot connect");
         await db.ConnectAsync("bad", db.Postgres.Url + "?sslmode=always").ExpectErrorAsync(400, "sslmode");
         await db.ConnectAsync("bad", db.Postgres.Url + "?sslmode=require").ExpectErrorAsync(503, "SSL");
-        await db.Acl.VaultAsync("PUT", "database/roles/bad", """{"creation_statements":"x"}""").ExpectErrorAsync(400, "member_of");
+        await db.Acl.VaultAsync("PUT", "database/roles/bad", """{"db_name":"main","creation_statements":"x"}""")
+            .ExpectErrorAsync(400, "member_of");
         await db.Acl.VaultAsync("GET", "database/config/bad").ExpectAsync(404);
 
         var shown = (await db.Acl.VaultAsync("GET", "database/config/main").ExpectAsync(200))["data"]!["connection_details"]!;

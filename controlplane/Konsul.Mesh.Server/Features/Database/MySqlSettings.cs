@@ -1,0 +1,70 @@
+using System.Globalization;
+using System.IO.Enumeration;
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Server.Features.Vault;
+
+namespace Konsul.Mesh.Server.Features.Database;
+
+/// <summary>What a connection to MySQL or MariaDB has besides its address and its user. It is stored encrypted.</summary>
+/// <param name="AllowedRoles">Patterns with <c>*</c>; null allows every role.</param>
+/// <param name="MaxIdleConnections">Always met, as is <paramref name="MaxConnectionLifetime"/>: no connection is kept or reused.</param>
+internal sealed record MySqlSettings(
+    string Plugin, string[]? AllowedRoles, MySqlTls Tls, int MaxOpenConnections, int MaxIdleConnections, TimeSpan MaxConnectionLifetime)
+{
+    /// <summary>Vault's default.</summary>
+    private const int DefaultMaxOpenConnections = 4;
+
+    /// <summary>Vault's names. There they differ only in the length of usernames.</summary>
+    public static string[] Plugins { get; } =
+        ["mysql-database-plugin", "mysql-aurora-database-plugin", "mysql-rds-database-plugin", "mysql-legacy-database-plugin"];
+
+    public static string[] Fields { get; } =
+    [
+        "allowed_roles", "max_open_connections", "max_idle_connections", "max_connection_lifetime",
+        "tls_ca", "tls_certificate_key", "tls_server_name", "tls_skip_verify",
+    ];
+
+    /// <exception cref="ApiException">400: something is missing or malformed.</exception>
+    public static DatabaseConnection ReadConnection(VaultRequest request, string plugin)
+    {
+        var dsn = MySqlDsn.Parse(request.Required("connection_url"));
+        var tls = MySqlTls.Read(request, dsn.Tls);
+        var username = dsn.Username ?? request.Text("username") ?? "";
+        var password = dsn.Password ?? request.Text("password") ?? "";
+        if (username.Length == 0 || (password.Length == 0 && tls.CertificateAndKey is null))
+            throw ApiException.BadRequest("The fields \"username\" and \"password\" must be set");
+
+        // Vault takes a negative number here, for none.
+        if (!int.TryParse(request.Text("max_idle_connections") ?? "0", CultureInfo.InvariantCulture, out var maxIdle))
+            throw ApiException.BadRequest("The field \"max_idle_connections\" must be a whole number");
+
+        var maxOpen = request.Number("max_open_connections") is > 0 and var limit ? limit : DefaultMaxOpenConnections;
+        var lifetime = request.Duration("max_connection_lifetime") ?? TimeSpan.Zero;
+        return new DatabaseConnection(dsn.Url, username, password)
+        {
+            MySql = new MySqlSettings(plugin, request.List("allowed_roles"), tls, maxOpen, maxIdle, lifetime),
+        };
+    }
+
+    public bool Allows(string role) =>
+        AllowedRoles is null || AllowedRoles.Any(pattern => FileSystemName.MatchesSimpleExpression(pattern, role, ignoreCase: false));
+
+    /// <summary>As Vault shows a connection, without the password and the private key.</summary>
+    public JsonObject Show(DatabaseConnection connection) => new()
+    {
+        ["plugin_name"] = Plugin,
+        ["allowed_roles"] = VaultApi.Strings(AllowedRoles ?? ["*"]),
+        ["connection_details"] = new JsonObject
+        {
+            ["connection_url"] = "{{username}}:{{password}}@" + connection.Url,
+            ["username"] = connection.Username,
+            ["max_open_connections"] = MaxOpenConnections,
+            ["max_idle_connections"] = MaxIdleConnections,
+            ["max_connection_lifetime"] = (long)MaxConnectionLifetime.TotalSeconds,
+            ["tls_ca"] = Tls.Roots ?? "",
+            ["tls_server_name"] = Tls.ServerName ?? "",
+            ["tls_skip_verify"] = Tls.Mode == MySqlTls.SkipVerify,
+        },
+    };
+}
