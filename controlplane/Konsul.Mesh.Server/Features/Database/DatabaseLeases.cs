@@ -20,6 +20,8 @@ internal sealed class DatabaseLeases(
 
     public static ApiException InvalidLease() => ApiException.BadRequest("invalid lease: it is unknown, expired or revoked");
 
+    public static string RoleOf(string id) => id[IdPrefix.Length..id.LastIndexOf('/')];
+
     public async Task<(string Id, Lease Lease, string Password)> IssueAsync(string name, CancellationToken cancellation)
     {
         await state.BarrierAsync(cancellation);

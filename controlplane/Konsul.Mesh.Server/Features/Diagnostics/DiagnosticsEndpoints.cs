@@ -68,6 +68,7 @@ internal sealed class DiagnosticsEndpoints(
                 context.Access.Allows(AclResource.Peering, AclAccess.Read, ""), "This token lacks peering:read.",
                 () => new PeeringFindings(facts).All(entry => ConfigPermissions.Sees(context.Access, entry)))),
             .. await AuthMethodChecksAsync(context, facts),
+            .. LeaseChecks(context.Access, facts),
             new("proxies", "proxy-connections", "Every registered proxy is connected", Catalog(services.Connected)),
             new("proxies", "proxy-sync", "Proxies have accepted their configuration", Catalog(services.InSync)),
             new("proxies", "proxy-settings", "Proxies can use all their settings", Catalog(services.Settings)),
@@ -112,6 +113,12 @@ internal sealed class DiagnosticsEndpoints(
         var findings = await new AuthMethodChecks(facts, providers).AllAsync(context.Aborted);
         return [new("cluster", "auth-methods", "Auth methods reach their providers, and their rules name mapped claims", findings)];
     }
+
+    /// <summary>Left out, like that of auth methods, unless the token may list a lease.</summary>
+    private static CheckResult[] LeaseChecks(RequestAccess access, MeshFacts facts) =>
+        LeaseFindings.Of(facts, role => access.Allows(AclResource.Database, AclAccess.Write, role)) is { } findings
+            ? [new("cluster", "database-leases", "Database users are dropped when their leases end", findings)]
+            : [];
 
     /// <summary>No leaf outlasts the active root.</summary>
     private TimeSpan LeafLifetime(CaTable? authority)

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Processes;
 
@@ -40,6 +41,11 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
             await db.Acl.VaultAsync("GET", "database/creds/outage").ExpectErrorAsync(503, "Cannot connect");
             await db.LeaseAsync("revoke", revoked.Id).ExpectErrorAsync(503, "will be retried");
             await db.LeaseAsync("renew", kept.Id).ExpectAsync(200);
+
+            var reader = await db.Acl.TokenAsync("""operator = "read" database "outage" { policy = "read" }""");
+            Assert.Contains(revoked.User, await CheckAsync(AclServer.Root));
+            Assert.DoesNotContain(kept.User, await CheckAsync(AclServer.Root));
+            Assert.DoesNotContain("database-leases", await CheckAsync(reader));
         }
         finally
         {
@@ -49,6 +55,9 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
         await db.UntilNoLeaseAsync("outage");
         Assert.False(await db.MariaDb.HasUserAsync(revoked.User));
         Assert.True(await db.MariaDb.HasUserAsync(kept.User));
+        Assert.DoesNotContain(revoked.User, await CheckAsync(AclServer.Root));
+
+        async Task<string> CheckAsync(string token) => (await db.Acl.AsAsync(token, "GET", "/v1/mesh/check")).Text;
     }
 
     [Theory]
