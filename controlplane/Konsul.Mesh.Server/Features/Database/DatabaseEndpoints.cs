@@ -38,7 +38,10 @@ internal sealed class DatabaseEndpoints(
         if (context.Parameter is not { Length: > 0 and <= 128 } name || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
             throw ApiException.BadRequest("The name must have 1 to 128 letters, digits, hyphens and underscores");
         await change(context, name);
-        await context.NoContentAsync();
+
+        // A change with warnings has sent them.
+        if (!context.Http.Response.HasStarted)
+            await context.NoContentAsync();
     });
 
     private static JsonObject? ShowRole(StateView view, string name)
@@ -62,16 +65,18 @@ internal sealed class DatabaseEndpoints(
         return shown;
     }
 
-    private static DatabaseConnection ReadConnection(VaultRequest request)
+    private static DatabaseConnection ReadConnection(VaultRequest request, MySqlSettings? old)
     {
-        var plugin = request.Text("plugin_name") ?? PostgresPlugin;
+        // The vault CLI sends a password file as the editor saved it.
+        var password = request.Text("password")?.TrimStart('\uFEFF').TrimEnd('\r', '\n');
+        var plugin = request.Text("plugin_name") ?? old?.Plugin ?? PostgresPlugin;
         if (MySqlSettings.Plugins.Contains(plugin))
-            return MySqlSettings.ReadConnection(request, plugin);
+            return MySqlSettings.ReadConnection(request, plugin, password, old);
         if (plugin != PostgresPlugin)
             throw ApiException.BadRequest($"plugin_name must be {PostgresPlugin} or {MySqlSettings.Plugins[0]}");
 
         request.Refuse($"needs plugin_name={MySqlSettings.Plugins[0]}", MySqlSettings.Fields);
-        return DatabaseConnection.ParsePostgres(request.Required("connection_url"), request.Text("username"), request.Text("password"));
+        return DatabaseConnection.ParsePostgres(request.Required("connection_url"), request.Text("username"), password);
     }
 
     /// <summary>Whether a role or a lease needs the connection to stay with its present kind of database.</summary>
@@ -118,25 +123,36 @@ internal sealed class DatabaseEndpoints(
         var request = await VaultRequest.ReadAsync(
             context, ["connection_url", "username", "password", "plugin_name", "verify_connection", .. MySqlSettings.Fields]);
 
-        // Always written whole: a stored password must not be sent to a new URL by someone who does not know it.
-        var connection = ReadConnection(request);
+        // Every write has the URL and the credentials: a stored password must not be sent elsewhere by someone who does not know it.
+        await state.BarrierAsync(context.Aborted);
+        var connection = ReadConnection(request, store.Connection(state.View, name)?.MySql);
 
         // An older leader could not revoke the users.
         if (connection.MySql is not null)
             await state.Features.RequireAsync(ServerFeatures.MySqlCredentials, context.Aborted);
-        if (request.Flag("verify_connection") != false)
-        {
-            await using var session = await sessions.OpenAsync(connection, context.Aborted);
-            if (await session.FindMissingPrivilegeAsync() is { } privilege)
-                throw ApiException.BadRequest($"The database user lacks {privilege}");
-        }
 
+        var warning = request.Flag("verify_connection") == false ? null : await VerifyAsync(connection, context.Aborted);
         var encrypted = await store.EncryptAsync(name, connection, context.Aborted);
         await state.UpdateAsync(
             view => WouldStrandUsers(view, name, connection)
                 ? throw new ApiException(409, "Roles or leases use this connection with another plugin; delete and revoke them first")
                 : [DatabaseStore.Connections.Write(encrypted, name)],
             context.Aborted);
+        if (warning is not null)
+        {
+            var envelope = VaultApi.Envelope(data: null);
+            envelope["warnings"] = VaultApi.Strings([warning]);
+            await context.EnvelopeAsync(envelope);
+        }
+    }
+
+    /// <returns>A warning, or null.</returns>
+    private async Task<string?> VerifyAsync(DatabaseConnection connection, CancellationToken cancellation)
+    {
+        await using var session = await sessions.OpenAsync(connection, cancellation);
+        return await session.FindMissingPrivilegeAsync() is { } privilege
+            ? throw ApiException.BadRequest($"The database user lacks {privilege}")
+            : await session.FindWarningAsync();
     }
 
     private Task DeleteConnectionAsync(ApiContext context, string name) => state.UpdateAsync(

@@ -13,6 +13,9 @@ internal interface IDatabaseSession : IAsyncDisposable
     /// <summary>Names something that the managing user needs and lacks; null if there is nothing.</summary>
     Task<string?> FindMissingPrivilegeAsync();
 
+    /// <summary>Says what will not work with the managing user's privileges, short of issuing and dropping; null if all will.</summary>
+    Task<string?> FindWarningAsync();
+
     Task CreateAsync(Lease lease, string password);
 
     /// <summary>Ends the user's sessions and drops it. Does nothing if the user does not exist.</summary>

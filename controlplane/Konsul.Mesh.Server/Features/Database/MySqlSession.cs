@@ -1,13 +1,14 @@
 using System.Data;
 using System.Globalization;
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
 using Konsul.Mesh.Api.Errors;
 using MySqlConnector;
 
 namespace Konsul.Mesh.Server.Features.Database;
 
 /// <summary>Runs a role's statements on MySQL or MariaDB.</summary>
-internal sealed class MySqlSession : IDatabaseSession
+internal sealed partial class MySqlSession : IDatabaseSession
 {
     // The servers' error numbers.
     private const int UnknownThread = 1094;
@@ -18,6 +19,8 @@ internal sealed class MySqlSession : IDatabaseSession
     private const int CannotRevoke = 1269;
     private const int UserOperationFailed = 1396;
     private const int UserIsDefiner = 4006;
+
+    private const string KillPrivilege = "the privilege CONNECTION_ADMIN (in MariaDB, CONNECTION ADMIN)";
 
     /// <summary>Fails without the privilege PROCESS, whereas the process list would silently leave out other users.</summary>
     private const string ProcessProbe = "SELECT 1 FROM information_schema.innodb_trx LIMIT 1";
@@ -77,7 +80,16 @@ internal sealed class MySqlSession : IDatabaseSession
         var absentUser = $"konsul-{Guid.NewGuid():N}"[..Usernames.MaxMySqlLength];
         if (!await TryExecuteAsync($"DROP USER IF EXISTS '{absentUser}'@'%'", PrivilegeNeeded))
             return "the privilege CREATE USER";
-        return await TryExecuteAsync(ProcessProbe, PrivilegeNeeded) ? null : "the privilege PROCESS, to find the sessions of a revoked user";
+        return await TryExecuteAsync(ProcessProbe, PrivilegeNeeded) ? null : "the privilege PROCESS, to find a revoked user's sessions";
+    }
+
+    /// <summary>Reads the grants, because only ending another user's session would try this privilege.</summary>
+    public async Task<string?> FindWarningAsync()
+    {
+        var grants = await QueryAsync("SHOW GRANTS");
+        return grants.Exists(grant => KillGrant().IsMatch($"{grant}"))
+            ? null
+            : $"The database user seems to lack {KillPrivilege}, so a revoked user would keep its open sessions";
     }
 
     public async Task CreateAsync(Lease lease, string password)
@@ -101,8 +113,11 @@ internal sealed class MySqlSession : IDatabaseSession
         var problem = await RevokeAsync(lease);
         return await TryEndSessionsAsync(lease.Username)
             ? problem
-            : $"its open sessions cannot be ended without the privileges PROCESS and CONNECTION ADMIN. {problem}".TrimEnd();
+            : $"its sessions stay open, because the servers' user lacks PROCESS or {KillPrivilege}. {problem}".TrimEnd();
     }
+
+    [GeneratedRegex(@"\b(ALL PRIVILEGES|SUPER|CONNECTION[ _]ADMIN)\b.* ON \*\.\* TO ", RegexOptions.ExplicitCapture)]
+    private static partial Regex KillGrant();
 
     private static RoleStatements StatementsOf(Lease lease) =>
         lease.Role.Statements ?? throw ApiException.Failed("The role was defined for PostgreSQL, but its connection is to MySQL");

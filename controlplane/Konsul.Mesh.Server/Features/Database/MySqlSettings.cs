@@ -25,25 +25,32 @@ internal sealed record MySqlSettings(
         "tls_ca", "tls_certificate_key", "tls_server_name", "tls_skip_verify",
     ];
 
+    /// <summary>
+    /// A setting that the request lacks keeps its stored value, so that a change of the password loses no protection. The credentials are
+    /// never kept: someone who does not know them could otherwise have them sent to another address.
+    /// </summary>
+    /// <param name="givenPassword">The request's field.</param>
     /// <exception cref="ApiException">400: something is missing or malformed.</exception>
-    public static DatabaseConnection ReadConnection(VaultRequest request, string plugin)
+    public static DatabaseConnection ReadConnection(VaultRequest request, string plugin, string? givenPassword, MySqlSettings? old)
     {
         var dsn = MySqlDsn.Parse(request.Required("connection_url"));
-        var tls = MySqlTls.Read(request, dsn.Tls);
+        var tls = MySqlTls.Read(request, dsn.Tls, old?.Tls);
         var username = dsn.Username ?? request.Text("username") ?? "";
-        var password = dsn.Password ?? request.Text("password") ?? "";
+        var password = dsn.Password ?? givenPassword ?? "";
         if (username.Length == 0 || (password.Length == 0 && tls.CertificateAndKey is null))
             throw ApiException.BadRequest("The fields \"username\" and \"password\" must be set");
 
         // Vault takes a negative number here, for none.
-        if (!int.TryParse(request.Text("max_idle_connections") ?? "0", CultureInfo.InvariantCulture, out var maxIdle))
+        var maxIdle = old?.MaxIdleConnections ?? 0;
+        if (request.Text("max_idle_connections") is { } text && !int.TryParse(text, CultureInfo.InvariantCulture, out maxIdle))
             throw ApiException.BadRequest("The field \"max_idle_connections\" must be a whole number");
 
-        var maxOpen = request.Number("max_open_connections") is > 0 and var limit ? limit : DefaultMaxOpenConnections;
-        var lifetime = request.Duration("max_connection_lifetime") ?? TimeSpan.Zero;
+        var maxOpen = request.Number("max_open_connections") ?? old?.MaxOpenConnections ?? 0;
+        var lifetime = request.Duration("max_connection_lifetime") ?? old?.MaxConnectionLifetime ?? TimeSpan.Zero;
+        var allowedRoles = request.List("allowed_roles") ?? old?.AllowedRoles;
         return new DatabaseConnection(dsn.Url, username, password)
         {
-            MySql = new MySqlSettings(plugin, request.List("allowed_roles"), tls, maxOpen, maxIdle, lifetime),
+            MySql = new MySqlSettings(plugin, allowedRoles, tls, maxOpen > 0 ? maxOpen : DefaultMaxOpenConnections, maxIdle, lifetime),
         };
     }
 

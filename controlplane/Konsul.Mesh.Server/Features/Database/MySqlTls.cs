@@ -21,27 +21,32 @@ internal sealed record MySqlTls(string Mode, string? Roots, string? CertificateA
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
 
     /// <param name="urlMode">The mode that <c>connection_url</c> names, if any.</param>
+    /// <param name="old">The stored settings. Only a request that names another mode weakens them.</param>
     /// <exception cref="ApiException">400: the settings are malformed or contradict each other.</exception>
-    public static MySqlTls Read(VaultRequest request, string? urlMode)
+    public static MySqlTls Read(VaultRequest request, string? urlMode, MySqlTls? old)
     {
-        var roots = Optional("tls_ca");
-        var certificateAndKey = Optional("tls_certificate_key");
-        var serverName = Optional("tls_server_name");
-        var skipsVerification = request.Flag("tls_skip_verify") == true;
+        var certificateAndKey = Optional("tls_certificate_key", stored: null);
+        var skipsVerification = request.Flag("tls_skip_verify");
+        var verifiedBy = Optional("tls_ca", stored: null) ?? Optional("tls_server_name", stored: null);
+        var hasCertificates = verifiedBy is not null || certificateAndKey is not null;
+        var stopsSkipping = skipsVerification == false && old?.Mode == SkipVerify;
+        var mode = skipsVerification == true && urlMode != Off ? SkipVerify
+            : urlMode ?? (hasCertificates || stopsSkipping ? Verify : old?.Mode ?? Preferred);
 
-        var mode = urlMode ?? (roots is null && certificateAndKey is null && serverName is null ? Preferred : Verify);
-        if (skipsVerification && mode != Off)
-            mode = SkipVerify;
+        var kept = mode == Verify ? old : null;
+        var roots = Optional("tls_ca", kept?.Roots);
+        var serverName = Optional("tls_server_name", kept?.ServerName);
         if (mode != Verify && (roots ?? serverName) is not null)
             throw ApiException.BadRequest($"tls_ca and tls_server_name verify the server, which the TLS mode \"{mode}\" does not do");
-        if (mode == Off && (skipsVerification || certificateAndKey is not null))
+        if (mode == Off && (skipsVerification == true || certificateAndKey is not null))
             throw ApiException.BadRequest("tls_certificate_key and tls_skip_verify need TLS, but connection_url has tls=false");
 
         var tls = new MySqlTls(mode, roots, certificateAndKey, serverName);
         tls.Validate();
         return tls;
 
-        string? Optional(string field) => request.Text(field) is { Length: > 0 } text ? text : null;
+        // An empty field clears the stored value.
+        string? Optional(string field, string? stored) => (request.Text(field) ?? stored) is { Length: > 0 } text ? text : null;
     }
 
     /// <summary>Leaves out the private key, which a record would print.</summary>
@@ -57,7 +62,10 @@ internal sealed record MySqlTls(string Mode, string? Roots, string? CertificateA
     {
         var name = ServerName ?? host;
         if (!certificate.MatchesHostname(name))
-            return $"its certificate is not valid for the name {name}";
+        {
+            var own = DisplayText.Of(certificate.GetNameInfo(X509NameType.DnsName, forIssuer: false));
+            return $"its certificate is not valid for the name {name}; if \"{own}\" is the right server, set tls_server_name to that";
+        }
 
         using var chain = new X509Chain();
         var policy = chain.ChainPolicy;

@@ -52,6 +52,9 @@ internal sealed class PostgresSession : IDatabaseSession
             ? null
             : "the CREATEROLE attribute";
 
+    /// <summary>CREATEROLE suffices for everything.</summary>
+    public Task<string?> FindWarningAsync() => Task.FromResult<string?>(null);
+
     /// <summary>
     /// The password expires with the lease even if no server is left to drop the user. The managing user becomes a member, which it
     /// needs in order to end the user's sessions and reassign its objects.

@@ -122,11 +122,12 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
     {
         // Above the setting, because the database notices a closed connection a moment late.
         await db.MariaDb.QueryAsync("""
-            CREATE USER limited IDENTIFIED BY 'a@b/c' WITH MAX_USER_CONNECTIONS 6; GRANT CREATE USER, PROCESS ON *.* TO limited
+            CREATE USER limited IDENTIFIED BY 'a@b/c' WITH MAX_USER_CONNECTIONS 6;
+            GRANT CREATE USER, PROCESS ON *.* TO limited
             """);
         var url = $"limited:a@b/c@tcp(localhost:{db.MariaDb.Port})/";
         await db.ConnectAsync("limited", ("connection_url", url), ("max_open_connections", "2"), ("allowed_roles", "x, bur*"))
-            .ExpectAsync(204);
+            .ExpectAsync(200);
         foreach (var role in new[] { "burst", "other" })
             await db.DefineAsync(role, ("db_name", "limited"), (Creation, MySqlFixture.CreateUser + "DO SLEEP(0.05)")).ExpectAsync(204);
 
@@ -141,7 +142,7 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
     {
         using var impostor = new CertFactory();
         var root = db.MariaDb.Ca.Root.ExportCertificatePem();
-        await db.MariaDb.QueryAsync("CREATE USER certified REQUIRE X509; GRANT CREATE USER, PROCESS ON *.* TO certified");
+        await db.MariaDb.QueryAsync("CREATE USER certified REQUIRE X509; GRANT ALL ON *.* TO certified");
 
         await db.ConnectAsync("tls", ("tls_ca", root)).ExpectErrorAsync(503, "not valid for the name 127.0.0.1");
         await db.ConnectAsync("tls", ("connection_url", db.Url + "?tls=true"), ("tls_server_name", MariaDbProcess.ServerName))
@@ -156,6 +157,35 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
         var shown = (await db.Acl.VaultAsync("GET", "database/config/tls").ExpectAsync(200)).ToJsonString();
         Assert.Contains(MariaDbProcess.ServerName, shown);
         Assert.DoesNotContain("PRIVATE KEY", shown);
+    }
+
+    [Fact]
+    public async Task Config_WrittenAgainForAPasswordFile_KeepsItsProtections_UntilTheyAreChanged()
+    {
+        await db.ConnectAsync(
+            "again", ("tls_ca", db.MariaDb.Ca.Root.ExportCertificatePem()), ("tls_server_name", MariaDbProcess.ServerName),
+            ("allowed_roles", "orders"), ("max_open_connections", 9)).ExpectAsync(204);
+        var before = await ShowAsync();
+
+        await db.ConnectAsync("again", ("plugin_name", null), ("password", $"\uFEFF{MySqlFixture.Password}\r\n")).ExpectAsync(204);
+
+        Assert.Equal(before, await ShowAsync());
+        await db.ConnectAsync("again", ("tls_ca", ""), ("tls_server_name", "")).ExpectErrorAsync(503, "set tls_server_name");
+        await db.ConnectAsync("again", ("connection_url", db.Url + "?tls=false")).ExpectAsync(204);
+        Assert.DoesNotContain("CERTIFICATE", await ShowAsync());
+
+        async Task<string> ShowAsync() =>
+            (await db.Acl.VaultAsync("GET", "database/config/again").ExpectAsync(200))["data"]!.ToJsonString();
+    }
+
+    [Fact]
+    public async Task Config_UserCannotEndSessions_Warns()
+    {
+        await db.MariaDb.QueryAsync("CREATE USER mild IDENTIFIED BY 'p'; GRANT CREATE USER, PROCESS ON *.* TO mild");
+
+        var response = await db.ConnectAsync("mild", ("username", "mild"), ("password", "p")).ExpectAsync(200);
+
+        Assert.Contains("CONNECTION_ADMIN", (string)response["warnings"]![0]!);
     }
 
     [Theory]
@@ -196,8 +226,9 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
     {
         await db.DefineAsync("user").ExpectAsync(204);
 
-        await db.ConnectAsync("main", ("plugin_name", null), ("connection_url", "postgresql://db/shop"), ("verify_connection", false))
-            .ExpectErrorAsync(409, "another plugin");
+        await db.ConnectAsync(
+            "main", ("plugin_name", "postgresql-database-plugin"), ("connection_url", "postgresql://db/shop"),
+            ("verify_connection", false)).ExpectErrorAsync(409, "another plugin");
 
         var shown = (await db.Acl.VaultAsync("GET", "database/config/main").ExpectAsync(200))["data"]!;
         Assert.Equal(db.Url, (string)shown["connection_details"]!["connection_url"]!);
