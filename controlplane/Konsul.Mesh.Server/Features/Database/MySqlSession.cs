@@ -14,7 +14,6 @@ internal sealed partial class MySqlSession : IDatabaseSession
     private const int UnknownThread = 1094;
     private const int KillDenied = 1095;
     private const int NoSuchUser = 1133;
-    private const int NoSuchGrant = 1141;
     private const int PrivilegeNeeded = 1227;
     private const int CannotRevoke = 1269;
     private const int UserOperationFailed = 1396;
@@ -142,7 +141,7 @@ internal sealed partial class MySqlSession : IDatabaseSession
             foreach (var template in statements.Revocation)
             {
                 var sql = RoleStatements.Fill(template, lease);
-                isRevoked &= await TryExecuteAsync(sql, NoSuchUser, NoSuchGrant, CannotRevoke, UserOperationFailed);
+                isRevoked &= await TryExecuteAsync(sql, NoSuchUser, CannotRevoke, UserOperationFailed);
             }
 
             if (isRevoked)

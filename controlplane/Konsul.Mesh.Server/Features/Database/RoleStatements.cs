@@ -63,15 +63,16 @@ internal sealed partial record RoleStatements(string[] Creation, string[] Revoca
     private static string[]? ReadField(VaultRequest request, string field)
     {
         var statements = request.Texts(field)?.SelectMany(text => Decode(field, text));
-        return statements?.Select(text => text.TrimStart('\uFEFF').Trim()).Where(text => text.Length > 0).ToArray();
+        return statements?.Select(Trim).Where(text => text.Length > 0).ToArray();
     }
 
     /// <summary>Vault also takes a JSON array in a string, and either form in base64. SQL with a placeholder is neither.</summary>
     private static string[] Decode(string field, string text)
     {
+        text = Trim(text);
         if (Base64.IsValid(text))
-            text = Encoding.UTF8.GetString(Convert.FromBase64String(text));
-        if (!text.TrimStart().StartsWith('['))
+            text = Trim(Encoding.UTF8.GetString(Convert.FromBase64String(text)));
+        if (!text.StartsWith('['))
             return [text];
 
         try
@@ -83,6 +84,9 @@ internal sealed partial record RoleStatements(string[] Creation, string[] Revoca
             throw ApiException.BadRequest($"{field} starts with [ but is no JSON array of strings");
         }
     }
+
+    /// <summary>Also removes the byte order mark of a file.</summary>
+    private static string Trim(string text) => text.TrimStart('\uFEFF').Trim();
 
     private static void Validate(string field, string[] statements, string[] known)
     {

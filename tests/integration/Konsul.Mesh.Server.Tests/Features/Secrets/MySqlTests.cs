@@ -108,7 +108,8 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
     {
         const string Role = "a_b--c_d-0123456789-0123456789-0123456789";
         var statements = new JsonArray(MySqlFixture.CreateUser, "GRANT SELECT ON `shop`.* TO '{{name}}'").ToJsonString();
-        await db.DefineAsync(Role, (Creation, Convert.ToBase64String(Encoding.UTF8.GetBytes(statements)))).ExpectAsync(204);
+        var encodedFile = Convert.ToBase64String(Encoding.UTF8.GetBytes($"\uFEFF{statements}\r\n"));
+        await db.DefineAsync(Role, (Creation, encodedFile)).ExpectAsync(204);
 
         var (_, user, password) = await db.IssueAsync(Role);
 
