@@ -10,7 +10,8 @@ namespace Konsul.Mesh.Demo;
 /// <summary>Connects to a sidecar's inbound port from outside the mesh and reports the outcome.</summary>
 internal static class TlsProbe
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    /// <summary>Leaves room for the first handshake of a process on a busy machine. No probe waits for it to pass.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     /// <param name="port">The inbound port of a sidecar.</param>
     /// <param name="certificate">The client certificate, if any.</param>
