@@ -58,7 +58,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         var time = context.Time;
         _log = context.Logging.Factory.CreateLogger<NodeAgentHost>();
         _metrics = new AgentMetrics(context.Metrics);
-        _local = new LocalCatalog(directory, options.Node) { Log = _log };
+        _local = new LocalCatalog(directory, options.Node, _log);
         _trust = new ServerTrust(options.ServerRoots, directory, time, _log);
         _pool = new ServerPool([.. options.Servers.OrderBy(_ => SystemRandom.Instance.NextDouble())], _trust, options.Token, time, _log)
         {
@@ -110,6 +110,10 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         List<Task> loops = [];
         var joining = JoinAsync(loops, http.Port, grpc, ready);
         await Task.WhenAny(joining, _context.WhenDrainingAsync());
+
+        // A removal that was acknowledged early would otherwise stay in the catalog for as long as the agent is down.
+        if (_process is not null)
+            await _sync.FlushAsync();
         await _stop.CancelAsync();
         await joining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -145,7 +149,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         await _node.StartAsync(httpPort, _log, stop);
         loops.AddRange(SyncAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
         loops.AddRange(new[] { MemoryTrimmer.RunAsync(time, stop), grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
-        loops.AddRange(_local.RetrySavesAsync(time, stop), _trust.RetrySavesAsync(stop));
+        loops.AddRange(_local.FlushPeriodicallyAsync(time, stop), _trust.RetrySavesAsync(stop));
         while (_tokens.ClusterChanged is var changed && _tokens.Cluster is null)
         {
             ready.NotMet(_sync.Problem ?? "reading the cluster's settings");
@@ -178,7 +182,11 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         if (_queue is not null)
             loops.Add(new QueueDrainer(_queue, _servers, _cache, _metrics, time, _log).RunAsync(stop));
         if (_options.Mqtt is { } mqtt)
-            loops.Add(new MqttBridge(mqtt, _options.Node, new DeviceRegistry(ServeLocalAsync), _metrics, time, _log).RunAsync(stop));
+        {
+            // Messages are applied one at a time, so a wait for the catalog would cost each a round trip on the site's link.
+            var devices = new DeviceRegistry(http => ServeLocalAsync(http, Acknowledgment.Disk));
+            loops.Add(new MqttBridge(mqtt, _options.Node, devices, _metrics, time, _log).RunAsync(stop));
+        }
 
         // An agent is ready without servers, but not while they refuse its node.
         while (!loops.Exists(loop => loop.IsCompleted))
@@ -212,7 +220,8 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         {
             NodeHeaders = [(ApiContext.AgentHeader, _options.Node)],
         };
-        var router = new AgentRouter(_context, _ownTokens, ServeLocalAsync, reads, _cache, _offline, relay);
+        RequestDelegate local = http => ServeLocalAsync(http, _options.Acknowledgment);
+        var router = new AgentRouter(_context, _ownTokens, local, reads, _cache, _offline, relay);
         var browsers = new BrowserGuard(_options.AllowedHosts);
         return new AgentFrontend(_pool, IsConnected, browsers, router.HandleAsync) { OffersAllRoutes = true };
 
@@ -228,7 +237,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         .. _queue is null ? Array.Empty<IEndpoints>() : [new EdgeEndpoints(_queue, _servers, _options.Node)],
     ];
 
-    private Task ServeLocalAsync(HttpContext http)
+    private Task ServeLocalAsync(HttpContext http, Acknowledgment acknowledgment)
     {
         if (_process is null)
             return PlainResponse.WriteAsync(http, 503, $"The agent has not joined a cluster yet: {_sync.Problem}");
@@ -237,10 +246,15 @@ internal sealed class NodeAgentHost : IAsyncDisposable
 
         async Task<ApplyResult> ApplyAsync(Command command)
         {
-            var result = _local.Apply(command, _ => token);
+            var result = _local.ApplyWithoutSync(command, _ => token);
             if (result.Success && command is Register { Services.IsEmpty: false })
                 _metrics.Registrations.With(_tokens.Cluster!.Datacenter).Inc();
-            await _sync.FlushAsync();
+
+            // The change is on its way to the servers by now, so the two waits overlap.
+            if (acknowledgment >= Acknowledgment.Disk)
+                _local.Sync(command);
+            if (acknowledgment == Acknowledgment.Catalog)
+                await _sync.FlushAsync();
             return result;
         }
     }

@@ -83,6 +83,7 @@ internal sealed class AgentOptions
         SyncInterval = values.Duration("sync-interval");
         if (SyncInterval < TimeSpan.FromSeconds(1) || SyncInterval > TimeSpan.FromDays(1))
             throw Usage("option --sync-interval must be between 1s and 24h");
+        Acknowledgment = Enum.Parse<Acknowledgment>(values.Text("acknowledge"), ignoreCase: true);
         RunsScripts = (keys.Flag("enable_script_checks") ?? false) | values.Flag("enable-script-checks");
         LeavesOnExit = (keys.Flag("leave_on_terminate") ?? false) | values.Flag("leave-on-exit") | service is not null;
         LogLevel = keys.NonEmpty("log_level")?.ToLowerInvariant() is { } level && !values.IsSet(CommonOptions.LogLevel) ? level : null;
@@ -151,6 +152,8 @@ internal sealed class AgentOptions
     public long ByteBudget { get; }
 
     public TimeSpan SyncInterval { get; }
+
+    public Acknowledgment Acknowledgment { get; }
 
     public bool RunsScripts { get; }
 

@@ -56,6 +56,8 @@ internal static class AgentSchema
                 Placeholder = "SIZE",
             },
             OptionSpec.Duration("sync-interval", "Interval for saving the cache and retrying rejected registrations", "60s"),
+            OptionSpec.Choice(
+                "acknowledge", "Where a registration or check result must be before the response", "catalog", "catalog", "disk", "agent"),
             OptionSpec.List("config-file", "Consul client configuration file, JSON or HCL; may be repeated") with { Placeholder = "FILE" },
             OptionSpec.List("config-dir", "Directory of Consul client configuration files; may be repeated") with { Placeholder = "DIR" },
             OptionSpec.Flag("enable-script-checks", "Allow script checks through the HTTP API"),

@@ -22,20 +22,29 @@ internal sealed class NodeSync(
 {
     private const int MaxChanges = 100;
 
+    /// <summary>Limits the rounds without a pause, in case another writer keeps undoing them.</summary>
+    private const int MaxRepeats = 10;
+
     private static readonly TimeSpan HeartbeatInterval = HeartbeatSender.Interval;
 
     /// <summary>A change of status is sent at once, and a change of output alone at most this often.</summary>
     private static readonly TimeSpan OutputInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>With the catalog's index of the service once a manifest has shown it.</summary>
-    private readonly Dictionary<string, (CatalogRegistration Registration, ulong? Index)> _sent = [];
-
-    private readonly Dictionary<string, (CatalogRegistration Registration, string? Token, long At)> _rejected = [];
+    private readonly RemoteNode _remote = new(local.NodeName, retryInterval, time);
     private readonly HashSet<string> _changedNames = [];
     private readonly Signal _settled = new();
-    private (string Version, NodeManifest? Content) _manifest = ("", null);
     private ulong _settledIndex;
+    private long _heartbeatAt;
     private long _outputsSentAt;
+
+    private enum Outcome
+    {
+        Synced,
+
+        /// <summary>Another round, with a heartbeat, should follow at once.</summary>
+        Unfinished,
+        Failed,
+    }
 
     /// <summary>Null if the agent reports no metrics.</summary>
     public MetricsReporter? Reporter { get; init; }
@@ -57,36 +66,34 @@ internal sealed class NodeSync(
     public async Task RunAsync(CancellationToken cancellation)
     {
         local.Store.Changed += OnChanged;
-        for (var (failures, heartbeatAt) = (0, 0L); ;)
+        for (var (failures, repeats) = (0, 0); ;)
         {
-            var (changed, index) = (local.Changed.Next, local.Store.View.Index);
-            string[] names;
-            lock (_changedNames)
+            var (changed, view) = (local.Changed.Next, local.Store.View);
+            var isDue = failures + repeats > 0 || _heartbeatAt == 0 || time.GetElapsedTime(_heartbeatAt) >= HeartbeatInterval * 0.9;
+            var names = TakeChangedNames();
+            var outcome = await SyncAsync(view.Catalog, isDue, cancellation);
+            if (names.Length > 0)
+                cache.Invalidate(target => Concerns(target, names));
+            failures = outcome == Outcome.Failed ? failures + 1 : 0;
+            repeats = outcome == Outcome.Unfinished && repeats < MaxRepeats ? repeats + 1 : 0;
+            if (repeats > 0)
             {
-                names = [.. _changedNames];
-                _changedNames.Clear();
+                // Their entries may change in the next round.
+                AddChangedNames(names);
+                continue;
             }
 
-            var isDue = failures > 0 || heartbeatAt == 0 || time.GetElapsedTime(heartbeatAt) >= HeartbeatInterval * 0.9;
-            if (isDue || HasChanges(Changes()) || Outdated().Any())
-            {
-                heartbeatAt = time.GetTimestamp();
-                failures = await SyncAsync(cancellation) ? 0 : failures + 1;
-                if (names.Length > 0)
-                    cache.Invalidate(target => Concerns(target, names));
-            }
-
-            Volatile.Write(ref _settledIndex, index);
+            Volatile.Write(ref _settledIndex, view.Index);
             _settled.Set();
             var pause = failures == 0
-                ? HeartbeatInterval - time.GetElapsedTime(heartbeatAt)
+                ? HeartbeatInterval - time.GetElapsedTime(_heartbeatAt)
                 : TimeSpan.FromSeconds(failures < 4 ? 0.05 : 1);
             await Signal.WaitAsync([changed], pause > TimeSpan.Zero ? pause : TimeSpan.Zero, time, cancellation);
         }
     }
 
     /// <summary>Deregisters the node. Call it after <see cref="RunAsync"/> has ended.</summary>
-    public Task<bool> LeaveAsync(CancellationToken cancellation) => SendAsync(Changes() with { Leave = true }, cancellation);
+    public Task<bool> LeaveAsync(CancellationToken cancellation) => SendAsync(Changes(local.Catalog) with { Leave = true }, cancellation);
 
     /// <summary>Whether a cached target may list one of these services.</summary>
     private static bool Concerns(string target, string[] names) => target.Split('?')[0].Split('/') switch
@@ -101,32 +108,55 @@ internal sealed class NodeSync(
 
     private static byte[] ToJson(SyncRequest request) => JsonSerializer.SerializeToUtf8Bytes(request, AgentProtocol.Default.SyncRequest);
 
-    private void OnChanged(StateChange change)
+    private void OnChanged(StateChange change) =>
+        AddChangedNames(change.Topics.Select(topic => topic.Kind is TopicKind.Service or TopicKind.Connect ? topic.Key : ""));
+
+    private void AddChangedNames(IEnumerable<string> names)
     {
         lock (_changedNames)
-            _changedNames.UnionWith(change.Topics.Select(topic => topic.Kind is TopicKind.Service or TopicKind.Connect ? topic.Key : ""));
+            _changedNames.UnionWith(names);
     }
 
-    private async Task<bool> SyncAsync(CancellationToken cancellation)
+    private string[] TakeChangedNames()
     {
-        for (var round = 0; ; round++)
+        lock (_changedNames)
         {
-            if (!await SendAsync(Changes(), cancellation))
-                return false;
-
-            // A long list is sent in parts, so that check results are sent in between.
-            var (started, hasSent) = (time.GetTimestamp(), false);
-            foreach (var registration in Outdated().ToList().TakeWhile(_ => time.GetElapsedTime(started) < HeartbeatInterval / 2))
-            {
-                if (!await RegisterAsync(registration, cancellation))
-                    return false;
-                hasSent = true;
-            }
-
-            metrics.Unsynced.With().Set(_rejected.Count);
-            if ((!hasSent && !HasChanges(Changes())) || round == 10)
-                return true;
+            string[] names = [.. _changedNames];
+            _changedNames.Clear();
+            return names;
         }
+    }
+
+    /// <summary>
+    /// One round: a heartbeat if it is due or has something to carry, and then the outdated registrations. A registration alone thus
+    /// costs one request.
+    /// </summary>
+    private async Task<Outcome> SyncAsync(CatalogView catalog, bool isHeartbeatDue, CancellationToken cancellation)
+    {
+        var changes = Changes(catalog);
+        var (sendsHeartbeat, isUnfinished) = (isHeartbeatDue || HasChanges(changes), false);
+        if (sendsHeartbeat)
+        {
+            _heartbeatAt = time.GetTimestamp();
+            if (!await SendAsync(changes, cancellation))
+                return Outcome.Failed;
+            isUnfinished = HasChanges(Changes(catalog));
+        }
+
+        var started = time.GetTimestamp();
+        foreach (var registration in _remote.Outdated(local.Catalog, TokenOf))
+        {
+            // A long list is sent in parts, so that check results are sent in between.
+            if (time.GetElapsedTime(started) >= HeartbeatInterval / 2)
+                return Outcome.Unfinished;
+
+            // It takes a heartbeat to move to a server that works.
+            if (!await RegisterAsync(registration, cancellation))
+                return sendsHeartbeat ? Outcome.Failed : Outcome.Unfinished;
+        }
+
+        metrics.Unsynced.With().Set(_remote.RejectedCount);
+        return isUnfinished || _remote.NeedsManifest ? Outcome.Unfinished : Outcome.Synced;
     }
 
     private async Task<bool> SendAsync(SyncRequest request, CancellationToken cancellation)
@@ -138,7 +168,7 @@ internal sealed class NodeSync(
         var problem = response.Status switch { 200 => null, 404 => "the server is too old for agents; upgrade it", _ => response.Text };
         if (problem is null && Problem is not null)
             log.LogInformation("Node {Node} is registered.", local.NodeName);
-        else if (problem is not null && problem != Problem && (Problem is null || !response.IsUnreachable || _manifest.Content is null))
+        else if (problem is not null && problem != Problem && (Problem is null || !response.IsUnreachable || _remote.Manifest is null))
             log.LogWarning("Cannot sync node {Node}: {Reason}", local.NodeName, problem);
         Problem = problem;
         if (problem is not null)
@@ -147,11 +177,10 @@ internal sealed class NodeSync(
         if (report is not null)
             Reporter!.Acknowledge();
         var result = JsonSerializer.Deserialize(response.Body, AgentProtocol.Default.SyncResponse)!;
-        (servers.Index, _manifest) = (result.Index, (result.Version, result.Manifest ?? _manifest.Content));
+        servers.Index = result.Index;
+        _remote.RecordManifest(result);
         if (request.Updates is not null)
             _outputsSentAt = time.GetTimestamp();
-        foreach (var (id, sent) in _sent.Where(entry => entry.Value.Index is null).ToList())
-            _sent[id] = sent with { Index = _manifest.Content!.Services.GetValueOrDefault(id)?.ModifyIndex ?? 0 };
         try
         {
             AdoptTags();
@@ -167,14 +196,14 @@ internal sealed class NodeSync(
     private SyncRequest Heartbeat()
     {
         var node = local.Node!;
-        return new(node.Name, node.Id, node.Address, node.Meta.ToDictionary(), _manifest.Version) { Predecessor = local.Predecessor };
+        return new(node.Name, node.Id, node.Address, node.Meta.ToDictionary(), _remote.Version) { Predecessor = local.Predecessor };
     }
 
     /// <summary>The heartbeat, with the check results and removals that the catalog lacks.</summary>
-    private SyncRequest Changes()
+    private SyncRequest Changes(CatalogView catalog)
     {
-        var (catalog, node, request) = (local.Catalog, local.Node!, Heartbeat());
-        if (_manifest.Content is not { } known)
+        var (node, request) = (local.Node!, Heartbeat());
+        if (_remote.Manifest is not { } known)
         {
             // This heartbeat may revive the node, so it carries every failure. The outputs are limited to keep it within the body limit.
             var failing = catalog.Checks(node.Name).Where(check => check.Status != CheckStatus.Passing)
@@ -197,25 +226,6 @@ internal sealed class NodeSync(
         static List<T>? Some<T>(IEnumerable<T> items) => items.Take(MaxChanges).ToList() is { Count: > 0 } list ? list : null;
     }
 
-    /// <summary>The registrations that changed locally, or are missing or modified in the catalog.</summary>
-    private IEnumerable<CatalogRegistration> Outdated()
-    {
-        var (catalog, node, known) = (local.Catalog, local.NodeName, _manifest.Content);
-        var checks = catalog.Checks(node).ToLookup(check => check.ServiceId);
-        var all = catalog.InstancesOn(node).Select(service => new CatalogRegistration(service, [.. checks[service.Id]]))
-            .Concat(checks.Contains("") ? [new CatalogRegistration(null, [.. checks[""]])] : []).ToDictionary(r => r.Id);
-        foreach (var id in _sent.Keys.Concat(_rejected.Keys).Where(id => !all.ContainsKey(id)).ToList())
-            _ = _sent.Remove(id) | _rejected.Remove(id);
-        return all.Values.Where(wanted => known is not null && !IsCurrent(wanted) && !IsRejected(wanted));
-
-        bool IsCurrent(CatalogRegistration wanted) => _sent.TryGetValue(wanted.Id, out var sent) && sent.Registration.Defines(wanted)
-            && (wanted.Service is null || known.Services.GetValueOrDefault(wanted.Id)?.ModifyIndex == sent.Index)
-            && wanted.Checks.TrueForAll(check => known.Checks.ContainsKey(check.CheckId));
-
-        bool IsRejected(CatalogRegistration wanted) => _rejected.TryGetValue(wanted.Id, out var last) && last.Registration.Defines(wanted)
-            && last.Token == TokenOf(wanted) && time.GetElapsedTime(last.At) < retryInterval;
-    }
-
     private string? TokenOf(CatalogRegistration registration) => local.TokenOf(registration.Id) ?? servers.OwnToken;
 
     /// <returns>False if the servers are unreachable.</returns>
@@ -226,12 +236,11 @@ internal sealed class NodeSync(
         var response = await heartbeats.WhileWaitingAsync(sending, () => ToJson(Heartbeat()), cancellation);
         if (response.Status == 200)
         {
-            _sent[registration.Id] = (registration, null);
-            _rejected.Remove(registration.Id);
+            _remote.RecordAccepted(registration, response.Index);
         }
         else if (!response.IsTransient)
         {
-            _rejected[registration.Id] = (registration, token, time.GetTimestamp());
+            _remote.RecordRejected(registration, token);
             log.LogWarning("The servers refuse to register {Id}: {Reason}", registration.Service?.Id ?? "the node's checks", response.Text);
         }
 
@@ -240,14 +249,7 @@ internal sealed class NodeSync(
 
     private void AdoptTags()
     {
-        foreach (var (id, digest) in _manifest.Content!.Services)
-        {
-            if (digest.Tags is { } tags && _sent.TryGetValue(id, out var sent) && sent.Index != digest.ModifyIndex
-                && local.Catalog.Instance(local.NodeName, id) is { EnableTagOverride: true } service
-                && ReferenceEquals(service, sent.Registration.Service) && !service.Tags.SequenceEqual(tags))
-            {
-                local.Apply(new Register { Node = local.Node!, SkipNodeUpdate = true, Services = [service with { Tags = [.. tags] }] });
-            }
-        }
+        foreach (var service in _remote.Retagged(local.Catalog))
+            local.Apply(new Register { Node = local.Node!, SkipNodeUpdate = true, Services = [service] });
     }
 }

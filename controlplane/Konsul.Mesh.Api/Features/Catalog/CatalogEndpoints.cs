@@ -176,7 +176,7 @@ public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries quer
         var ns = NamespaceField.Resolve(body.Service?.Namespace, context.NamespaceOr(body.Namespace));
 
         // SkipNodeUpdate does not apply to an unknown node: its first service or check creates it.
-        if (body.SkipNodeUpdate)
+        if (body.SkipNodeUpdate && !IsKnown(body.Node))
             await state.BarrierAsync(context.Aborted);
         var register = new Register
         {
@@ -189,12 +189,31 @@ public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries quer
                 TaggedAddresses = body.TaggedAddresses,
                 Meta = body.Meta,
             },
-            SkipNodeUpdate = body.SkipNodeUpdate && state.View.Catalog.Node(body.Node) is not null,
+            SkipNodeUpdate = body.SkipNodeUpdate && IsKnown(body.Node),
             Services = body.Service is null ? [] : [ServiceTranslator.Translate(body.Service, body.Node, ns).InNamespace(ns)],
             Checks = [.. body.Checks.Select(c => CheckTranslator.Reported(c, body.Node).InNamespace(CheckTranslator.NamespaceOf(c, ns)))],
         };
-        await state.WriteAsync(context.Access, register, context.Aborted);
+        var result = await state.TryWriteAsync(context.Access, register, context.Aborted);
+        var hasLostNode = !result.Success && register.SkipNodeUpdate && !IsKnown(body.Node);
+        if (hasLostNode)
+            result = await state.TryWriteAsync(context.Access, register with { SkipNodeUpdate = false }, context.Aborted);
+        if (!result.Success)
+            throw ReplicatedState.Refused(result);
+        if (context.AgentNode is not null)
+            context.SetReadHeaders(IndexOf(register, result.Index));
         await context.BoolAsync(true);
+    }
+
+    private bool IsKnown(string node) => state.View.Catalog.Node(node) is not null;
+
+    /// <summary>
+    /// The index that a write left on its service, by which a node agent recognizes later changes. It is older than the write if that
+    /// did not change the service.
+    /// </summary>
+    private ulong IndexOf(Register register, ulong writeIndex)
+    {
+        var stored = register.Services is [var service] ? state.View.Catalog.Instance(service.Node, service.Id) : null;
+        return Math.Min(stored?.ModifyIndex ?? writeIndex, writeIndex);
     }
 
     private async Task DeregisterAsync(ApiContext context)

@@ -27,6 +27,7 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
             await RegisterAsync(agent, "app", "1h");
             await BlockSavesAsync("node.json");
             await BlockSavesAsync("declared");
+            File.Move(_folder.File("node.journal"), _folder.File("aside"));
 
             Assert.Equal(HttpStatusCode.OK, (await agent.PutAsync("/v1/agent/check/fail/service:app")).Status);
             await UntilAsync("full", "app", CheckStatus.Critical);
@@ -34,6 +35,7 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
             Assert.Equal(HttpStatusCode.InternalServerError, refused.Status);
         }
 
+        File.Move(_folder.File("aside"), _folder.File("node.journal"), overwrite: true);
         await using var restarted = await StartAsync("full", null, declared);
         Assert.Equal("critical", await StatusAsync(restarted, "app"));
     }
