@@ -157,7 +157,9 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
         using var client = Sidecar.Client(await gateway.AddIngressAsync(usesTls: false));
         (client.DefaultRequestVersion, client.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
         Assert.Equal("ok", await client.GetStringAsync("/small"));
-        var held = 2 * Budget.Size;
+
+        // This leaves no room, but does not overdraw the budget, which would reset a socket whose body piles up.
+        var held = Budget.Size + MiB;
         Budget.AddHeld(held);
 
         var upload = client.PostAsync("/upload", new ByteArrayContent(new byte[100_000]));
