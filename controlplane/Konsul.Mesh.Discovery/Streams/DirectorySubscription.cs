@@ -32,6 +32,9 @@ internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList
     private (long Sent, long Acked, long Nacked) _counts;
     private bool _hasNewNames;
 
+    /// <summary>Whether <see cref="CatchUp"/> found a change that has not been sent.</summary>
+    private bool _isBehind;
+
     /// <summary>Whether the first update is incomplete. Until then the proxy must get no listener that captures traffic.</summary>
     public bool IsWarming { get; private set; }
 
@@ -50,6 +53,12 @@ internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList
     /// <summary>The subscribed names that are in the directory. From any thread.</summary>
     public IEnumerable<string> Loaded =>
         _tracker?.Directory is { } directory ? _subscribed.Where(service => directory.Find(service) is not null) : [];
+
+    /// <summary>The services that the proxy has loaded. Stays the same object until they change.</summary>
+    public ImmutableHashSet<string> Subscribed => _subscribed;
+
+    /// <summary>Whether the proxy has accepted the changes of its subscribed services up to the last <see cref="CatchUp"/>.</summary>
+    public bool IsApplied => _tracker is null || (!_isBehind && _pages is null && _inFlight is null && _lastNackError is null);
 
     private bool IsUrgent => _hasNewNames || _refresh.Requested != _refresh.Served || _waiter?.IsUrgent != false;
 
@@ -103,6 +112,16 @@ internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList
         return new DeltaResponse { Type = ResourceType.Directory, Directory = page, Nonce = _inFlight = $"d{++_counts.Sent}" };
     }
 
+    /// <summary>Writes reach the change log in the background. This makes <see cref="IsApplied"/> cover all of them so far.</summary>
+    public void CatchUp()
+    {
+        if (_tracker is null)
+            return;
+
+        context.Entries.CatchUp();
+        _isBehind = IsUrgent;
+    }
+
     /// <summary>Also when the proxy stops capturing. If it starts again, the whole directory is sent.</summary>
     public void Dispose()
     {
@@ -128,6 +147,7 @@ internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList
             var wanted = tracker.Directory;
             _pages = (_sent is null ? DirectoryDelta.Resume(_digests, wanted) : DirectoryDelta.Between(_sent, wanted)).GetEnumerator();
             (_sent, _digests, _hasNewNames, _refresh.Served) = (wanted, [], false, _refresh.Requested);
+            _isBehind = false;
             if (_pages.MoveNext() && _pages.Current is { Entries.Count: 0, Removed.Count: 0 } && !needsResponse)
                 _pages = null;
             else if (!isUrgent)

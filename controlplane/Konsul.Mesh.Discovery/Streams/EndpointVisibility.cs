@@ -9,4 +9,7 @@ namespace Konsul.Mesh.Discovery.Streams;
 public sealed record EndpointVisibility(IReadOnlyList<Topic> Topics, Func<ReadAccess?> GetAccess)
 {
     public static EndpointVisibility Unlimited { get; } = new([], static () => null);
+
+    /// <summary>Whether the token may read a config entry, by kind and name, as of the last call of <see cref="GetAccess"/>.</summary>
+    public Func<string, string, bool> ReadsEntry { get; init; } = static (_, _) => true;
 }

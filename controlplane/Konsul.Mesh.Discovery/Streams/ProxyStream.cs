@@ -40,6 +40,9 @@ internal sealed class ProxyStream(
     /// <summary>Null for a proxy that does not support the directory.</summary>
     private DirectorySubscription? _directory;
 
+    /// <summary>Null for a proxy that does not show revision names.</summary>
+    private RevisionSubscription? _revisions;
+
     /// <summary>The version of the trust bundle that the proxy has accepted; null before. From any thread.</summary>
     public string? HeldTrustBundle => _trustBundle;
 
@@ -75,6 +78,8 @@ internal sealed class ProxyStream(
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         using var directory = _directory = first.Directory is { } held ? new DirectorySubscription(context, held.Digests) : null;
+        using var revisions = _revisions =
+            first.Revisions is { } shown ? new RevisionSubscription(context, visibility, directory, shown.Names) : null;
         var reading = ReadAsync(first, reader, ended.Token);
         try
         {
@@ -146,26 +151,36 @@ internal sealed class ProxyStream(
         Task requested = Task.CompletedTask;
         while (await ProcessRequestsAsync(cancellation))
         {
+            // The ACKs just read may complete the last update. Under steady change, the next one is never far.
+            await SendRevisionsAsync(cancellation);
             var started = context.Time.GetTimestamp();
-            var responses = (tracker.Pending ?? _directory?.Pending) is { } priority
+            var responses = (tracker.Pending ?? _directory?.Pending ?? _revisions?.Pending) is { } priority
                 ? await context.Pushes.RunAsync(priority, update, cancellation)
                 : NextResources();
             await SendAsync(responses, started, cancellation);
+
+            // An update that changed no resource brings no ACK.
+            await SendRevisionsAsync(cancellation);
             requested = requested.IsCompleted ? _requests.Reader.WaitToReadAsync(cancellation).AsTask() : requested;
-            await Task.WhenAny(tracker.Changed, requested, _directory?.Changed ?? requested);
+            await Task.WhenAny(tracker.Changed, requested, _directory?.Changed ?? requested, _revisions?.Changed ?? requested);
             cancellation.ThrowIfCancellationRequested();
-            await CoalesceAsync(tracker.Changed.IsCompleted || _directory?.Changed?.IsCompleted == true, started, cancellation);
+            var hasChanged = tracker.Changed.IsCompleted || _directory?.Changed?.IsCompleted == true
+                || _revisions?.Changed?.IsCompleted == true;
+            await CoalesceAsync(hasChanged, started, cancellation);
         }
     }
 
     private IReadOnlyList<DeltaResponse> Update(TranslationTracker tracker)
     {
-        if (tracker.Changed.IsCompleted && !Adopt(tracker.Update(_translation!)))
+        var index = _revisions is null ? null : context.Revisions.Get();
+        if (!tracker.IsCurrent && !Adopt(tracker.Update(_translation!)))
         {
             throw new RpcException(new Status(StatusCode.NotFound, $"The sidecar \"{proxy.ProxyId}\" was deregistered."));
         }
 
-        return _directory?.Next(_translation!, tracker.Access) is { } page ? [page, .. NextResources()] : NextResources();
+        var page = _directory?.Next(_translation!, tracker.Access);
+        _revisions?.Update(index!, _translation!);
+        return page is null ? NextResources() : [page, .. NextResources()];
     }
 
     private IReadOnlyList<DeltaResponse> NextResources() => _directory is { IsWarming: true } ? [] : _session.Next(_translation!.Resources);
@@ -232,8 +247,17 @@ internal sealed class ProxyStream(
         }
     }
 
-    private Task EchoAsync(DeltaRequest probe, CancellationToken cancellation) =>
-        WriteAsync(new DeltaResponse { Nonce = probe.Nonce, HasLeader = context.Options.HasLeader() }, null, cancellation);
+    private Task SendRevisionsAsync(CancellationToken cancellation) =>
+        _revisions is { HasNews: true } && _directory?.IsApplied != false && _session.IsApplied(_translation!.Resources)
+            ? WriteAsync(_revisions.Send(), null, cancellation)
+            : Task.CompletedTask;
+
+    private Task EchoAsync(DeltaRequest probe, CancellationToken cancellation)
+    {
+        var echo = new DeltaResponse { Nonce = probe.Nonce, HasLeader = context.Options.HasLeader() };
+        echo.SendsRevisions = _revisions is not null;
+        return WriteAsync(echo, null, cancellation);
+    }
 
     private async Task WriteAsync(DeltaResponse response, WriteOptions? options, CancellationToken cancellation)
     {

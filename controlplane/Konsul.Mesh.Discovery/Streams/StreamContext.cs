@@ -1,6 +1,7 @@
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Directories;
 using Konsul.Mesh.Discovery.Remote;
+using Konsul.Mesh.Discovery.Revisions;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.State;
 using Microsoft.Extensions.Logging;
@@ -15,6 +16,8 @@ internal sealed record StreamContext(
     public ServiceChanges Services { get; } = new();
 
     public EntryCache Entries { get; } = new(Store, Cache, Remote, Time);
+
+    public RevisionIndexCache Revisions { get; } = new(Store);
 
     public PushQueue Pushes { get; } = new(Math.Max(2, Environment.ProcessorCount));
 }

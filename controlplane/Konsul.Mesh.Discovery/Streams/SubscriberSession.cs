@@ -77,6 +77,10 @@ internal sealed class SubscriberSession
         return responses;
     }
 
+    /// <summary>Whether the proxy has accepted all that it subscribes to. It subscribes type by type, and to the listeners last.</summary>
+    public bool IsApplied(ResourceSet wanted) =>
+        _types[^1].IsWanted && Array.TrueForAll(_types, type => !type.IsWanted || type.IsApplied(wanted));
+
     /// <summary>See <see cref="TypeSubscription.HeldVersion"/>.</summary>
     public string? HeldVersion(ResourceType type, string name) => Array.Find(_types, t => t.Type == type)?.HeldVersion(name);
 

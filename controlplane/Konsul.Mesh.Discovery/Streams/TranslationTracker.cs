@@ -28,6 +28,9 @@ internal sealed class TranslationTracker(
     /// <summary>Completes when <see cref="Update"/> should be called again.</summary>
     public Task Changed { get; private set; } = Task.CompletedTask;
 
+    /// <summary>Whether no write concerns the translation. <see cref="Changed"/> completes a moment after this turns false.</summary>
+    public bool IsCurrent => _stale is { HasFired: false } && _wake is { HasFired: false };
+
     /// <summary>Null while there is nothing to update.</summary>
     public PushPriority? Pending => !Changed.IsCompleted ? null : _stale is { HasFired: false } ? PushPriority.Urgent : PushPriority.Normal;
 

@@ -108,6 +108,9 @@ internal sealed class TypeSubscription(ResourceType type)
         return _settled is not null;
     }
 
+    /// <summary>Whether the proxy has accepted exactly these resources. After a NACK it may hold any part of what it rejected.</summary>
+    public bool IsApplied(ResourceSet wanted) => !IsWaiting && _refused.Count == 0 && IsSettled(wanted);
+
     /// <summary>Subscribed resources that the proxy lacks or has in another version, except versions that it rejected.</summary>
     public IEnumerable<EncodedResource> Missing(ResourceSet wanted) => wanted.Of(type).Values
         .Where(r => (_everything || _names.Contains(r.Name)) && !(r.IsPlaceholder && _held.ContainsKey(r.Name))

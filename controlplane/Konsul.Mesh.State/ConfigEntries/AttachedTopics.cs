@@ -12,11 +12,13 @@ public static class AttachedTopics
     public static Topic ConsumersOf(string caller) => Topic.ConfigEntry(AttachedRoute.KindWord, $"{QualifiedName.NamespaceOf(caller)}/*");
 
     /// <param name="entry">As it was or will be.</param>
-    internal static void Touch(StateDraft draft, ConfigEntry? entry)
+    internal static void Touch(StateDraft draft, ConfigEntry? entry) => draft.Topics.UnionWith(Of(entry));
+
+    internal static IEnumerable<Topic> Of(ConfigEntry? entry)
     {
         if (entry is IAttachedEntry { Parent: { } parent })
-            draft.Topics.Add(Topic.Chain(parent.Service));
+            yield return Topic.Chain(parent.Service);
         if (entry is AttachedRoute { Listeners.IsEmpty: true })
-            draft.Topics.Add(ConsumersOf(entry.Name));
+            yield return ConsumersOf(entry.Name);
     }
 }

@@ -212,12 +212,7 @@ internal static class ConfigCommands
     private static void Touch(StateDraft draft, string kind, string name)
     {
         draft.Config = draft.Config with { Indexes = draft.Config.Indexes.Set(kind, draft.Index) };
-        draft.Topics.Add(Topic.ConfigEntries(kind));
-        draft.Topics.Add(Topic.ConfigEntry(kind, name));
-        if (kind is ServiceDefaults.KindWord or ServiceRouter.KindWord or ServiceSplitter.KindWord or ServiceResolver.KindWord)
-        {
-            draft.Topics.Add(Topic.Chain(name));
-        }
+        draft.Topics.UnionWith(EntryTopics.OfName(kind, name));
     }
 
     private static bool Same(ConfigEntry a, ConfigEntry b) =>

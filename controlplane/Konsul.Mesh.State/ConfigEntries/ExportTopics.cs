@@ -13,14 +13,16 @@ public static class ExportTopics
 
     public static IEnumerable<Topic> Of(string service) => Intention.PatternsOf(service).Select(pattern => new Topic(Kind, pattern));
 
-    internal static void Touch(StateDraft draft, ConfigEntry? old, ConfigEntry? next)
+    internal static void Touch(StateDraft draft, ConfigEntry? old, ConfigEntry? next) => draft.Topics.UnionWith(OfChange(old, next));
+
+    internal static IEnumerable<Topic> OfChange(ConfigEntry? old, ConfigEntry? next)
     {
         if ((old ?? next) is not ExportedServices)
-            return;
+            return [];
 
         var changed = GrantsOf(old).ToHashSet();
         changed.SymmetricExceptWith(GrantsOf(next));
-        draft.Topics.UnionWith(changed.Select(grant => new Topic(Kind, grant.Pattern)));
+        return changed.Select(grant => new Topic(Kind, grant.Pattern));
     }
 
     private static IEnumerable<(string Pattern, string Peer)> GrantsOf(ConfigEntry? entry) => (entry as ExportedServices)?.Grants() ?? [];

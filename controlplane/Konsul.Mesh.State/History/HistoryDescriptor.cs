@@ -20,6 +20,8 @@ internal sealed class HistoryDescriptor : Table<ConfigHistory>, ITrigger<Entries
         draft.Tables.Set(change.UsesBudgets || !history.Floors.IsEmpty
             ? HistoryBudgets.Record(history, change, draft.Index)
             : SingleBudget.Record(history, change, draft.Index));
+        if (change.Stamp.Name.Length > 0)
+            draft.Topics.Add(HistoryTopics.NamedRevision);
     }
 }
 

@@ -41,6 +41,18 @@ public sealed class SnapshotMetrics
             }
         });
 
+    /// <summary>One series for each name, which must be distinct. <c>Service</c> is qualified.</summary>
+    public IDisposable ObserveRevisions(Func<(string Service, IEnumerable<string> Names)> read) => _registry.ObservableGauge(
+        "konsul.proxy.config.revision.info", "", "Always 1. A named revision that the proxy has applied; only the 8 newest are shown.",
+        ["revision", "service_name", "service_namespace"], sink =>
+        {
+            var (service, names) = read();
+            foreach (var name in names)
+            {
+                sink.Observe(1, name, QualifiedName.NameOf(service), QualifiedName.NamespaceOf(service));
+            }
+        });
+
     /// <summary>Seconds until the leaf expires, negative afterwards; nothing is exposed while there is none.</summary>
     public IDisposable ObserveIdentityExpiry(Func<TimeSpan?> left) => _registry.ObservableGauge(
         "konsul.proxy.identity.expiry", "s", "Time until this proxy's leaf certificate expires.", [], sink =>

@@ -45,7 +45,7 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
 
             var cached = CachedResources.Parser.ParseFrom(bytes, HeaderLength, bytes.Length - HeaderLength);
             return cached.Node?.ProxyId == node.ProxyId && cached.Node.Node == node.Node
-                ? new CacheRead(cached.Types_, null, _services.Read())
+                ? new CacheRead(cached.Types_, null, _services.Read()) { Revisions = cached.Revisions }
                 : Bad($"belongs to another proxy, \"{cached.Node?.ProxyId}\"");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidProtocolBufferException or InvalidDataException)
@@ -55,9 +55,9 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
     }
 
     /// <summary>Returns null or an error. A full or read-only disk must not stop the proxy.</summary>
-    public string? Write(IEnumerable<DeltaResponse> resources, bool needsDirectory = false)
+    public string? Write(IEnumerable<DeltaResponse> resources, bool needsDirectory = false, IEnumerable<string>? revisions = null)
     {
-        var cached = new CachedResources { Node = node };
+        var cached = new CachedResources { Node = node, Revisions = { revisions ?? [] } };
         cached.Types_.AddRange(resources);
         var bytes = new byte[HeaderLength + cached.CalculateSize()];
         (needsDirectory ? "KMR2"u8 : "KMR1"u8).CopyTo(bytes);
@@ -66,7 +66,7 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
         return TryWrite(() => CacheFile.Replace(_path, file => file.Write(bytes)));
     }
 
-    /// <inheritdoc cref="Write(IEnumerable{DeltaResponse}, bool)"/>
+    /// <inheritdoc cref="Write(IEnumerable{DeltaResponse}, bool, IEnumerable{string})"/>
     public string? Write(ServiceDirectory services) => TryWrite(() => _services.Write(services));
 
     private string? TryWrite(Action write)

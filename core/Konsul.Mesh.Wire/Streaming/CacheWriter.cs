@@ -37,13 +37,14 @@ internal sealed class CacheWriter : IAsyncDisposable
 
     private async Task WriteAsync()
     {
-        ResourceStore? written = null;
+        ProxyConfiguration? written = null;
         await foreach (var held in _newest.Reader.ReadAllAsync())
         {
             // The directory comes first, because the resources are of no use without it.
             var error = held.Directory is { } directory ? _cache.Write(directory) : null;
-            error ??= ReferenceEquals(written, held.Resources) ? null : _cache.Write(held.Resources.Export(), held.NeedsDirectory);
-            written = error is null ? held.Resources : null;
+            var isWritten = ReferenceEquals(written?.Resources, held.Resources) && written.Revisions == held.Revisions;
+            error ??= isWritten ? null : _cache.Write(held.Resources.Export(), held.NeedsDirectory, held.Revisions);
+            written = error is null ? held : null;
             if (error is not null)
             {
                 _log.LogWarning("{Reason}", error);

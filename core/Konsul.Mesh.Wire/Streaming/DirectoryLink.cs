@@ -25,6 +25,16 @@ internal sealed class DirectoryLink(Func<DeltaRequest, Task> send, TimeProvider 
     private ulong _lastRefresh;
     private TaskCompletionSource? _refreshed;
 
+    /// <summary>Completes when the requests made so far have been written.</summary>
+    public Task Sent
+    {
+        get
+        {
+            lock (_lock)
+                return _sending;
+        }
+    }
+
     /// <summary>Whether the server may be holding back a change of what the key leads to.</summary>
     public bool MayBeStale(uint key, bool isInDirectory)
     {

@@ -22,7 +22,7 @@ internal sealed class DiscoveryCall(AsyncDuplexStreamingCall<DeltaRequest, Delta
         if (!await MoveNextAsync())
             return null;
         var response = call.ResponseStream.Current;
-        if (response.Type == ResourceType.Unspecified)
+        if (response is { Type: ResourceType.Unspecified, Revisions: null })
             Interlocked.Exchange(ref _echo, NewEcho()).SetResult(response.HasHasLeader ? response.HasLeader : null);
         return response;
     }

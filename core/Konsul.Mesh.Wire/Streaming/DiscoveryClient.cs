@@ -21,6 +21,7 @@ public sealed class DiscoveryClient
     private readonly DiscoveryClientOptions _options;
     private readonly ILogger _log;
     private readonly DiscoverySession _session;
+    private readonly RevisionReceiver _revisions;
     private readonly string[] _servers;
     private readonly Lock _lock = new();
     private volatile int _server;
@@ -41,6 +42,7 @@ public sealed class DiscoveryClient
         _log = log ?? NullLogger.Instance;
         _session = new DiscoverySession(options.Node, options.UsesDirectory, options.Shards);
         Services = new ServiceLoader(_session, options, _log, () => Publish(Applied));
+        _revisions = new RevisionReceiver(_session, Services, _log, () => Publish(Applied));
 
         // Shuffle, so that a failed server's proxies spread over the others.
         _servers = [.. options.Servers.OrderBy(_ => options.Random.NextDouble())];
@@ -138,6 +140,7 @@ public sealed class DiscoveryClient
         }
 
         _session.Accept();
+        _revisions.Set(read.Revisions ?? []);
         Publish(s => Applied(s) with { FromCache = true });
         return true;
     }
@@ -220,11 +223,15 @@ public sealed class DiscoveryClient
             {
                 if (response.Type == ResourceType.Unspecified)
                 {
+                    await _revisions.HandleAsync(response, writer);
                     Publish(Accepted);
                 }
                 else
                 {
                     var reply = await Services.ExclusiveAsync(() => HandleResponseAsync(response, call, address, writer));
+
+                    // The server chooses revision names when it gets the ACK, so it must know the loaded services by then.
+                    await Services.FlushAsync();
                     await call.SendAsync(reply);
                     if (reply.Error is not null)
                     {

@@ -53,6 +53,11 @@ public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false,
                 request.InitialVersions[held.Name] = held.Version;
             }
 
+            if (type == ResourceKinds.InOrder[0])
+            {
+                request.Revisions = new() { Names = { Current.Revisions } };
+            }
+
             if (usesDirectory && type == ResourceKinds.InOrder[0])
             {
                 request.Directory = new() { Digests = { (_staged ?? Current.Directory)?.Shards.Select(shard => shard.Digest) ?? [] } };

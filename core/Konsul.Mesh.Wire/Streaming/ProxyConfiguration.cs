@@ -16,6 +16,9 @@ public sealed record ProxyConfiguration
     /// <summary>Null unless the proxy is transparent and its server supports the directory.</summary>
     public ServiceDirectory? Directory { get; internal init; }
 
+    /// <summary>The names of the config entry revisions that the proxy has applied, newest first.</summary>
+    public ImmutableArray<string> Revisions { get; internal init; } = [];
+
     internal ResourceStore Resources { get; init; } = ResourceStore.None;
 
     /// <summary>The services of the directory that the app has called.</summary>

@@ -77,6 +77,9 @@ public sealed class ServiceLoader : IServiceLoader
         _link?.Subscribe(_session.Current.Loaded.Keys);
     }
 
+    /// <summary>Completes when the subscriptions to the loaded services have been written to the stream.</summary>
+    internal Task FlushAsync() => _link?.Sent ?? Task.CompletedTask;
+
     internal void OnDisconnected() => _link = null;
 
     private static bool IsUsable(ProxyConfiguration configuration, string service) =>

@@ -184,6 +184,7 @@ internal static class ConfigDump
         ["lastError"] = Redacted(state.LastError),
         ["rejected"] = state.Rejected,
         ["fromCache"] = state.FromCache,
+        ["revisions"] = new JsonArray([.. state.Configuration.Revisions.Select(name => (JsonNode)name)]),
         ["types"] = Array((state.Types.IsDefault ? [] : state.Types).Select(t => new JsonObject
         {
             ["type"] = ResourceKinds.Label(t.Type),

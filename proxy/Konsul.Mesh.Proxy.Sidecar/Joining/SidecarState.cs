@@ -97,6 +97,7 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
             discovery.Snapshot is { Version: > 0 } snapshot
                 ? (snapshot.Service, ConfigVersion.Of(Discovery.Types, snapshot, Discovery.Configuration.Directory))
                 : null));
+        _owned.Add(context.Metrics.Snapshot.ObserveRevisions(() => (discovery.Snapshot.Service, Discovery.Configuration.Revisions)));
         var started = context.Time.GetUtcNow();
         _owned.Add(context.Metrics.Snapshot.ObserveAge(() => context.Time.GetUtcNow() - (Discovery.LastContact ?? started)));
     }

@@ -41,6 +41,9 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <summary>The leader state in probe echoes; null omits it, as 0.1.0 does.</summary>
     public bool? HasLeader { get; set; }
 
+    /// <summary>Whether probe echoes say that the server keeps revision names current.</summary>
+    public bool SendsRevisions { get; set; }
+
     /// <summary>How far the clock that dates leaves is ahead.</summary>
     public TimeSpan ClockSkew { get; set; }
 
@@ -219,7 +222,9 @@ internal sealed class FakeServer : IAsyncDisposable
             {
                 if (requestStream.Current.Type == ResourceType.Unspecified)
                 {
-                    await responseStream.WriteAsync(server.HasLeader is { } known ? new() { HasLeader = known } : new DeltaResponse());
+                    var echo = server.HasLeader is { } known ? new() { HasLeader = known } : new DeltaResponse();
+                    echo.SendsRevisions = server.SendsRevisions;
+                    await responseStream.WriteAsync(echo);
                 }
 
                 if (requestStream.Current.Error is { } error)

@@ -91,10 +91,12 @@ internal sealed class TestMesh
     });
 
     /// <param name="entry">A config entry as JSON.</param>
-    public void Configure(string entry)
+    /// <param name="revision">The name of its revision; empty for none. Null keeps the write out of the history.</param>
+    public void Configure(string entry, string? revision = null)
     {
         var read = ConfigEntryReader.Read(Encoding.UTF8.GetBytes(entry));
-        Apply(new SetConfigEntry { Entry = read, Ids = read is ServiceIntentions intentions ? [.. intentions.Sources.Select(s => $"{s.Name}>{read.Name}")] : [] });
+        var ids = (read as ServiceIntentions)?.Sources.Select(s => $"{s.Name}>{read.Name}") ?? [];
+        Apply(new SetConfigEntry { Entry = read, Ids = [.. ids], Stamp = revision is null ? null : new(Name: revision) });
     }
 
     public static string SidecarOf(string id) => id + "-sidecar-proxy";

@@ -47,6 +47,7 @@ internal static class EveryFamily
         mesh.Redis.ObserveConnections(() => 3);
         mesh.Sessions.ObserveActive(() => 7);
         mesh.Snapshot.ObserveConfig(() => ("prod/web", "0123456789abcdef"));
+        mesh.Snapshot.ObserveRevisions(() => ("prod/web", ["release-12"]));
         mesh.Redis.Failures.Inc();
         mesh.Sessions.Begun.Inc();
         mesh.Redis.Duration.Observe(0.0002);

@@ -25,8 +25,11 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
         var node = first.Node.Node = callers.NodeOf(proxy, first.Node.Node, first.Node.Host);
         var caller = callers.Authorize(context, proxy, node);
         (AclCaller Token, ReadAccess? Reads)? known = null;
-        await inner.ServeAsync(
-            new Replayed(first, requestStream), responseStream, context, new EndpointVisibility(caller.Access.Topics, CurrentAccess));
+        var visibility = new EndpointVisibility(caller.Access.Topics, CurrentAccess)
+        {
+            ReadsEntry = (kind, name) => ConfigPermissions.Sees(caller.Access, kind, name),
+        };
+        await inner.ServeAsync(new Replayed(first, requestStream), responseStream, context, visibility);
 
         // Reuse the object while the token's rules are unchanged, because another one triggers a translation.
         ReadAccess? CurrentAccess()

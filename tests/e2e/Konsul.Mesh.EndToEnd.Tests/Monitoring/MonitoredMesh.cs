@@ -43,7 +43,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
             "--datacenter", "dc2", "--primary-datacenter", "dc1", "--retry-join-wan", one.Server.GrpcAddress));
         string[] redis = ["--redis", one.Keep(await RedisProcess.StartAsync()).Address, "--redis-timeout", "10s"];
         foreach (var entry in JsonNode.Parse(Entries())!.AsArray())
-            await one.Server.PutAsync("/v1/config", entry);
+            await one.Server.PutAsync("/v1/config?revision-name=release-1", entry);
 
         var (web, db) = (one.Keep(await FakeApp.StartAsync(StreamAsync)), one.Keep(TcpEcho.Start("hello\n", "bye\n")));
         SidecarProcess[] proxies =

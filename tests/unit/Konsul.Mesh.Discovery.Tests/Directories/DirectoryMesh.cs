@@ -43,13 +43,16 @@ internal sealed class DirectoryMesh : IAsyncDisposable
     /// <summary>The pages that the server has sent since it started.</summary>
     public ConcurrentQueue<DirectoryUpdate> Pages { get; } = new();
 
+    /// <summary>The lists of revision names that it has sent since it started.</summary>
+    public ConcurrentQueue<string[]> Revisions { get; } = new();
+
     /// <summary>The requests that it has received.</summary>
     public ConcurrentQueue<DeltaRequest> Requests { get; } = new();
 
     /// <summary>Edits each request before the server sees it.</summary>
     public Action<DeltaRequest>? OnRequest { get; set; }
 
-    public void Configure(string members) => Mesh.Configure($"{{{members}}}".Replace('\'', '"'));
+    public void Configure(string members, string? revision = null) => Mesh.Configure($"{{{members}}}".Replace('\'', '"'), revision);
 
     public void GrantRead(string node, Func<string, bool> ns, string service = "")
     {
@@ -63,6 +66,7 @@ internal sealed class DirectoryMesh : IAsyncDisposable
     {
         await StopAsync();
         Pages.Clear();
+        Revisions.Clear();
         _server = await TestServer.StartAsync(Mesh, Options, _port, remote: Remote, front: service => new Front(this, service));
     }
 
@@ -168,6 +172,8 @@ internal sealed class DirectoryMesh : IAsyncDisposable
         {
             if (message.Directory is { } page)
                 mesh.Pages.Enqueue(page);
+            if (message.Revisions is { } revisions)
+                mesh.Revisions.Enqueue([.. revisions.Names]);
 
             return writer.WriteAsync(message, cancellationToken);
         }

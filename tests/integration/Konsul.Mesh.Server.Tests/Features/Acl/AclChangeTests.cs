@@ -1,7 +1,9 @@
 using System.Net;
+using System.Text.Json.Nodes;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Konsul.Mesh.Server.Tests.Functional;
+using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Tests.Features.Acl;
@@ -176,6 +178,35 @@ public sealed class AclChangeTests : IAsyncLifetime
         Assert.Equal(endpoints, Wire.V1.Endpoints.Parser.ParseFrom(resource.Body).Endpoints_.Count);
     }
 
+    /// <summary>The token reads the whole catalog throughout, which does not include intentions.</summary>
+    [Fact]
+    public async Task DiscoveryStream_RevisionNames_AreOfEntriesThatTheTokenMayRead()
+    {
+        const string Catalog = """service_prefix "" { policy = "read" intentions = "deny" } node_prefix "" { policy = "read" }""";
+        var (secret, _, policy) = await _acl.NewTokenAsync(Rules(intentions: "deny"));
+        await _acl.MustAsync("PUT", "/v1/config?revision-name=guarded", """
+            {"Kind":"service-intentions","Name":"marked","Sources":[{"Name":"partner","Action":"allow"}]}
+            """);
+        await _acl.MustAsync(
+            "PUT", "/v1/config?revision-name=open", """{"Kind":"service-defaults","Name":"marked","Meta":{"team":"a"}}""");
+        using var channel = GrpcTests.Dial(_acl.Server);
+        using var call = await OpenAsync(channel, secret, ResourceType.Listener, new RevisionNames());
+        await call.RequestStream.WriteAsync(new DeltaRequest { Type = ResourceType.Listener, Nonce = call.ResponseStream.Current.Nonce });
+
+        Assert.Equal(["open"], await NextNamesAsync());
+        var wider = new JsonObject { ["ID"] = policy, ["Name"] = "wider", ["Rules"] = Rules(intentions: "read") };
+        await _acl.MustAsync("PUT", $"/v1/acl/policy/{policy}", wider.ToJsonString());
+        Assert.Equal(["open", "guarded"], await NextNamesAsync());
+
+        static string Rules(string intentions) => $$"""{{Catalog}} service "marked" { policy = "write" intentions = "{{intentions}}" }""";
+
+        async Task<IEnumerable<string>> NextNamesAsync()
+        {
+            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Eventually.DefaultTimeout));
+            return call.ResponseStream.Current.Revisions.Names;
+        }
+    }
+
     [Fact]
     public async Task ConnectedProxy_ItsResources_NeedGlobalReadOrTheProxysPermissions()
     {
@@ -223,10 +254,12 @@ public sealed class AclChangeTests : IAsyncLifetime
         return waiting;
     }
 
-    private static async Task<AsyncDuplexStreamingCall<DeltaRequest, DeltaResponse>> OpenAsync(GrpcChannel channel, string secret, ResourceType type)
+    private static async Task<AsyncDuplexStreamingCall<DeltaRequest, DeltaResponse>> OpenAsync(
+        GrpcChannel channel, string secret, ResourceType type, RevisionNames? revisions = null)
     {
         var call = new Wire.V1.Discovery.DiscoveryClient(channel).StreamDeltas(new Metadata { { "x-consul-token", secret } });
-        await call.RequestStream.WriteAsync(new DeltaRequest { Node = new ProxyNode { ProxyId = "marked-sidecar-proxy" }, Type = type, Subscribe = { "*" } });
+        var node = new ProxyNode { ProxyId = "marked-sidecar-proxy" };
+        await call.RequestStream.WriteAsync(new DeltaRequest { Node = node, Type = type, Subscribe = { "*" }, Revisions = revisions });
         Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None));
         return call;
     }
