@@ -1,8 +1,11 @@
+using System.Runtime;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy;
 using Konsul.Mesh.Transport.Buffers;
 
+// Blocking collections keep a small heap smaller. Directory.Build.targets says why this is no build setting.
+GCSettings.LatencyMode = GCLatencyMode.Batch;
 HomeDirectory.EnsureSet();
 var buffers = new BufferBudget();
 var memory = new ProcessMemory(buffers);

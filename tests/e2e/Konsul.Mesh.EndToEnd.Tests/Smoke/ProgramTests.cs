@@ -51,6 +51,26 @@ public sealed class ProgramTests
         Assert.Contains(typeof(ProgramTests).Assembly.GetName().Version!.ToString(3), process.Output, StringComparison.Ordinal);
     }
 
+    /// <summary>Under a small memory limit, a busy heap reaches the last page of its region table. Here it starts on that page.</summary>
+    [Theory]
+    [InlineData("konsul-server")]
+    [InlineData("konsul-proxy")]
+    [InlineData("konsulctl")]
+    public async Task Heap_AtTheEndOfItsAddressRange_DoesNotCrash(string program)
+    {
+        var heap = new Dictionary<string, string>
+        {
+            ["DOTNET_gcServer"] = "0",
+            ["DOTNET_GCRegionRange"] = "5000000",
+            ["DOTNET_GCRegionSize"] = "400000",
+        };
+
+        await using var process = ProgramProcess.Start(
+            program, Programs.In(Programs.Folder, program), [program == "konsulctl" ? "version" : "--version"], heap);
+
+        Assert.Equal(0, await process.WaitForExitAsync());
+    }
+
     [Fact]
     public async Task Server_PortTaken_Exits69AndNamesTheAddress()
     {
