@@ -113,8 +113,8 @@ internal sealed class ServerModules
         Queries = new QueriesModule(server, api, _links);
         _storage = new StorageModule(server, Log.SlowSyncs, _audit?.Writer);
         var identityProviders = new ProviderHealth(state, server.Time, server.Logger<ProviderHealth>());
-        _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate, _storage, identityProviders);
         _database = new DatabaseModule(server, Keys.Cipher);
+        _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate, _storage, identityProviders, _database.Probe);
         Rollouts = new RolloutsModule(server, Traffic.Store, _discovery, _links, api);
 
         // Routes are mapped once every module exists, because some need one that is created after their own.

@@ -125,7 +125,8 @@ internal sealed class DatabaseEndpoints(
 
         // Every write has the URL and the credentials: a stored password must not be sent elsewhere by someone who does not know it.
         await state.BarrierAsync(context.Aborted);
-        var connection = ReadConnection(request, store.Connection(state.View, name)?.MySql);
+        var before = state.View;
+        var connection = ReadConnection(request, store.Connection(before, name)?.MySql);
 
         // An older leader could not revoke the users.
         if (connection.MySql is not null)
@@ -134,9 +135,17 @@ internal sealed class DatabaseEndpoints(
         var warning = request.Flag("verify_connection") == false ? null : await VerifyAsync(connection, context.Aborted);
         var encrypted = await store.EncryptAsync(name, connection, context.Aborted);
         await state.UpdateAsync(
-            view => WouldStrandUsers(view, name, connection)
-                ? throw new ApiException(409, "Roles or leases use this connection with another plugin; delete and revoke them first")
-                : [DatabaseStore.Connections.Write(encrypted, name)],
+            view =>
+            {
+                if (WouldStrandUsers(view, name, connection))
+                    throw new ApiException(409, "Roles or leases use this connection with another plugin; delete and revoke them first");
+
+                // A connection to MySQL keeps the stored settings that the request lacks, and would undo a write that came in between.
+                var index = DatabaseStore.Connections.IndexOf(view, name);
+                if (connection.MySql is not null && index != DatabaseStore.Connections.IndexOf(before, name))
+                    throw new ApiException(409, "Another request has changed this connection meanwhile; repeat this one");
+                return [DatabaseStore.Connections.Write(encrypted, name, index)];
+            },
             context.Aborted);
         if (warning is not null)
         {

@@ -10,6 +10,8 @@ internal sealed class DatabaseModule(ServerContext server, IDataCipher cipher)
     private readonly DatabaseStore _store = new(cipher);
     private readonly DatabaseSessions _sessions = new();
 
+    public DatabaseProbe Probe => field ??= new(_store, _sessions, server.Time);
+
     private DatabaseLeases Leases => field ??= new(server.State, _store, _sessions, server.Time, server.Logger<DatabaseLeases>());
 
     public void Map(SecretGuard guard) => server.Map(

@@ -28,10 +28,7 @@ internal sealed record MySqlTls(string Mode, string? Roots, string? CertificateA
         var certificateAndKey = Optional("tls_certificate_key", stored: null);
         var skipsVerification = request.Flag("tls_skip_verify");
         var verifiedBy = Optional("tls_ca", stored: null) ?? Optional("tls_server_name", stored: null);
-        var hasCertificates = verifiedBy is not null || certificateAndKey is not null;
-        var stopsSkipping = skipsVerification == false && old?.Mode == SkipVerify;
-        var mode = skipsVerification == true && urlMode != Off ? SkipVerify
-            : urlMode ?? (hasCertificates || stopsSkipping ? Verify : old?.Mode ?? Preferred);
+        var mode = ChooseMode(urlMode, skipsVerification, hasCertificates: (verifiedBy ?? certificateAndKey) is not null, old?.Mode);
 
         var kept = mode == Verify ? old : null;
         var roots = Optional("tls_ca", kept?.Roots);
@@ -82,6 +79,18 @@ internal sealed record MySqlTls(string Mode, string? Roots, string? CertificateA
         return chain.Build(certificate)
             ? null
             : $"its certificate is not trusted ({string.Join(", ", chain.ChainStatus.Select(status => status.Status))})";
+    }
+
+    /// <summary>What the request says outranks what it implies, and that outranks the stored mode.</summary>
+    private static string ChooseMode(string? urlMode, bool? skipsVerification, bool hasCertificates, string? storedMode)
+    {
+        if (skipsVerification == true && urlMode != Off)
+            return SkipVerify;
+        if (urlMode is not null)
+            return urlMode;
+
+        var stopsSkipping = skipsVerification == false && storedMode == SkipVerify;
+        return hasCertificates || stopsSkipping ? Verify : storedMode ?? Preferred;
     }
 
     private static bool HasCertificates(string pem)

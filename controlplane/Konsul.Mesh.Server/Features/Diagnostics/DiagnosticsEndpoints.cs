@@ -14,6 +14,7 @@ using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
+using Konsul.Mesh.Server.Features.Database;
 using Konsul.Mesh.Server.Features.Diagnostics.Explain;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Federation;
@@ -26,7 +27,8 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 /// <summary><c>/v1/mesh/check</c> and <c>/v1/mesh/explain</c>. Both work from this server's state when there is no leader.</summary>
 internal sealed class DiagnosticsEndpoints(
     ReplicatedState state, StatusCollector statuses, TrafficStore traffic, DatacenterLinks links, DiscoveryOptions options, CaSettings ca,
-    Func<CancellationToken, Task<ClusterHealth>> health, ProviderHealth providers, TimeProvider time) : IEndpoints
+    Func<CancellationToken, Task<ClusterHealth>> health, ProviderHealth providers, DatabaseProbe databases, TimeProvider time)
+    : IEndpoints
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RecentWindow = TimeSpan.FromSeconds(15);
@@ -55,6 +57,7 @@ internal sealed class DiagnosticsEndpoints(
         var readsAny = context.Sees.WholeCatalog || facts.View.Catalog.ServiceNames.Any(s => s != Names.ServerService && Includes(s));
         var leafTtl = LeafLifetime(facts.View.Ca);
         var platforms = new PlatformChecks(StoredPlatformReport.All(facts.View), facts.Now, IncludesNamespace);
+        var probed = await Task.WhenAll(AuthMethodChecksAsync(context, facts), DatabaseChecksAsync(context, facts));
         CheckResult[] results =
         [
             new("cluster", "quorum", "There is a leader, and every server is healthy", Operator(() => cluster.Quorum(servers))),
@@ -67,7 +70,7 @@ internal sealed class DiagnosticsEndpoints(
             new("cluster", "peerings", "Peerings are active", Run(
                 context.Access.Allows(AclResource.Peering, AclAccess.Read, ""), "This token lacks peering:read.",
                 () => new PeeringFindings(facts).All(entry => ConfigPermissions.Sees(context.Access, entry)))),
-            .. await AuthMethodChecksAsync(context, facts),
+            .. probed.SelectMany(checks => checks),
             .. LeaseChecks(context.Access, facts),
             new("proxies", "proxy-connections", "Every registered proxy is connected", Catalog(services.Connected)),
             new("proxies", "proxy-sync", "Proxies have accepted their configuration", Catalog(services.InSync)),
@@ -112,6 +115,16 @@ internal sealed class DiagnosticsEndpoints(
             return [];
         var findings = await new AuthMethodChecks(facts, providers).AllAsync(context.Aborted);
         return [new("cluster", "auth-methods", "Auth methods reach their providers, and their rules name mapped claims", findings)];
+    }
+
+    /// <summary>Left out, like that of auth methods, unless the token may read the connections.</summary>
+    private async Task<CheckResult[]> DatabaseChecksAsync(ApiContext context, MeshFacts facts)
+    {
+        var readsConnections = context.Access.Caller.Authorizer.AllowsPrefix(AclResource.Database, AclAccess.Write, "");
+        if (!readsConnections || !DatabaseStore.Connections.Ids(facts.View).Any())
+            return [];
+        var findings = await DatabaseFindings.OfAsync(facts, databases, context.Aborted);
+        return [new("cluster", "database-connections", "The databases for dynamic credentials respond", findings)];
     }
 
     /// <summary>Left out, like that of auth methods, unless the token may list a lease.</summary>

@@ -5,7 +5,7 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.Server.Tests.Features.Secrets;
 
 /// <summary>A server connected to PostgreSQL as a user that may create roles but is no superuser, as in a hosted database.</summary>
-public sealed class DatabaseFixture : IAsyncLifetime
+public sealed class DatabaseFixture : LeaseFixture, IAsyncLifetime
 {
     public const string Password = "p@ss;'word=\"";
 
@@ -13,8 +13,6 @@ public sealed class DatabaseFixture : IAsyncLifetime
     public const string Group = "App \"RW\"; DROP TABLE orders;-- $1 %s é";
 
     private PostgresProcess? _postgres;
-
-    internal AclServer Acl { get; } = new();
 
     internal PostgresProcess Postgres
     {
@@ -57,13 +55,4 @@ public sealed class DatabaseFixture : IAsyncLifetime
             new JsonObject { ["db_name"] = connection, ["member_of"] = new JsonArray(group), ["default_ttl"] = ttl, ["max_ttl"] = "3h" };
         return Acl.VaultAsync("PUT", $"database/roles/{role}", body.ToJsonString()).ExpectAsync(204);
     }
-
-    internal async Task<(string Id, string User, string Password)> IssueAsync(string role)
-    {
-        var response = await Acl.VaultAsync("GET", $"database/creds/{role}").ExpectAsync(200);
-        return ((string)response["lease_id"]!, (string)response["data"]!["username"]!, (string)response["data"]!["password"]!);
-    }
-
-    internal Task<Functional.Reply> LeaseAsync(string verb, string id, string more = "") =>
-        Acl.VaultAsync("PUT", $"sys/leases/{verb}", $$"""{"lease_id":"{{id}}"{{more}}}""");
 }

@@ -1,22 +1,18 @@
-using System.Net;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.Server.Tests.Functional;
-using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Server.Tests.Features.Secrets;
 
 /// <summary>A server connected to MariaDB as a user with only the privileges that the guide names.</summary>
-public sealed class MySqlFixture : IAsyncLifetime
+public sealed class MySqlFixture : LeaseFixture, IAsyncLifetime
 {
     public const string Password = "p@ss:/;wo(rd)?=\"";
     public const string CreateUser = "CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}';";
     public const string Reader = CreateUser + "GRANT SELECT ON shop.* TO '{{name}}'@'%';";
 
     private MariaDbProcess? _mariadb;
-
-    internal AclServer Acl { get; } = new();
 
     internal MariaDbProcess MariaDb
     {
@@ -68,18 +64,6 @@ public sealed class MySqlFixture : IAsyncLifetime
         _ = MariaDb;
         return WriteAsync($"database/roles/{role}", new JsonObject { ["db_name"] = "main", ["creation_statements"] = Reader }, fields);
     }
-
-    internal async Task<(string Id, string User, string Password)> IssueAsync(string role)
-    {
-        var response = await Acl.VaultAsync("GET", $"database/creds/{role}").ExpectAsync(200);
-        return ((string)response["lease_id"]!, (string)response["data"]!["username"]!, (string)response["data"]!["password"]!);
-    }
-
-    internal Task<Reply> LeaseAsync(string verb, string id, string more = "") =>
-        Acl.VaultAsync("PUT", $"sys/leases/{verb}", $$"""{"lease_id":"{{id}}"{{more}}}""");
-
-    internal Task<TimeSpan> UntilNoLeaseAsync(string role) => Eventually.HoldsAsync("the leases are gone", async () =>
-        (await Acl.VaultAsync("LIST", $"sys/leases/lookup/database/creds/{role}")).Status == HttpStatusCode.NotFound);
 
     private Task<Reply> WriteAsync(string path, JsonObject body, (string Field, JsonNode? Value)[] fields)
     {

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Network;
 using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Server.Tests.Features.Secrets;
@@ -46,6 +47,7 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
             Assert.Contains(revoked.User, await CheckAsync(AclServer.Root));
             Assert.DoesNotContain(kept.User, await CheckAsync(AclServer.Root));
             Assert.DoesNotContain("database-leases", await CheckAsync(reader));
+            Assert.Contains($"{db.MariaDb.Port}", await CheckAsync(AclServer.Root));
         }
         finally
         {
@@ -177,6 +179,22 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
 
         async Task<string> ShowAsync() =>
             (await db.Acl.VaultAsync("GET", "database/config/again").ExpectAsync(200))["data"]!.ToJsonString();
+    }
+
+    [Fact]
+    public async Task Config_WrittenWhileAnotherWriteIsVerified_IsNotUndoneByIt()
+    {
+        using var slow = new FaultyRelay(db.MariaDb.Port);
+        slow.Freeze();
+        var earlier = db.ConnectAsync("raced", ("connection_url", "{{username}}:{{password}}@" + $"tcp({slow.Address})/"));
+        await Eventually.TrueAsync(() => slow.Connections > 0, () => earlier.Status);
+
+        await db.ConnectAsync("raced", ("allowed_roles", "orders")).ExpectAsync(204);
+        slow.Thaw();
+
+        await earlier.ExpectErrorAsync(409, "repeat");
+        var shown = await db.Acl.VaultAsync("GET", "database/config/raced").ExpectAsync(200);
+        Assert.Equal("orders", (string?)shown["data"]!["allowed_roles"]![0]);
     }
 
     [Fact]
