@@ -1,8 +1,10 @@
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.History;
+using Konsul.Mesh.State.Queries;
 
 namespace Konsul.Mesh.Discovery.Revisions;
 
@@ -13,6 +15,7 @@ namespace Konsul.Mesh.Discovery.Revisions;
 internal sealed class RevisionIndex
 {
     private readonly ILookup<Topic, Revision> _byTopic;
+    private readonly bool _hasWildcardLinks;
 
     public RevisionIndex(StateView view)
     {
@@ -20,6 +23,7 @@ internal sealed class RevisionIndex
         var providerUsers = new Lazy<ILookup<string, Topic>>(() => ProviderUsers(view.Config));
         _byTopic = LatestNamed(History).SelectMany(TopicsOf, (revision, topic) => (revision, topic))
             .ToLookup(pair => pair.topic, pair => pair.revision);
+        _hasWildcardLinks = _byTopic[Topic.ConfigEntries(TerminatingGateway.KindWord)].Any(LinksByWildcard);
 
         // Every proxy watches all JWT providers, but gets only those that its other entries refer to.
         IEnumerable<Topic> TopicsOf(Revision revision) => revision.Kind == JwtProvider.KindWord
@@ -33,10 +37,13 @@ internal sealed class RevisionIndex
     public bool IsEmpty => _byTopic.Count == 0;
 
     /// <summary>The revisions that notified any of the topics, newest first.</summary>
-    public IEnumerable<Revision> Find(IEnumerable<Topic> topics) => topics
-        .SelectMany(topic => _byTopic[topic])
+    public IEnumerable<Revision> Find(IEnumerable<Topic> topics, StateView view) => topics
+        .SelectMany(topic => _byTopic[topic].Concat(OfWildcardLinks(topic, view)))
         .Distinct<Revision>(ReferenceEqualityComparer.Instance)
         .OrderByDescending(revision => revision.Index);
+
+    private static bool LinksByWildcard(Revision revision) =>
+        revision.Entry is TerminatingGateway gateway && gateway.Services.Any(service => Intention.IsWildcard(service.Name));
 
     /// <summary>The history lists each entry's revisions together, oldest first, so one pass finds the latest.</summary>
     private static IEnumerable<Revision> LatestNamed(ConfigHistory history)
@@ -68,4 +75,9 @@ internal sealed class RevisionIndex
             .SelectMany(jwt => jwt?.Providers ?? [], (_, provider) => provider.Name),
         _ => [],
     };
+
+    /// <summary>What a terminating gateway's wildcard covers depends on the catalog, so the index cannot hold it.</summary>
+    private IEnumerable<Revision> OfWildcardLinks(Topic topic, StateView view) => _hasWildcardLinks && topic.Kind == TopicKind.Connect
+        ? GatewayLink.GatewaysTo(view, topic.Key).SelectMany(gateway => _byTopic[Topic.ConfigEntry(TerminatingGateway.KindWord, gateway)])
+        : [];
 }

@@ -90,7 +90,8 @@ internal sealed class RevisionSubscription(
 
         var view = context.Store.View;
         var loadedTopics = loaded.SelectMany(service => RevisionTopics.OfLoaded(service, translation.Spec!, view, context.Cache)).ToList();
-        _revisions = [.. index.Find(RevisionTopics.Of(translation).Concat(loadedTopics)).Where(revision => IsCurrent(revision, view))];
+        var topics = RevisionTopics.Of(translation).Concat(loadedTopics);
+        _revisions = [.. index.Find(topics, view).Where(revision => IsCurrent(revision, view))];
 
         // The directory is silent about a write that leaves a service as it was. And an entry's next write may concern other proxies only.
         var chains = loadedTopics.Where(topic => topic.Kind == TopicKind.Chain);

@@ -205,6 +205,22 @@ public sealed class RevisionNamesTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task TerminatingGateway_WithAWildcard_IsShownAtTheCallersOfOutsideServices()
+    {
+        var outside = new ServiceInstance { Node = "n1", Id = "billing", Name = "billing", Port = 443 };
+        _mesh.Mesh.Apply(new Register { Node = new Node { Name = "n1", Address = "10.0.0.1" }, Services = [outside] });
+        _mesh.Mesh.Register("db", 8082, upstreams: TestMesh.To("billing", 5001));
+        var web = await StartAsync();
+        var db = await _mesh.ConnectAsync("", "db");
+
+        _mesh.Configure("'Kind':'terminating-gateway','Name':'out','Services':[{'Name':'*'}]", "linked");
+        Annotate("web", "web-1");
+
+        await ShowsAsync(db, "linked");
+        await ShowsAsync(web, "web-1");
+    }
+
+    [Fact]
     public async Task TransparentProxy_ShowsTheNamesOfTheServicesThatItHasLoaded()
     {
         var web = await StartTransparentAsync();
