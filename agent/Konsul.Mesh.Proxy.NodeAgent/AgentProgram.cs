@@ -17,7 +17,8 @@ internal static class AgentProgram
         || (environment.Arguments is [] or [['-', ..], ..]
             && string.Equals(environment.Variables.GetValueOrDefault(ModeVariable), "true", StringComparison.OrdinalIgnoreCase));
 
-    public static Task<int> RunAsync(ProcessEnvironment environment)
+    /// <param name="ceiling">Null if the process has no memory limit.</param>
+    public static Task<int> RunAsync(ProcessEnvironment environment, MemoryCeiling? ceiling = null)
     {
         var arguments = environment.Arguments.Skip(environment.Arguments is [ProxyExecutable.AgentVerb, ..] ? 1 : 0);
         var (native, consul) = ConsulClientConfig.Split(arguments);
@@ -33,7 +34,7 @@ internal static class AgentProgram
             {
                 using var directory = new AgentDirectory(options.Directory);
                 await using var agent = new NodeAgentHost(context, options, directory.Path, values => new AgentOptions(values, consul));
-                return await agent.RunAsync();
+                return await agent.RunAsync(ceiling);
             },
             instanceId: options => options.Node);
     }

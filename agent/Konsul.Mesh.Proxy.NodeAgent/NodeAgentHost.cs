@@ -88,7 +88,8 @@ internal sealed class NodeAgentHost : IAsyncDisposable
             _offline = new OfflineKv(_queue!, _cache, _cacheFile, _tokens, _servers, _api, time);
     }
 
-    public async Task<int> RunAsync()
+    /// <param name="ceiling">Null if the process has no memory limit.</param>
+    public async Task<int> RunAsync(MemoryCeiling? ceiling = null)
     {
         foreach (var warning in _options.Warnings)
             _log.LogWarning("{Warning}", warning);
@@ -107,7 +108,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
             _context.Ports.Add("grpc", grpc.Port);
         _context.Ports.Write();
 
-        List<Task> loops = [];
+        List<Task> loops = ceiling is null ? [] : [ceiling.RunAsync(_context.Time, _stop.Token)];
         var joining = JoinAsync(loops, http.Port, grpc, ready);
         await Task.WhenAny(joining, _context.WhenDrainingAsync());
 
@@ -249,10 +250,20 @@ internal sealed class NodeAgentHost : IAsyncDisposable
             var result = _local.ApplyWithoutSync(command, _ => token);
             if (result.Success && command is Register { Services.IsEmpty: false })
                 _metrics.Registrations.With(_tokens.Cluster!.Datacenter).Inc();
+            if (acknowledgment == Acknowledgment.Agent)
+            {
+                // Sending it to the servers would compete with the response for the CPU.
+                http.Response.OnCompleted(() =>
+                {
+                    _local.Announce();
+                    return Task.CompletedTask;
+                });
+                return result;
+            }
 
-            // The change is on its way to the servers by now, so the two waits overlap.
-            if (acknowledgment >= Acknowledgment.Disk)
-                _local.Sync(command);
+            // In this order, the wait for the disk overlaps the one for the servers.
+            _local.Announce();
+            _local.Sync(command);
             if (acknowledgment == Acknowledgment.Catalog)
                 await _sync.FlushAsync();
             return result;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text.Json;
@@ -44,6 +45,15 @@ public static class CommandCodec
         stream.Write([Magic, type.Kind, VersionOf(command)]);
         JsonSerializer.Serialize(stream, command, type.Json);
         return stream.ToArray();
+    }
+
+    /// <summary>Encodes a registration of any size without buffering it.</summary>
+    public static void Encode(Register command, IBufferWriter<byte> output)
+    {
+        var type = StateView.Schema.TypeOf(command);
+        output.Write([Magic, type.Kind, VersionOf(command)]);
+        using var writer = new Utf8JsonWriter(output);
+        JsonSerializer.Serialize(writer, command, type.Json);
     }
 
     /// <exception cref="UnknownCommandException">A kind or version of a newer program.</exception>

@@ -55,14 +55,20 @@ public sealed class StateStore
     /// Applies one command. Total: whatever the command holds, it succeeds or yields a failed result and leaves the content as it was.
     /// </summary>
     /// <exception cref="UnknownCommandException">Written by a newer program: this node must stop.</exception>
-    public ApplyResult Apply(ulong index, ReadOnlyMemory<byte> command)
+    public ApplyResult Apply(ulong index, ReadOnlyMemory<byte> command) =>
+        Apply(index, command, static bytes => CommandCodec.Decode(bytes.Span));
+
+    /// <summary>The same for a store that is not replicated, whose commands need not pass through their encoding.</summary>
+    public ApplyResult ApplyDecoded(ulong index, Command command) => Apply(index, command, static decoded => decoded);
+
+    private ApplyResult Apply<T>(ulong index, T command, Func<T, Command> decode)
     {
         var before = View;
         var draft = new StateDraft(before.Tables, index);
         ApplyResult result;
         try
         {
-            result = Apply(draft, CommandCodec.Decode(command.Span));
+            result = Apply(draft, decode(command));
         }
         catch (MalformedCommandException e)
         {

@@ -11,7 +11,7 @@ internal static class ProxyProgram
 {
     public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory) =>
         AgentProgram.IsWanted(environment)
-            ? AgentProgram.RunAsync(environment)
+            ? AgentProgram.RunAsync(environment, buffers.IsLimited ? new MemoryCeiling(memory, buffers.MemoryLimit) : null)
             : SidecarProgram.RunAsync(environment, engine => engine with
             {
                 Buffers = buffers,

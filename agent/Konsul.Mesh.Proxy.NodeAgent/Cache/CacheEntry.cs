@@ -6,7 +6,14 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Cache;
 /// <param name="owner">A hash of the token, which is all of it that is saved.</param>
 internal sealed class CacheEntry(string owner, string target)
 {
+    /// <summary>About what an entry takes besides its body. Most of it is the open request of its watch.</summary>
+    public const int OverheadBytes = 6000;
+
+    /// <summary>A body counts for at least this part of its plain size, which bounds the cache's file.</summary>
+    private const int MaxCompressionRatio = 4;
+
     private volatile BufferedResponse? _response;
+    private TaskCompletionSource<BufferedResponse>? _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public string Owner => owner;
 
@@ -34,13 +41,16 @@ internal sealed class CacheEntry(string owner, string target)
 
     public Signal Changed { get; } = new();
 
-    /// <summary>Completes with the watch's first response, or with its failure.</summary>
-    public TaskCompletionSource<BufferedResponse> First { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    /// <summary>Completes with the watch's first response, or with its failure. Null from then on, which frees that response.</summary>
+    public Task<BufferedResponse>? First => _first?.Task;
 
     /// <summary>Null for a restored entry until a request brings its token.</summary>
     public CancellationTokenSource? Watch { get; set; }
 
     public LinkedListNode<CacheEntry>? Position { get; set; }
 
-    public long Size => target.Length * 2 + (Response?.Body.Length ?? 0);
+    public long Size => OverheadBytes + (target.Length * 2)
+        + (Response?.Body is { } body ? Math.Max(body.StoredLength, body.Length / MaxCompressionRatio) : 0);
+
+    public void CompleteFirst(BufferedResponse response) => Interlocked.Exchange(ref _first, null)?.SetResult(response);
 }

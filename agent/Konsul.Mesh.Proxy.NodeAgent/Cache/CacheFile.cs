@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
+using Konsul.Mesh.Proxy.NodeAgent.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Cache;
@@ -21,8 +22,8 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
     {
         try
         {
-            if (File.Exists(_path)
-                && JsonSerializer.Deserialize(File.ReadAllBytes(_path), CacheJson.Default.Content) is { Version: Format } file)
+            using var stream = File.Exists(_path) ? File.OpenRead(_path) : null;
+            if (stream is not null && JsonSerializer.Deserialize(stream, CacheJson.Default.Content) is { Version: Format } file)
             {
                 servers.Index = file.Index;
                 cache.Restore(file.Entries.OfType<SavedEntry>());
@@ -60,7 +61,11 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
             try
             {
                 var content = new Content(Format, servers.Index, cache.Snapshot(_ => true));
-                PrivateFiles.Replace(_path, file => JsonSerializer.Serialize(file, content, CacheJson.Default.Content));
+                PrivateFiles.Replace(_path, file =>
+                {
+                    using var json = new Utf8JsonWriter(new SegmentWriter(file.Write));
+                    JsonSerializer.Serialize(json, content, CacheJson.Default.Content);
+                });
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

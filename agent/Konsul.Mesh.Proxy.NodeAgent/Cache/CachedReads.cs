@@ -67,7 +67,7 @@ internal sealed class CachedReads(
                 var (response, left) = (result.Response, options.Wait - time.GetElapsedTime(started));
                 var isAhead = result.Outcome != CacheOutcome.Stale && options.MinIndex > servers.Index;
                 if (changed is null || left <= TimeSpan.Zero || response.Index == 0 || response.Index > options.MinIndex || isAhead
-                    || !(first ??= response).Body.AsSpan().SequenceEqual(response.Body))
+                    || !(first ??= response).Body.HasSameContent(response.Body))
                 {
                     return result;
                 }

@@ -14,7 +14,8 @@ internal static class RootsWatch
         while (true)
         {
             var changed = entry.Changed.Next;
-            if (entry is { IsLive: true, Response: { Status: 200 } response } && Read(response.Body) is { Roots.Length: > 0 } bundle)
+            if (entry is { IsLive: true, Response: { Status: 200 } response }
+                && Read(response.Body.ToArray()) is { Roots.Length: > 0 } bundle)
                 trust.Pin(bundle);
             await changed.WaitAsync(cancellation);
         }

@@ -18,7 +18,7 @@ internal sealed class TokenCache(WatchCache cache, ServerClient servers, TimePro
 
     /// <summary>Null until a server has been reached once.</summary>
     public ClusterInfo? Cluster => _cluster.Response is { } response
-        ? _clusters.GetValue(response, static r => JsonSerializer.Deserialize(r.Body, AgentProtocol.Default.ClusterInfo)!)
+        ? _clusters.GetValue(response, static r => JsonSerializer.Deserialize(r.Body.ToArray(), AgentProtocol.Default.ClusterInfo)!)
         : null;
 
     public Task ClusterChanged => _cluster.Changed.Next;
@@ -58,7 +58,7 @@ internal sealed class TokenCache(WatchCache cache, ServerClient servers, TimePro
 
     private Resolved Compile(BufferedResponse response)
     {
-        var grants = JsonSerializer.Deserialize(response.Body, AgentProtocol.Default.TokenGrants)!;
+        var grants = JsonSerializer.Deserialize(response.Body.ToArray(), AgentProtocol.Default.TokenGrants)!;
         IAclAuthorizer authorizer;
         try
         {

@@ -65,8 +65,8 @@ internal sealed class WatchCache(
         if (IsCurrent(entry))
             return new CacheResult(entry.Response!, CacheOutcome.Hit);
         var response = BufferedResponse.Unreachable(servers.LastError);
-        if (entry.Response is null && !entry.First.Task.IsCompleted && entry.WrittenAt == 0 && !servers.IsUnreachable)
-            response = await entry.First.Task.WaitAsync(cancellation);
+        if (entry.Response is null && entry.First is { } first && entry.WrittenAt == 0 && !servers.IsUnreachable)
+            response = await first.WaitAsync(cancellation);
         else if (servers.IsOnline || (entry.Response is null && !servers.IsUnreachable))
             response = await RefreshAsync(entry, token, cancellation);
         return response.IsTransient ? Fallback(entry, response) : new CacheResult(response, CacheOutcome.Miss);
@@ -165,8 +165,8 @@ internal sealed class WatchCache(
         catch (OperationCanceledException) when (either.IsCancellationRequested)
         {
             // A reader may still wait for an entry that was evicted before its first response.
-            if (!entry.First.Task.IsCompleted)
-                entry.First.TrySetResult(await servers.GetAsync(entry.Target, token, CancellationToken.None));
+            if (entry.First is not null)
+                entry.CompleteFirst(await servers.GetAsync(entry.Target, token, CancellationToken.None));
         }
     }
 
@@ -185,21 +185,22 @@ internal sealed class WatchCache(
             }
             else if (isWatched || !entry.IsLive || !isCacheable || response.Index >= before?.Index)
             {
-                _bytes += entry.IsEvicted ? 0 : response.Body.Length - (before?.Body.Length ?? 0);
+                var sizeBefore = entry.Size;
                 (entry.Response, entry.ValidAt, entry.IsLive) =
                     (response, time.GetUtcNow(), (entry.IsLive || isWatched) && !entry.IsEvicted);
+                _bytes += entry.IsEvicted ? 0 : entry.Size - sizeBefore;
                 var isOfAccess = response.Status == 403 ? before is not null : entry.Target == AgentProtocol.TokenPath;
-                isChanged = before is null || before.Index != response.Index || !before.Body.AsSpan().SequenceEqual(response.Body);
+                isChanged = before is null || before.Index != response.Index || !before.Body.HasSameContent(response.Body);
                 if (isChanged)
                     Changes = (Changes.All + 1, Changes.OfAccess + (isOfAccess ? 1 : 0));
-                if (!isCacheable || entry.Size > maxBytes / 4)
+                if (!isCacheable || response.Body.Length > maxBytes / 4)
                     Evict(entry);
                 Trim();
             }
         }
 
         if (isWatched)
-            entry.First.TrySetResult(response);
+            entry.CompleteFirst(response);
         if (isWatched || isChanged)
             entry.Changed.Set();
     }
@@ -214,10 +215,17 @@ internal sealed class WatchCache(
 
     private void Trim()
     {
-        while (_recent.First is { } oldest && (_recent.Count > capacity || _bytes > maxBytes))
-            Evict(oldest.Value);
+        while (_recent.Count > 0 && (_recent.Count > capacity || _bytes > maxBytes))
+            Evict(NextToEvict());
         metrics.CacheEntries.With().Set(_recent.Count);
     }
+
+    /// <summary>
+    /// The least recently used entry that does not hold a token's permissions, without which the token is locked out during an outage.
+    /// Permissions are spared only in the older half, so they cannot take over the cache.
+    /// </summary>
+    private CacheEntry NextToEvict() =>
+        _recent.Take(_recent.Count / 2).FirstOrDefault(entry => entry.Target != AgentProtocol.TokenPath) ?? _recent.First!.Value;
 
     private void Evict(CacheEntry entry)
     {

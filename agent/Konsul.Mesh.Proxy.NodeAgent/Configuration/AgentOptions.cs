@@ -9,6 +9,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.NodeAgent.Cache;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Configuration;
 
@@ -80,6 +81,8 @@ internal sealed class AgentOptions
             ? Path.Combine(data, "konsul-agent")
             : values.TextOrNull("cache-dir");
         (CacheSize, ByteBudget) = (values.Integer("cache-size"), ReadSize(values.Text("memory-limit")) / 8);
+        if (values.IsSet("cache-size") && ByteBudget / CacheEntry.OverheadBytes is var fitting && fitting < CacheSize)
+            values.Warn($"The cache holds at most {fitting} responses, not {CacheSize}, unless you raise --memory-limit.");
         SyncInterval = values.Duration("sync-interval");
         if (SyncInterval < TimeSpan.FromSeconds(1) || SyncInterval > TimeSpan.FromDays(1))
             throw Usage("option --sync-interval must be between 1s and 24h");

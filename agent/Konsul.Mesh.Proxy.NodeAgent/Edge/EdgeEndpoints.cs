@@ -20,7 +20,7 @@ internal sealed class EdgeEndpoints(WriteQueue queue, ServerClient servers, stri
         w.WriteStartObject();
         w.WriteBoolean("Online", servers.IsOnline);
         w.WriteNumber("Queued", queue.Pending.Count);
-        w.WriteObjects("Conflicts", queue.Conflicts.Where(conflict => context.Sees.Key(conflict.Key)), conflict =>
+        w.WriteObjects("Conflicts", queue.ReadConflicts(context.Sees.Key), conflict =>
         {
             var (ns, key) = NamespacedKey.Split(conflict.Key);
             w.WriteString("Key", key);
@@ -36,7 +36,7 @@ internal sealed class EdgeEndpoints(WriteQueue queue, ServerClient servers, stri
 
     private Task ClearAsync(ApiContext context)
     {
-        queue.Clear(conflict => context.Access.Allows(AclResource.Key, AclAccess.Write, conflict.Key));
+        queue.Clear(key => context.Access.Allows(AclResource.Key, AclAccess.Write, key));
         return context.BoolAsync(true);
     }
 }

@@ -41,9 +41,9 @@ internal readonly record struct KvTarget(string Key, QueryParameters Query)
         if (response.Status != 200)
             return [];
         if (!IsPrefix && Query.Has("raw"))
-            return [new KnownKey(Key, response.Body, 0, response.Index)];
+            return [new KnownKey(Key, response.Body.ToArray(), 0, response.Index)];
         var ns = Query.Value("ns");
-        using var json = JsonDocument.Parse(response.Body);
+        using var json = JsonDocument.Parse(response.Body.ToArray());
         return
         [
             .. json.RootElement.EnumerateArray().Select(entry => entry.ValueKind == JsonValueKind.String

@@ -132,7 +132,7 @@ internal sealed class OfflineKv(
         var store = new StateStore();
         foreach (var key in known.Keys.Values.OrderBy(key => key.ModifyIndex))
             store.Apply(key.ModifyIndex, CommandCodec.Encode(new KvSet { Key = key.Key, Value = key.Value, Flags = key.Flags }));
-        var pending = queue.Pending.FindAll(write => target.Covers(write.Key));
+        var pending = queue.ReadPending(target.Covers);
         foreach (var write in pending)
         {
             Command command = write.Value is null
@@ -148,7 +148,7 @@ internal sealed class OfflineKv(
         {
             // The CAS on a key that the agent does not know is checked by the servers, and is a conflict if it fails.
             var (set, delete) = (command as KvSet, command as KvDelete);
-            var (cas, isKnown) = (set?.Cas ?? delete?.Cas, known.IsComplete || !pending.IsEmpty);
+            var (cas, isKnown) = (set?.Cas ?? delete?.Cas, known.IsComplete || pending.Count > 0);
             var result = store.Apply(store.View.Index + 1, CommandCodec.Encode(command));
             if (!result.Success || (isKnown && !result.CasHeld))
                 return Task.FromResult(result);

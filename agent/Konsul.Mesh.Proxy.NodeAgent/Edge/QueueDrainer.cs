@@ -1,3 +1,4 @@
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
@@ -24,12 +25,29 @@ internal sealed class QueueDrainer(
             Task[] changes = [queue.Changed.Next, servers.Changed.Next];
             if (!servers.IsOnline || queue.Pending.IsEmpty)
                 await Signal.WaitAsync(changes, Timeout.InfiniteTimeSpan, time, cancellation);
-            else if (!await TryReplayAsync(queue.Pending[0], cancellation))
+            else if (!await TryReplayOldestAsync(cancellation))
                 await Task.Delay(RetryInterval, time, cancellation);
         }
     }
 
     /// <returns>False to retry later.</returns>
+    private async Task<bool> TryReplayOldestAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            if (queue.ReadOldest() is { } write)
+                return await TryReplayAsync(write, cancellation);
+            log.LogWarning("Skipping the offline write to {Key}, whose file is gone.", NamespacedKey.Split(queue.Pending[0].Key).Name);
+            queue.Complete(index: null);
+            return true;
+        }
+        catch (Exception e) when (e is ApiException or IOException or UnauthorizedAccessException)
+        {
+            log.Log(BackoffPolicy.LevelOf(++_failures), "The write queue is stuck until this file is mended or moved: {Reason}", e.Message);
+            return false;
+        }
+    }
+
     private async Task<bool> TryReplayAsync(QueuedWrite write, CancellationToken cancellation)
     {
         var (response, current) = await ReadAsync(write, cancellation);

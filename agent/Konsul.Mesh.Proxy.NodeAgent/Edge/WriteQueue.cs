@@ -35,12 +35,34 @@ internal sealed class WriteQueue
     }
 
     /// <summary>Oldest first.</summary>
-    public ImmutableList<QueuedWrite> Pending { get; private set; }
+    public ImmutableList<QueueEntry> Pending { get; private set; }
 
     /// <summary>They count against the bounds until they are cleared, so that no value is dropped unseen.</summary>
-    public ImmutableList<QueuedWrite> Conflicts { get; private set; }
+    public ImmutableList<QueueEntry> Conflicts { get; private set; }
 
     public Signal Changed { get; } = new();
+
+    /// <returns>Null if its file has been moved away, which is how an operator skips a damaged write.</returns>
+    /// <exception cref="ApiException">500: a file cannot be read.</exception>
+    public QueuedWrite? ReadOldest()
+    {
+        lock (_lock)
+            return File.Exists(PathOf(_queue, Pending[0].Sequence)) ? Read(_queue, Pending[0]) : null;
+    }
+
+    /// <exception cref="ApiException">500: a file cannot be read.</exception>
+    public List<QueuedWrite> ReadPending(Func<string, bool> includesKey)
+    {
+        lock (_lock)
+            return [.. Pending.Where(entry => includesKey(entry.Key)).Select(entry => Read(_queue, entry))];
+    }
+
+    /// <exception cref="ApiException">500: a file cannot be read.</exception>
+    public List<QueuedWrite> ReadConflicts(Func<string, bool> includesKey)
+    {
+        lock (_lock)
+            return [.. Conflicts.Where(entry => includesKey(entry.Key)).Select(entry => Read(_conflicts, entry))];
+    }
 
     /// <summary>Assigns the sequence number. A later write to a key builds on what the earlier one expects.</summary>
     /// <exception cref="ApiException">507: the queue or the disk is full.</exception>
@@ -54,7 +76,7 @@ internal sealed class WriteQueue
                     + $"{_bytes} bytes. The write was not accepted; see --queue-size, --memory-limit and /v1/agent/edge");
             }
 
-            var earlier = Pending.FindLast(other => other.Key == write.Key) ?? write;
+            var earlier = Pending.FindLast(other => other.Key == write.Key) is { } entry ? Read(_queue, entry) : write;
             write = write with { Sequence = _sequence + 1, Expected = earlier.Expected, Seen = earlier.Seen };
             try
             {
@@ -65,7 +87,7 @@ internal sealed class WriteQueue
                 throw new ApiException(507, $"The write was not accepted, because the agent cannot save it: {e.Message}");
             }
 
-            (_sequence, _bytes, Pending) = (write.Sequence, _bytes + write.Size, Pending.Add(write));
+            (_sequence, _bytes, Pending) = (write.Sequence, _bytes + write.Size, Pending.Add(QueueEntry.Of(write)));
             Publish();
         }
     }
@@ -76,14 +98,10 @@ internal sealed class WriteQueue
         lock (_lock)
         {
             var head = Pending[0];
-            if (Pending.FindIndex(1, other => other.Key == head.Key) is >= 0 and var next && index is not null)
-            {
-                var rebased = Pending[next] with { Expected = index };
-                Save(_queue, rebased);
-                Pending = Pending.SetItem(next, rebased);
-            }
-
-            PrivateFiles.Delete(PathOf(_queue, head));
+            if (Pending.FindIndex(1, other => other.Key == head.Key) is >= 0 and var next && index is not null
+                && File.Exists(PathOf(_queue, Pending[next].Sequence)))
+                Save(_queue, Read(_queue, Pending[next]) with { Expected = index });
+            PrivateFiles.Delete(PathOf(_queue, head.Sequence));
             (_bytes, Pending) = (_bytes - head.Size, Pending.RemoveAt(0));
             Publish();
         }
@@ -94,50 +112,58 @@ internal sealed class WriteQueue
     {
         lock (_lock)
         {
-            var conflict = Pending[0] with { Conflict = reason, Token = null };
-            Save(_conflicts, conflict);
-            PrivateFiles.Delete(PathOf(_queue, conflict));
-            (Conflicts, Pending) = (Conflicts.Add(conflict), Pending.RemoveAt(0));
+            var head = Pending[0];
+            Save(_conflicts, Read(_queue, head) with { Conflict = reason, Token = null });
+            PrivateFiles.Delete(PathOf(_queue, head.Sequence));
+            (Conflicts, Pending) = (Conflicts.Add(head), Pending.RemoveAt(0));
             Publish();
         }
     }
 
-    public void Clear(Func<QueuedWrite, bool> includes)
+    public void Clear(Func<string, bool> includesKey)
     {
         lock (_lock)
         {
-            foreach (var conflict in Conflicts.Where(includes))
+            foreach (var conflict in Conflicts.Where(entry => includesKey(entry.Key)))
             {
-                PrivateFiles.Delete(PathOf(_conflicts, conflict));
+                PrivateFiles.Delete(PathOf(_conflicts, conflict.Sequence));
                 (_bytes, Conflicts) = (_bytes - conflict.Size, Conflicts.Remove(conflict));
             }
         }
     }
 
-    private static string PathOf(string directory, QueuedWrite write) =>
-        Path.Combine(directory, write.Sequence.ToString("D16", CultureInfo.InvariantCulture) + ".json");
+    private static string PathOf(string directory, long sequence) =>
+        Path.Combine(directory, sequence.ToString("D16", CultureInfo.InvariantCulture) + ".json");
 
-    private static void Save(string directory, QueuedWrite write) =>
-        PrivateFiles.Replace(PathOf(directory, write), file => JsonSerializer.Serialize(file, write, QueueJson.Default.QueuedWrite));
+    private static void Save(string directory, QueuedWrite write) => PrivateFiles.Replace(
+        PathOf(directory, write.Sequence), file => JsonSerializer.Serialize(file, write, QueueJson.Default.QueuedWrite));
 
-    private static ImmutableList<QueuedWrite> Load(string directory)
+    private static ImmutableList<QueueEntry> Load(string directory)
     {
         PrivateFiles.CreateDirectory(directory);
-        return [.. Directory.GetFiles(directory, "*.json").Order(StringComparer.Ordinal).Select(Read)];
+        try
+        {
+            return [.. Directory.GetFiles(directory, "*.json").Order(StringComparer.Ordinal).Select(Read).Select(QueueEntry.Of)];
+        }
+        catch (ApiException e)
+        {
+            throw new StartupException(ExitCode.BadFile, $"{e.Message}; move it away to skip this write", e);
+        }
     }
+
+    private static QueuedWrite Read(string directory, QueueEntry entry) => Read(PathOf(directory, entry.Sequence));
 
     private static QueuedWrite Read(string path)
     {
         try
         {
-            return JsonSerializer.Deserialize(
-                File.ReadAllBytes(path), QueueJson.Default.QueuedWrite) is { Version: QueuedWrite.Format } write
-                && path == PathOf(Path.GetDirectoryName(path)!, write) ? write : throw new JsonException("unknown format or file name");
+            var write = JsonSerializer.Deserialize(File.ReadAllBytes(path), QueueJson.Default.QueuedWrite);
+            var isValid = write is { Version: QueuedWrite.Format } && path == PathOf(Path.GetDirectoryName(path)!, write.Sequence);
+            return isValid ? write! : throw new JsonException("unknown format or file name");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new StartupException(
-                ExitCode.BadFile, $"cannot read {path}: {e.Message.TrimEnd('.')}; move it away to skip this write", e);
+            throw ApiException.Failed($"cannot read {path}: {e.Message.TrimEnd('.')}");
         }
     }
 

@@ -38,10 +38,11 @@ internal sealed class LocalApi(ProgramContext context, string node, TokenCache t
     {
         // BlockingQueries keeps a registration on its token, so each request gets its own.
         using var closing = CancellationTokenSource.CreateLinkedTokenSource(context.Drain.Draining);
+        var request = ClientRequest.Of(http, own.Default);
         IAclResolver acl;
         try
         {
-            acl = await tokens.ResolveAsync(ClientRequest.Of(http, own.Default).Token, http.RequestAborted);
+            acl = await tokens.ResolveAsync(request.Token, http.RequestAborted);
         }
         catch (ApiException e)
         {
@@ -52,12 +53,26 @@ internal sealed class LocalApi(ProgramContext context, string node, TokenCache t
         // As in Consul, an agent's own routes ignore the datacenter parameter.
         var settings = new ApiSettings(tokens.Cluster!.Datacenter) { Tokens = own };
         var queries = new BlockingQueries(state, _metrics, _deadlines, SystemRandom.Instance, closing.Token);
-        var routes = endpoints(new LocalScope(state, queries, settings, acl)).SelectMany(e => e.Routes);
+        var routes = RoutesFor(request.Path, endpoints(new LocalScope(state, queries, settings, acl)));
         var router = new ApiRouter(routes.Select(route => route with { LocalOnly = true }));
         await new ApiMiddleware(router, settings, acl, _metrics, Task.CompletedTask, context.Time, _log).InvokeAsync(http);
     };
 
     public void Dispose() => _unexported.Dispose();
+
+    /// <summary>Stops at a route for exactly this path, which no other can outrank. Building them all costs a request 20 KB.</summary>
+    private static List<ApiRoute> RoutesFor(string path, IEndpoints[] endpoints)
+    {
+        List<ApiRoute> routes = [];
+        foreach (var group in endpoints)
+        {
+            routes.AddRange(group.Routes);
+            if (routes.Find(route => route.Pattern == path) is { } exact)
+                return [exact];
+        }
+
+        return routes;
+    }
 }
 
 internal sealed record LocalScope(ReplicatedState State, BlockingQueries Queries, ApiSettings Settings, IAclResolver Acl);

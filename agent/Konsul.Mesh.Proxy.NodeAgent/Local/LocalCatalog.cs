@@ -27,6 +27,7 @@ internal sealed class LocalCatalog
     private readonly ILogger _log;
     private volatile ImmutableDictionary<string, string?> _tokens = [];
     private bool _isUnsaved;
+    private ulong _announced;
 
     /// <exception cref="StartupException">A file is damaged or from a newer version (65).</exception>
     public LocalCatalog(string directory, string node, ILogger? log = null)
@@ -43,7 +44,7 @@ internal sealed class LocalCatalog
             Services = [.. saved.Services.Select(s => s with { Node = node })],
             Checks = [.. saved.Checks.Select(c => c with { Node = node, Status = _isUnsaved ? CheckStatus.Critical : c.Status })],
         };
-        if (Store.Apply(1, CommandCodec.Encode(renamed)) is { Success: false } result)
+        if (Store.ApplyDecoded(1, renamed) is { Success: false } result)
             throw new StartupException(ExitCode.BadFile, $"cannot restore the node in {directory} as {node}: {result.Reason}");
         _tokens = tokens;
     }
@@ -70,25 +71,27 @@ internal sealed class LocalCatalog
     public ApplyResult Apply(Command command, Func<string, string?>? tokenOf = null)
     {
         var result = ApplyWithoutSync(command, tokenOf);
+        Announce();
         Sync(command);
         return result;
     }
 
-    /// <summary>Applies a command so that it survives this process, but not yet a power failure.</summary>
+    /// <summary>Applies a command so that it survives this process, but not yet a power failure. Announce it afterwards.</summary>
     /// <param name="tokenOf">The token for each service that the command writes to; null to keep them.</param>
     /// <exception cref="ApiException">500: a registration or removal cannot be saved, and was not made.</exception>
     public ApplyResult ApplyWithoutSync(Command command, Func<string, string?>? tokenOf = null)
     {
-        var change = new NodeChange(command, tokenOf is null ? [] : ServicesWrittenBy(command).ToDictionary(id => id, tokenOf));
+        var written = tokenOf is null ? [] : ServicesWrittenBy(command).ToDictionary(id => id, tokenOf);
+        var change = new NodeChange(CommandCodec.Encode(command), written);
         lock (_lock)
         {
-            var tokens = change.ApplyTo(_tokens);
-            if (tokens == _tokens && StateStore.ResultIfNoEffect(Store.View, command) is { } unchanged)
-                return unchanged;
             var (next, preview) = StateStore.Preview(Store.View, [command]);
             if (next is null)
                 return preview;
-            var mustSave = tokens != _tokens || IsDurable(command, next.Catalog);
+            var tokens = change.ApplyTo(_tokens, command);
+            if (tokens == _tokens && Node is not null && IndexesOf(next.Catalog) == IndexesOf(Catalog))
+                return preview with { Index = Store.View.Index };
+            var mustSave = tokens != _tokens || !ChangesOnlyOutputs(command);
             if (mustSave && !_files.TryAppend(change) && TrySnapshot(next.Catalog, tokens) is { } reason)
             {
                 if (!MayStayUnsaved(command))
@@ -97,10 +100,16 @@ internal sealed class LocalCatalog
             }
 
             _tokens = tokens;
-            var result = Store.Apply(Store.View.Index + 1, CommandCodec.Encode(command));
-            Changed.Set();
-            return result;
+            return Store.ApplyDecoded(Store.View.Index + 1, command);
         }
+    }
+
+    /// <summary>Sets <see cref="Changed"/>, unless the commands since the last call have had no effect.</summary>
+    public void Announce()
+    {
+        var index = Store.View.Index;
+        if (Interlocked.Exchange(ref _announced, index) != index)
+            Changed.Set();
     }
 
     /// <summary>Waits until a command that has been applied is durable. Other commands can be applied meanwhile.</summary>
@@ -155,9 +164,8 @@ internal sealed class LocalCatalog
     }
 
     /// <summary>The output of a check alone is not worth a disk write.</summary>
-    private bool IsDurable(Command command, CatalogView next) => command is UpdateChecks { Updates: var updates }
-        ? updates.Any(update => Catalog.Check(NodeName, update.CheckId)?.Status != update.Status)
-        : Node is null || IndexesOf(next) != IndexesOf(Catalog);
+    private bool ChangesOnlyOutputs(Command command) => command is UpdateChecks { Updates: var updates }
+        && updates.All(update => Catalog.Check(NodeName, update.CheckId)?.Status == update.Status);
 
     private (ulong, ulong, ulong, ulong) IndexesOf(CatalogView catalog) =>
         (catalog.NodeIndex(NodeName), catalog.NodesIndex, catalog.ServicesIndex, catalog.ChecksIndex);

@@ -1,5 +1,4 @@
-using System.Text;
-using System.Text.Json.Nodes;
+using System.Diagnostics.CodeAnalysis;
 using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
@@ -10,8 +9,11 @@ using Konsul.Mesh.State.Commands;
 namespace Konsul.Mesh.Proxy.NodeAgent.Local;
 
 /// <summary>While servers are unreachable, replaces this node's instances in a cached service lookup with their present state.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class OfflineDiscovery(LocalCatalog local, LocalApi api, TokenCache tokens) : IOfflineSource
 {
+    private readonly SemaphoreSlim _building = new(1);
+
     public Task Changed => local.Changed.Next;
 
     public async Task<BufferedResponse?> ReadAsync(ClientRequest request, BufferedResponse? cached)
@@ -27,33 +29,24 @@ internal sealed class OfflineDiscovery(LocalCatalog local, LocalApi api, TokenCa
             new HealthEndpoints(scope.Queries, new ResponseCache(), local.NodeName),
             new CatalogEndpoints(scope.State, scope.Queries, new ResponseCache(), scope.Settings),
         ]);
-        var own = await BufferedResponse.FromAsync(handler, "GET", request.Target, request.Token, []);
-        if (own.Status != 200)
-            return null;
 
-        // Without a cached response, an empty list would claim that the service has no instances anywhere.
-        var (merged, known) = (JsonNode.Parse(own.Body)!, cached is null ? null : JsonNode.Parse(cached.Body));
-        var hasOwn = own.Text.Trim() is not ("[]" or "{}");
-        if (merged is JsonArray instances && known is JsonArray others)
+        // A list of a thousand devices takes several megabytes while it is built.
+        await _building.WaitAsync();
+        try
         {
-            hasOwn |= others.Any(IsOwn);
-            foreach (var other in others.Where(entry => !IsOwn(entry)))
-                instances.Add(other!.DeepClone());
+            var own = await BufferedResponse.FromAsync(handler, "GET", request.Target, request.Token, []);
+            if (own.Status != 200)
+                return null;
+            var merged = request.Path == "/v1/catalog/services"
+                ? OfflineLookup.MergeServiceNames(own.Body, cached?.Body)
+                : await OfflineLookup.MergeInstancesAsync(local.NodeName, own.Body, cached?.Body);
+            return merged is null ? null : own with { Body = merged, Index = index };
         }
-        else if (merged is JsonObject names && known is JsonObject services)
+        finally
         {
-            foreach (var (name, tags) in services)
-                names[name] = tags?.DeepClone();
+            _building.Release();
         }
-
-        return hasOwn ? own with { Body = Encoding.UTF8.GetBytes(merged.ToJsonString()), Index = index } : null;
     }
 
     private static Task<ApplyResult> ReadOnly(State.Commands.Command command) => throw new NotSupportedException();
-
-    /// <summary>A sidecar that registered itself on this node is not in the local catalog, and stays as it was cached.</summary>
-    private bool IsOwn(JsonNode? entry) =>
-        (entry?["Node"] is JsonObject node ? node["Node"] : entry?["Node"])?.ToString() == local.NodeName
-        && (entry!["Checks"] as JsonArray)?.Any(check => check?["CheckID"]?.ToString()
-            .StartsWith(Model.Catalog.LivenessChecks.AppCheckPrefix, StringComparison.Ordinal) == true) != true;
 }

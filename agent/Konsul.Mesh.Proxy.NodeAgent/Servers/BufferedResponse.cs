@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Servers;
 
 /// <summary>A whole response, with the headers that are passed on.</summary>
 /// <param name="Index">X-Consul-Index; 0 without one.</param>
-internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Dictionary<string, string> Headers)
+internal sealed record BufferedResponse(int Status, ResponseBody Body, ulong Index, Dictionary<string, string> Headers)
 {
     private static readonly string[] Kept =
     [
@@ -32,19 +32,20 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
     public bool IsTransient => Status is >= 500 or 429;
 
     [JsonIgnore]
-    public string Text => Encoding.UTF8.GetString(Body);
+    public string Text => Encoding.UTF8.GetString(Body.ToArray());
 
-    public static BufferedResponse Of(int status, byte[] body, Func<string, string?> header) => new(
+    public static BufferedResponse Of(int status, ResponseBody body, Func<string, string?> header) => new(
         status, body, ulong.TryParse(header(ServerResponse.IndexHeader), CultureInfo.InvariantCulture, out var index) ? index : 0,
         Kept.Where(name => header(name) is not null).ToDictionary(name => name, name => header(name)!));
 
-    public static BufferedResponse Error(ApiException error) => Of(error.Status, Encoding.UTF8.GetBytes(error.Message), name => name switch
-    {
-        "Content-Type" => "text/plain; charset=utf-8",
-        ApiErrorHeaders.Code => error.Code,
-        ApiErrorHeaders.Feature => error.Feature,
-        _ => null,
-    });
+    public static BufferedResponse Error(ApiException error) =>
+        Of(error.Status, ResponseBody.Of(Encoding.UTF8.GetBytes(error.Message)), name => name switch
+        {
+            "Content-Type" => "text/plain; charset=utf-8",
+            ApiErrorHeaders.Code => error.Code,
+            ApiErrorHeaders.Feature => error.Feature,
+            _ => null,
+        });
 
     public static BufferedResponse UnknownToken() => Error(ApiException.UnknownToken(AclCaller.NotFound));
 
@@ -61,8 +62,10 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
         var http = new DefaultHttpContext { Request = { Method = method, Body = new MemoryStream(body) }, Response = { Body = output } };
         http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = target;
         http.Request.Headers[ApiCall.TokenHeader] = token;
+        http.Request.Headers.AcceptEncoding = "gzip";
         await handler(http);
-        return Of(http.Response.StatusCode, output.ToArray(), name => http.Response.Headers[name]);
+        var content = ResponseBody.Of(output.ToArray(), http.Response.Headers.ContentEncoding);
+        return Of(http.Response.StatusCode, content, name => http.Response.Headers[name]);
     }
 
     public async Task WriteToAsync(HttpResponse response)
@@ -72,6 +75,7 @@ internal sealed record BufferedResponse(int Status, byte[] Body, ulong Index, Di
             response.Headers[name] = value;
         if (Index > 0)
             response.Headers[ServerResponse.IndexHeader] = Index.ToString(CultureInfo.InvariantCulture);
-        await response.Body.WriteAsync(Body);
+        foreach (var segment in Body.Segments())
+            await response.Body.WriteAsync(segment);
     }
 }

@@ -30,16 +30,17 @@ internal sealed class DnsForwarder(ServerClient servers, int capacity, bool pref
         var response = await servers.SendAsync(HttpMethod.Post, target, servers.OwnToken, query, Timeout, CancellationToken.None);
         if (response.Status != 200)
             return response.IsTransient ? Fallback() : null;
+        var answer = response.Body.ToArray();
         lock (_last)
         {
             _last.Remove(key);
-            if (response.Body.Length <= MaxKeptLength && response.Body.Length >= HeaderLength + question.Length)
-                _last.Add(key, response.Body);
+            if (answer.Length <= MaxKeptLength && answer.Length >= HeaderLength + question.Length)
+                _last.Add(key, answer);
             if (_last.Count > capacity)
                 _last.RemoveAt(0);
         }
 
-        return response.Body;
+        return answer;
 
         byte[]? Fallback() => prefersLocal ? local() ?? Stale() : Stale() ?? local();
 

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.IO.Compression;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Proxy.Control;
@@ -102,15 +101,7 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
 
     private BufferedResponse Decode(ServerResponse response)
     {
-        var body = response.Body;
-        if (response.Header("Content-Encoding") == "gzip")
-        {
-            using var plain = new MemoryStream();
-            using (var gzip = new GZipStream(new MemoryStream(body), CompressionMode.Decompress))
-                gzip.CopyTo(plain);
-            body = plain.ToArray();
-        }
-
+        var body = ResponseBody.Of(response.Body, response.Header("Content-Encoding"));
         var read = BufferedResponse.Of((int)response.Status, body, response.Header);
         Index = Math.Max(Index, read.Index);
         return read;

@@ -4,10 +4,12 @@ using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Storage;
 
-/// <summary>A write to the node's state.</summary>
+/// <summary>A write to the node's state, and a line of its journal.</summary>
+/// <param name="Command">In the log's format.</param>
 /// <param name="Tokens">The token for each service that the command writes to.</param>
-internal sealed record NodeChange(Command Command, Dictionary<string, string?> Tokens)
+internal sealed record NodeChange(byte[] Command, Dictionary<string, string?> Tokens)
 {
-    public ImmutableDictionary<string, string?> ApplyTo(ImmutableDictionary<string, string?> tokens) =>
-        Command is Deregister removal ? tokens.RemoveRange(removal.ServiceIds) : tokens.SetItems(Tokens);
+    /// <param name="decoded">This change's command.</param>
+    public ImmutableDictionary<string, string?> ApplyTo(ImmutableDictionary<string, string?> tokens, Command decoded) =>
+        decoded is Deregister removal ? tokens.RemoveRange(removal.ServiceIds) : tokens.SetItems(Tokens);
 }

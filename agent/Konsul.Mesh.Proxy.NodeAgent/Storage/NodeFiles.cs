@@ -56,19 +56,20 @@ internal sealed partial class NodeFiles(string directory, ILogger log)
             }
 
             var (store, tokens) = (new StateStore(), file.Tokens.ToImmutableDictionary());
-            if (store.Apply(1, file.Registration) is { Success: false } result)
+            if (store.ApplyDecoded(1, saved) is { Success: false } result)
             {
                 throw new JsonException(result.Reason);
             }
 
             (reading, advice) = (_journal.Path, "start without the changes of the last seconds");
-            NeedsCompaction = _journal.Replay(HashOf(bytes), TryApply) > 0;
+            NeedsCompaction = _journal.Replay(SHA256.HashData(bytes), TryApply) > 0;
             return SavedNode.Of(store.View.Catalog, saved.Node.Name, tokens);
 
             bool TryApply(NodeChange change)
             {
-                var isApplied = store.Apply(store.View.Index + 1, CommandCodec.Encode(change.Command)).Success;
-                tokens = isApplied ? change.ApplyTo(tokens) : tokens;
+                var command = CommandCodec.Decode(change.Command);
+                var isApplied = store.ApplyDecoded(store.View.Index + 1, command).Success;
+                tokens = isApplied ? change.ApplyTo(tokens, command) : tokens;
                 return isApplied;
             }
         }
@@ -115,11 +116,14 @@ internal sealed partial class NodeFiles(string directory, ILogger log)
     /// <returns>Why it failed, or null.</returns>
     public string? TrySnapshot(SavedNode node)
     {
-        var content = new Content(Format, CommandCodec.Encode(node.Registration), node.Tokens.ToDictionary());
-        var bytes = JsonSerializer.SerializeToUtf8Bytes(content, NodeJson.Default.Content);
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         try
         {
-            PrivateFiles.Replace(_path, file => file.Write(bytes));
+            PrivateFiles.Replace(_path, file => Write(node, segment =>
+            {
+                file.Write(segment);
+                hash.AppendData(segment);
+            }));
         }
         catch (Exception e) when (IsFileError(e))
         {
@@ -129,7 +133,7 @@ internal sealed partial class NodeFiles(string directory, ILogger log)
 
         NeedsCompaction = false;
         Interlocked.Exchange(ref _synced, _appended);
-        _mayAppend = TryJournal(() => _journal.Restart(HashOf(bytes)));
+        _mayAppend = TryJournal(() => _journal.Restart(hash.GetCurrentHash()));
         return null;
     }
 
@@ -147,7 +151,24 @@ internal sealed partial class NodeFiles(string directory, ILogger log)
 
     private static bool IsFileError(Exception e) => e is IOException or UnauthorizedAccessException;
 
-    private static string HashOf(byte[] snapshot) => Convert.ToHexStringLower(SHA256.HashData(snapshot));
+    /// <summary>Writes a <see cref="Content"/>, which takes a megabyte for a thousand services, without holding it in memory.</summary>
+    private static void Write(SavedNode node, Action<ReadOnlySpan<byte>> output)
+    {
+        using var json = new Utf8JsonWriter(new SegmentWriter(output));
+        json.WriteStartObject();
+        json.WriteNumber(nameof(Content.Version), Format);
+        json.WritePropertyName(nameof(Content.Registration));
+        CommandCodec.Encode(node.Registration, new SegmentWriter(segment => json.WriteBase64StringSegment(segment, isFinalSegment: false)));
+        json.WriteBase64StringSegment([], isFinalSegment: true);
+        json.WriteStartObject(nameof(Content.Tokens));
+        foreach (var (service, token) in node.Tokens)
+        {
+            json.WriteString(service, token);
+        }
+
+        json.WriteEndObject();
+        json.WriteEndObject();
+    }
 
     private bool TryJournal(Action write)
     {

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Konsul.Mesh.Net;
-using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
@@ -25,7 +24,7 @@ internal sealed partial class NodeJournal(string path, ILogger log)
     /// <returns>How many it applied.</returns>
     /// <exception cref="JsonException">The first line is damaged, or from a newer version.</exception>
     /// <exception cref="UnknownCommandException">A change is from a newer version.</exception>
-    public int Replay(string snapshotHash, Func<NodeChange, bool> tryApply)
+    public int Replay(byte[] snapshotHash, Func<NodeChange, bool> tryApply)
     {
         if (!File.Exists(path))
         {
@@ -39,7 +38,7 @@ internal sealed partial class NodeJournal(string path, ILogger log)
             throw new JsonException("unknown format");
         }
 
-        if (header.Snapshot != snapshotHash)
+        if (!header.Snapshot.SequenceEqual(snapshotHash))
         {
             return 0;
         }
@@ -49,7 +48,7 @@ internal sealed partial class NodeJournal(string path, ILogger log)
         rest = rest[headerLength..];
         for (int end; (end = rest.IndexOf(EndOfRecord)) >= 0; rest = rest[(end + 1)..])
         {
-            if (Decode(rest[..end]) is not { } change || !tryApply(change))
+            if (!TryReplay(rest[..end], tryApply))
             {
                 ReportDamage(applied);
                 break;
@@ -62,7 +61,7 @@ internal sealed partial class NodeJournal(string path, ILogger log)
     }
 
     /// <summary>Replaces the journal with an empty one.</summary>
-    public void Restart(string snapshotHash)
+    public void Restart(byte[] snapshotHash)
     {
         byte[] line = [.. JsonSerializer.SerializeToUtf8Bytes(new Header(Format, snapshotHash), JournalJson.Default.Header), EndOfRecord];
         PrivateFiles.Replace(path, file => file.Write(line));
@@ -72,8 +71,7 @@ internal sealed partial class NodeJournal(string path, ILogger log)
     /// <summary>Hands a change to the operating system, so that it survives this process. <see cref="Restart"/> must precede it.</summary>
     public void Append(NodeChange change)
     {
-        var entry = new Entry(CommandCodec.Encode(change.Command), change.Tokens);
-        byte[] line = [.. JsonSerializer.SerializeToUtf8Bytes(entry, JournalJson.Default.Entry), EndOfRecord];
+        byte[] line = [.. JsonSerializer.SerializeToUtf8Bytes(change, JournalJson.Default.NodeChange), EndOfRecord];
         using var file = Open();
         RandomAccess.Write(file, line, _length);
         _length += line.Length;
@@ -86,16 +84,15 @@ internal sealed partial class NodeJournal(string path, ILogger log)
         RandomAccess.FlushToDisk(file);
     }
 
-    private static NodeChange? Decode(ReadOnlySpan<byte> line)
+    private static bool TryReplay(ReadOnlySpan<byte> line, Func<NodeChange, bool> tryApply)
     {
         try
         {
-            var entry = JsonSerializer.Deserialize(line, JournalJson.Default.Entry);
-            return entry is null ? null : new NodeChange(CommandCodec.Decode(entry.Command), entry.Tokens);
+            return JsonSerializer.Deserialize(line, JournalJson.Default.NodeChange) is { } change && tryApply(change);
         }
         catch (Exception e) when (e is JsonException or MalformedCommandException)
         {
-            return null;
+            return false;
         }
     }
 
@@ -117,13 +114,10 @@ internal sealed partial class NodeJournal(string path, ILogger log)
         }
     }
 
-    private sealed record Header(int Version, string Snapshot);
-
-    /// <param name="Command">In the log's format.</param>
-    private sealed record Entry(byte[] Command, Dictionary<string, string?> Tokens);
+    private sealed record Header(int Version, byte[] Snapshot);
 
     [JsonSourceGenerationOptions(RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
     [JsonSerializable(typeof(Header))]
-    [JsonSerializable(typeof(Entry))]
+    [JsonSerializable(typeof(NodeChange))]
     private sealed partial class JournalJson : JsonSerializerContext;
 }

@@ -56,6 +56,7 @@ internal sealed class NodeSync(
     public async Task FlushAsync()
     {
         var (index, started, limit) = (local.Store.View.Index, time.GetTimestamp(), TimeSpan.FromSeconds(5));
+        local.Announce();
         while (_settled.Next is var next && Volatile.Read(ref _settledIndex) < index && servers.IsOnline
             && limit - time.GetElapsedTime(started) is { Ticks: > 0 } left)
         {
@@ -104,8 +105,6 @@ internal sealed class NodeSync(
         _ => false,
     };
 
-    private static bool HasChanges(SyncRequest request) => (request.Updates, request.RemoveServices, request.RemoveChecks) != default;
-
     private static byte[] ToJson(SyncRequest request) => JsonSerializer.SerializeToUtf8Bytes(request, AgentProtocol.Default.SyncRequest);
 
     private void OnChanged(StateChange change) =>
@@ -134,13 +133,13 @@ internal sealed class NodeSync(
     private async Task<Outcome> SyncAsync(CatalogView catalog, bool isHeartbeatDue, CancellationToken cancellation)
     {
         var changes = Changes(catalog);
-        var (sendsHeartbeat, isUnfinished) = (isHeartbeatDue || HasChanges(changes), false);
+        var (sendsHeartbeat, isUnfinished) = (isHeartbeatDue || changes.HasChanges(), false);
         if (sendsHeartbeat)
         {
             _heartbeatAt = time.GetTimestamp();
             if (!await SendAsync(changes, cancellation))
                 return Outcome.Failed;
-            isUnfinished = HasChanges(Changes(catalog));
+            isUnfinished = Changes(catalog).HasChanges();
         }
 
         var started = time.GetTimestamp();
@@ -176,7 +175,8 @@ internal sealed class NodeSync(
 
         if (report is not null)
             Reporter!.Acknowledge();
-        var result = JsonSerializer.Deserialize(response.Body, AgentProtocol.Default.SyncResponse)!;
+        await using var body = response.Body.Open();
+        var result = JsonSerializer.Deserialize(body, AgentProtocol.Default.SyncResponse)!;
         servers.Index = result.Index;
         _remote.RecordManifest(result);
         if (request.Updates is not null)

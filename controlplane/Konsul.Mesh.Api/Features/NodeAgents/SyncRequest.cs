@@ -18,4 +18,6 @@ public sealed record SyncRequest(string Node, string NodeId, string Address, Dic
 
     /// <summary>Set on some heartbeats of an edge agent. Older servers ignore it.</summary>
     public MetricsReport? Metrics { get; init; }
+
+    public bool HasChanges() => Updates is not null || RemoveServices is not null || RemoveChecks is not null;
 }

@@ -25,7 +25,9 @@ internal sealed class AgentRegistry(ReplicatedState state, Heartbeats heartbeats
     public async Task<SyncResponse> SyncAsync(SyncRequest request, CancellationToken cancellation)
     {
         var node = NodeOf(request);
-        await _barrier.WaitAsync(cancellation);
+
+        // Nobody waits for a plain heartbeat, so it can wait to share a barrier. A change has a client waiting for it at the agent.
+        await (request.HasChanges() ? state.BarrierAsync(cancellation) : _barrier.WaitAsync(cancellation));
         var catalog = state.View.Catalog;
         var (known, alive) = (catalog.Node(node.Name), catalog.Check(node.Name, LivenessChecks.NodeCheckId));
         ThrowIfTaken(known, alive, node, request.Predecessor);

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Features.NodeAgents;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Control;
@@ -24,7 +25,16 @@ public sealed class AgentStorageTests : IDisposable
     private readonly TemporaryFolder _folder = new();
     private readonly AgentMetrics _metrics = new(new MetricRegistry(TimeProvider.System));
 
-    public void Dispose() => _folder.Dispose();
+    private readonly ServerPool _pool = new(
+        [], new ServerTrust(null, null, TimeProvider.System, NullLogger.Instance), null, TimeProvider.System, NullLogger.Instance);
+
+    private ServerClient Servers => new(_pool, "n", TimeProvider.System);
+
+    public void Dispose()
+    {
+        _pool.Dispose();
+        _folder.Dispose();
+    }
 
     [Fact]
     public void Queue_Reopened_KeepsOrder_AndRebasesLaterWritesToAKey()
@@ -39,8 +49,8 @@ public sealed class AgentStorageTests : IDisposable
         queue.Reject("changed");
 
         var reopened = OpenQueue();
-        Assert.Equal([("a", 20UL), ("b", 6UL)], reopened.Pending.Select(write => (write.Key, write.Expected!.Value)));
-        Assert.Equal(("b", "changed", null), reopened.Conflicts.Select(c => (c.Key, c.Conflict, c.Token)).Single());
+        Assert.Equal([("a", 20UL), ("b", 6UL)], reopened.ReadPending(_ => true).Select(write => (write.Key, write.Expected!.Value)));
+        Assert.Equal(("b", "changed", null), reopened.ReadConflicts(_ => true).Select(c => (c.Key, c.Conflict, c.Token)).Single());
     }
 
     [Fact]
@@ -94,19 +104,55 @@ public sealed class AgentStorageTests : IDisposable
 
     [Theory]
     [InlineData(3, 100_000, "/3 /4 /5")]
-    [InlineData(10, 2500, "/4 /5")]
+    [InlineData(10, 15_000, "/4 /5")]
     public void Cache_OverABound_DropsTheLeastRecentlyUsed(int capacity, long maxBytes, string kept)
     {
-        var (time, log) = (TimeProvider.System, NullLogger.Instance);
-        using var pool = new ServerPool([], new ServerTrust(null, null, time, log), null, time, log);
-        var cache = new WatchCache(new ServerClient(pool, "n", time), capacity, maxBytes, _metrics, time, CancellationToken.None);
+        var cache = OpenCache(capacity, maxBytes);
 
-        cache.Restore(Enumerable.Range(1, 5).Select(i => new SavedEntry("", $"/{i}", new(200, new byte[1000], 1, []), default, false)));
+        cache.Restore(Enumerable.Range(1, 5).Select(i => new SavedEntry("", $"/{i}", Response(new byte[1000]), default, false)));
 
         Assert.Equal(kept, string.Join(' ', cache.Snapshot(_ => true).Select(entry => entry.Target)));
         cache.DropUnwatched();
         Assert.Empty(cache.Snapshot(_ => true));
     }
+
+    [Theory]
+    [InlineData(2, 8)]
+    [InlineData(20, 6)]
+    public void Cache_FloodedWithLookups_KeepsTheTokensPermissions_WithinHalfOfIt(int tokens, int keptLookups)
+    {
+        var cache = OpenCache(capacity: 10, maxBytes: 100_000);
+        var response = Response([]);
+
+        cache.Restore(Enumerable.Range(0, tokens).Select(i => new SavedEntry($"{i}", AgentProtocol.TokenPath, response, default, false)));
+        for (var i = 0; i < 50; i++)
+            cache.Restore([new SavedEntry("", $"/{i}", response, default, false)]);
+
+        var lookups = cache.Snapshot(entry => entry.Target != AgentProtocol.TokenPath);
+        Assert.Equal(keptLookups, lookups.Count);
+        Assert.Equal(10, cache.Snapshot(_ => true).Count);
+    }
+
+    [Fact]
+    public void CacheFile_KeepsBodiesOfEverySize()
+    {
+        int[] sizes = [0, 1, 16_384, 16_385, 100_000];
+        var (cache, reopened, random) = (OpenCache(10, 1_000_000), OpenCache(10, 1_000_000), new Random(85));
+        var bodies = Array.ConvertAll(sizes, size => random.GetItems<byte>([0, 1, 255], size));
+        cache.Restore([new SavedEntry("", "/dropped", Response([]), default, false)]);
+        cache.DropUnwatched();
+        cache.Restore(bodies.Select(body => new SavedEntry("", $"/{body.Length}", Response(body), default, false)));
+
+        Assert.True(new CacheFile(_folder.Path, cache, Servers, TimeProvider.System, NullLogger.Instance).Save());
+        new CacheFile(_folder.Path, reopened, Servers, TimeProvider.System, NullLogger.Instance).Load();
+
+        Assert.Equal(bodies, reopened.Snapshot(_ => true).Select(entry => entry.Response.Body.ToArray()));
+    }
+
+    private static BufferedResponse Response(byte[] body) => new(200, ResponseBody.Of(body), 1, []);
+
+    private WatchCache OpenCache(int capacity, long maxBytes) =>
+        new(Servers, capacity, maxBytes, _metrics, TimeProvider.System, CancellationToken.None);
 
     private static QueuedWrite Write(string key, ulong expected = 0, int bytes = 1) =>
         new(QueuedWrite.Format, 0, key, new byte[bytes], 0, default, "token", expected, 0, default);

@@ -63,6 +63,20 @@ public sealed class NodeJournalTests : IDisposable
     }
 
     [Fact]
+    public void Snapshot_OfManySegments_KeepsEveryService()
+    {
+        var catalog = Open("first");
+        for (var i = 0; i < 300; i++)
+        {
+            catalog.ApplyWithoutSync(Registration($"s{i}", check: $"é \"{i}\""), id => i % 2 == 0 ? null : id);
+        }
+
+        catalog.Flush();
+
+        Assert.Equal(Describe(catalog), Describe(Open()));
+    }
+
+    [Fact]
     public void LastRecord_CutAnywhere_IsDropped_AndLaterChangesAreKept()
     {
         var catalog = Open("first", "second");

@@ -133,6 +133,29 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
     }
 
     [Fact]
+    public async Task QueuedWrite_DamagedOnDisk_HoldsTheQueueUntilItIsMovedAway()
+    {
+        using var link = new FaultyRelay(shared.Server.Server.GrpcPort);
+        string[] options = ["--mode", "edge", "--server", link.Address];
+        await using (await StartAsync("damaged", null, options))
+            link.Freeze();
+        await using var agent = new TestAgent(shared.Server, "damaged", _folder.Path, null, options);
+        await agent.UntilAsync("/v1/agent/edge", reply => reply.Status == HttpStatusCode.OK);
+        await agent.PutAsync("/v1/kv/damaged", "1");
+        await agent.PutAsync("/v1/kv/sound", "2");
+        var file = Directory.GetFiles(_folder.File("queue")).Min()!;
+        await File.WriteAllTextAsync(file, "{");
+
+        link.Thaw();
+        await agent.UntilAsync("/v1/agent/edge", reply => reply.Json.GetProperty("Online").GetBoolean());
+        Assert.Equal(2, (await agent.GetAsync("/v1/agent/edge")).Json.GetProperty("Queued").GetInt32());
+        File.Delete(file);
+
+        await agent.UntilAsync("/v1/agent/edge", reply => reply.Json.GetProperty("Queued").GetInt32() == 0);
+        Assert.Equal("2", (await shared.Server.GetAsync("/v1/kv/sound?raw")).Text);
+    }
+
+    [Fact]
     public async Task SameNameAndAddress_TheSecondAgentIsRefused()
     {
         using var other = new TemporaryFolder();

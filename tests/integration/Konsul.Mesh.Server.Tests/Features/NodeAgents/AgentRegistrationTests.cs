@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.State.Catalog;
@@ -75,6 +76,22 @@ public sealed class AgentRegistrationTests(SharedServer shared) : IClassFixture<
 
         await AdvanceUntilAsync(() => Task.FromResult(Catalog.Instance(node, "app")?.Port == 1));
         Assert.Equal([tag], Catalog.Instance(node, "app")!.Tags);
+    }
+
+    [Fact]
+    public async Task CheckResults_DoNotWaitToShareABarrierWithOtherHeartbeats()
+    {
+        await using var server = await TestServer.StartAsync(new ManualTimeProvider(DateTimeOffset.UtcNow));
+        await using var agent = new TestAgent(server, "busy", _folder.Path);
+        await agent.ReadyAsync();
+        await agent.PutAsync(RegisterPath, """{"Name":"app","Check":{"TTL":"1h"} }""");
+
+        for (var i = 0; i < 2 * BarrierBatcher.ImmediatePerSecond; i++)
+        {
+            var (verb, status) = i % 2 == 0 ? ("pass", CheckStatus.Passing) : ("warn", CheckStatus.Warning);
+            await agent.PutAsync($"/v1/agent/check/{verb}/service:app");
+            Assert.Equal(status, server.Server.State.Catalog.Check("busy", "service:app")?.Status);
+        }
     }
 
     [Fact]

@@ -1,0 +1,45 @@
+using Konsul.Mesh.Transport.Buffers;
+
+namespace Konsul.Mesh.Proxy.NodeAgent;
+
+/// <summary>
+/// Collects garbage before it crowds the agent's code out of a small cgroup. The kernel does not kill a process that it can take pages of
+/// code from, but the process then spends its time reading them back.
+/// </summary>
+/// <param name="limit">The cgroup's, in bytes.</param>
+internal sealed class MemoryCeiling(IProcessMemory memory, long limit)
+{
+    /// <summary>The code in use and the kernel's own memory for the process.</summary>
+    private const long Reserve = 13 * 1024 * 1024;
+
+    /// <summary>Keeps an agent whose live data is above the ceiling from collecting without end.</summary>
+    private const long MinGrowth = 3 * 1024 * 1024;
+
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
+
+    private long _least;
+
+    public async Task RunAsync(TimeProvider time, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var isNear = Enforce() > (limit / 2);
+            await Task.Delay(isNear ? BusyInterval : IdleInterval, time, cancellation);
+        }
+    }
+
+    /// <returns>The private memory afterwards.</returns>
+    public long Enforce()
+    {
+        var used = memory.PrivateBytes();
+        _least = Math.Min(_least, used);
+        if (used <= limit - Reserve || used < _least + MinGrowth)
+        {
+            return used;
+        }
+
+        memory.ReleaseUnused();
+        return _least = memory.PrivateBytes();
+    }
+}
