@@ -63,6 +63,9 @@ internal sealed class LocalCatalog
 
     public Signal Changed { get; } = new();
 
+    /// <summary>The latest change that registered one service and removed none of its checks.</summary>
+    public PlainRegistration? LastPlainRegistration { get; private set; }
+
     /// <summary>Empty for the anonymous token, and null for the agent's own.</summary>
     public string? TokenOf(string serviceId) => _tokens.GetValueOrDefault(serviceId);
 
@@ -100,6 +103,8 @@ internal sealed class LocalCatalog
             }
 
             _tokens = tokens;
+            if (command is Register { Services: [var service] } register && OnlyAdds(register, service.Id))
+                LastPlainRegistration = new PlainRegistration(Store.View.Index + 1, service.Id);
             return Store.ApplyDecoded(Store.View.Index + 1, command);
         }
     }
@@ -153,6 +158,9 @@ internal sealed class LocalCatalog
 
     private static bool MayStayUnsaved(Command command) =>
         command is UpdateChecks or Register { Services.IsEmpty: true, Checks.IsEmpty: true };
+
+    private bool OnlyAdds(Register register, string serviceId) => register.Checks.All(check => check.ServiceId == serviceId)
+        && Catalog.ChecksOnly(NodeName, serviceId).All(old => register.Checks.Any(check => check.CheckId == old.CheckId));
 
     private void MarkUnsaved(Command command, string reason)
     {

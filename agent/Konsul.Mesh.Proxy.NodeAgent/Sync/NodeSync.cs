@@ -72,7 +72,9 @@ internal sealed class NodeSync(
             var (changed, view) = (local.Changed.Next, local.Store.View);
             var isDue = failures + repeats > 0 || _heartbeatAt == 0 || time.GetElapsedTime(_heartbeatAt) >= HeartbeatInterval * 0.9;
             var names = TakeChangedNames();
-            var outcome = await SyncAsync(view.Catalog, isDue, cancellation);
+            var outcome = !isDue && OnlyNews(view) is { } registration
+                ? await SyncOneAsync(registration, cancellation)
+                : await SyncAsync(view.Catalog, isDue, cancellation);
             if (names.Length > 0)
                 cache.Invalidate(target => Concerns(target, names));
             failures = outcome == Outcome.Failed ? failures + 1 : 0;
@@ -126,10 +128,20 @@ internal sealed class NodeSync(
         }
     }
 
-    /// <summary>
-    /// One round: a heartbeat if it is due or has something to carry, and then the outdated registrations. A registration alone thus
-    /// costs one request.
-    /// </summary>
+    /// <summary>The registration that is the only change since the last round. It needs no comparison of the whole node.</summary>
+    private CatalogRegistration? OnlyNews(StateView view) =>
+        local.LastPlainRegistration is { } last && last.Index == view.Index && last.Index == _settledIndex + 1
+            ? _remote.IfOutdated(view.Catalog, last.ServiceId, TokenOf)
+            : null;
+
+    private async Task<Outcome> SyncOneAsync(CatalogRegistration registration, CancellationToken cancellation)
+    {
+        var isAnswered = await RegisterAsync(registration, cancellation);
+        metrics.Unsynced.With().Set(_remote.RejectedCount);
+        return isAnswered && !_remote.NeedsManifest ? Outcome.Synced : Outcome.Unfinished;
+    }
+
+    /// <summary>One round: a heartbeat if it is due or has something to carry, and then the outdated registrations.</summary>
     private async Task<Outcome> SyncAsync(CatalogView catalog, bool isHeartbeatDue, CancellationToken cancellation)
     {
         var changes = Changes(catalog);

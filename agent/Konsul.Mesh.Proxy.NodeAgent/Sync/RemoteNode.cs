@@ -77,6 +77,14 @@ internal sealed class RemoteNode(string node, TimeSpan retryInterval, TimeProvid
         bool IsRemoved(string id) => id.Length == 0 ? !checks.Contains("") : local.Instance(node, id) is null;
     }
 
+    /// <summary>Like <see cref="Outdated"/>, for one service of the local catalog.</summary>
+    /// <returns>Null if it need not be sent.</returns>
+    public CatalogRegistration? IfOutdated(CatalogView local, string serviceId, Func<CatalogRegistration, string?> tokenOf)
+    {
+        var wanted = new CatalogRegistration(local.Instance(node, serviceId)!, [.. local.ChecksOnly(node, serviceId)]);
+        return Manifest is null || IsCurrent(wanted) || IsRejected(wanted, tokenOf(wanted)) ? null : wanted;
+    }
+
     /// <summary>The services with EnableTagOverride whose tags someone has changed in the catalog, with those tags.</summary>
     public List<ServiceInstance> Retagged(CatalogView local)
     {

@@ -46,6 +46,10 @@ public sealed class AgentRegistrationTests(SharedServer shared) : IClassFixture<
         await agent.PutAsync("/v1/agent/check/pass/service:a");
         Assert.Equal(CheckStatus.Passing, Catalog.Check("steps", "service:a")?.Status);
 
+        await agent.PutAsync(RegisterPath, """{"Name":"a","Port":2,"Check":{"TTL":"1h","Status":"warning"} }""");
+        var atAgent = await agent.GetAsync("/v1/agent/checks");
+        Assert.Contains($"\"{Catalog.Check("steps", "service:a")!.Status}\"", atAgent.Text, StringComparison.OrdinalIgnoreCase);
+
         await agent.PutAsync(RegisterPath, """{"Name":"b","Check":{"CheckID":"old","TTL":"1h"} }""");
         await agent.PutAsync($"{RegisterPath}?replace-existing-checks", """{"Name":"b","Check":{"CheckID":"new","TTL":"1h"} }""");
         Assert.Equal((false, true), (Catalog.Check("steps", "old") is not null, Catalog.Check("steps", "new") is not null));
