@@ -17,13 +17,18 @@ internal static class AgentProgram
         || (environment.Arguments is [] or [['-', ..], ..]
             && string.Equals(environment.Variables.GetValueOrDefault(ModeVariable), "true", StringComparison.OrdinalIgnoreCase));
 
-    /// <param name="ceiling">Null if the process has no memory limit.</param>
-    public static Task<int> RunAsync(ProcessEnvironment environment, MemoryCeiling? ceiling = null)
+    /// <returns>Null if the agent would use a temporary directory, or its options are invalid.</returns>
+    public static string? DirectoryOf(ProcessEnvironment environment)
     {
-        var arguments = environment.Arguments.Skip(environment.Arguments is [ProxyExecutable.AgentVerb, ..] ? 1 : 0);
-        var (native, consul) = ConsulClientConfig.Split(arguments);
-        var variables = environment.Variables.Where(variable => variable.Key != ModeVariable).ToDictionary();
-        var own = environment with { Arguments = native, Variables = variables };
+        var (own, consul) = Split(environment);
+        return TryReadOptions(own, consul)?.Directory;
+    }
+
+    /// <param name="ceiling">Null if the process has no memory limit.</param>
+    /// <param name="warning">From before there was a log.</param>
+    public static Task<int> RunAsync(ProcessEnvironment environment, MemoryCeiling? ceiling = null, string? warning = null)
+    {
+        var (own, consul) = Split(environment);
         return ProgramRunner.RunAsync(
             AgentSchema.Create(),
             own with { Arguments = WithLogOptions(own, consul), ReadArguments = () => WithLogOptions(own, consul) },
@@ -34,24 +39,38 @@ internal static class AgentProgram
             {
                 using var directory = new AgentDirectory(options.Directory);
                 await using var agent = new NodeAgentHost(context, options, directory.Path, values => new AgentOptions(values, consul));
-                return await agent.RunAsync(ceiling);
+                return await agent.RunAsync(ceiling, warning);
             },
             instanceId: options => options.Node);
+    }
+
+    /// <summary>Separates Consul's flags from the agent's own.</summary>
+    private static (ProcessEnvironment Own, List<string> Consul) Split(ProcessEnvironment environment)
+    {
+        var arguments = environment.Arguments.Skip(environment.Arguments is [ProxyExecutable.AgentVerb, ..] ? 1 : 0);
+        var (native, consul) = ConsulClientConfig.Split(arguments);
+        var variables = environment.Variables.Where(variable => variable.Key != ModeVariable).ToDictionary();
+        return (environment with { Arguments = native, Variables = variables }, consul);
     }
 
     /// <summary>Logging is set up from the native options alone, so Consul's log settings are added to them.</summary>
     private static IReadOnlyList<string> WithLogOptions(ProcessEnvironment environment, List<string> consul)
     {
+        var options = TryReadOptions(environment, consul);
+        string[] level = options?.LogLevel is { } name ? [$"--log-level={(name == "err" ? "error" : name)}"] : [];
+        return [.. environment.Arguments, .. level, .. options?.LogsJson == true ? ["--log-format=json"] : Array.Empty<string>()];
+    }
+
+    private static AgentOptions? TryReadOptions(ProcessEnvironment environment, List<string> consul)
+    {
         try
         {
-            var options = AgentSchema.Create().Parse(environment).Values is { } values ? new AgentOptions(values, consul) : null;
-            string[] level = options?.LogLevel is { } name ? [$"--log-level={(name == "err" ? "error" : name)}"] : [];
-            return [.. environment.Arguments, .. level, .. options?.LogsJson == true ? ["--log-format=json"] : Array.Empty<string>()];
+            return AgentSchema.Create().Parse(environment).Values is { } values ? new AgentOptions(values, consul) : null;
         }
         catch (StartupException)
         {
-            // The second reading reports it.
-            return environment.Arguments;
+            // The last reading reports it.
+            return null;
         }
     }
 }

@@ -9,8 +9,8 @@ namespace Konsul.Mesh.Proxy.NodeAgent;
 /// <param name="limit">The cgroup's, in bytes.</param>
 internal sealed class MemoryCeiling(IProcessMemory memory, long limit)
 {
-    /// <summary>The code in use and the kernel's own memory for the process.</summary>
-    private const long Reserve = 13 * 1024 * 1024;
+    /// <summary>The code and the <see cref="TypeDataPaging">type data</see> in use, and the kernel's memory for the process.</summary>
+    private const long Reserve = 20 * 1024 * 1024;
 
     /// <summary>Keeps an agent whose live data is above the ceiling from collecting without end.</summary>
     private const long MinGrowth = 3 * 1024 * 1024;
@@ -24,15 +24,15 @@ internal sealed class MemoryCeiling(IProcessMemory memory, long limit)
     {
         while (true)
         {
-            var isNear = Enforce() > (limit / 2);
+            var isNear = Enforce() > (limit - Reserve) / 2;
             await Task.Delay(isNear ? BusyInterval : IdleInterval, time, cancellation);
         }
     }
 
-    /// <returns>The private memory afterwards.</returns>
+    /// <returns>The memory in use afterwards.</returns>
     public long Enforce()
     {
-        var used = memory.PrivateBytes();
+        var used = UnevictableBytes();
         _least = Math.Min(_least, used);
         if (used <= limit - Reserve || used < _least + MinGrowth)
         {
@@ -40,6 +40,9 @@ internal sealed class MemoryCeiling(IProcessMemory memory, long limit)
         }
 
         memory.ReleaseUnused();
-        return _least = memory.PrivateBytes();
+        return _least = UnevictableBytes();
     }
+
+    /// <summary>Type data whose file is on a tmpfs counts as shared.</summary>
+    private long UnevictableBytes() => memory.PrivateBytes() + memory.SharedBytes();
 }

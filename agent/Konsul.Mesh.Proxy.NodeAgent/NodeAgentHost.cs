@@ -89,9 +89,10 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     }
 
     /// <param name="ceiling">Null if the process has no memory limit.</param>
-    public async Task<int> RunAsync(MemoryCeiling? ceiling = null)
+    /// <param name="earlyWarning">From before there was a log.</param>
+    public async Task<int> RunAsync(MemoryCeiling? ceiling = null, string? earlyWarning = null)
     {
-        foreach (var warning in _options.Warnings)
+        foreach (var warning in _options.Warnings.Append(earlyWarning).OfType<string>())
             _log.LogWarning("{Warning}", warning);
         if (_options.Directory is null)
             _log.LogWarning("Without --cache-dir, a restart loses the services that were registered through the API.");

@@ -2,13 +2,18 @@ using System.Runtime;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy;
+using Konsul.Mesh.Proxy.NodeAgent;
 using Konsul.Mesh.Transport.Buffers;
 
 // Blocking collections keep a small heap smaller. Directory.Build.targets says why this is no build setting.
 GCSettings.LatencyMode = GCLatencyMode.Batch;
 HomeDirectory.EnsureSet();
+var environment = ProcessEnvironment.FromProcess(args);
+
+// No other thread may run yet.
+var pagingWarning = TypeDataPaging.Start(environment);
 var buffers = new BufferBudget();
 var memory = new ProcessMemory(buffers);
 BufferMonitor.StartForProcess(buffers, memory);
 using var trimmer = new IdleTrimmer(memory, TimeProvider.System).Start();
-return await ProxyProgram.RunAsync(ProcessEnvironment.FromProcess(args), buffers, memory);
+return await ProxyProgram.RunAsync(environment, buffers, memory, pagingWarning);

@@ -9,9 +9,9 @@ namespace Konsul.Mesh.Proxy;
 
 internal static class ProxyProgram
 {
-    public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory) =>
+    public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory, string? warning = null) =>
         AgentProgram.IsWanted(environment)
-            ? AgentProgram.RunAsync(environment, buffers.IsLimited ? new MemoryCeiling(memory, buffers.MemoryLimit) : null)
+            ? AgentProgram.RunAsync(environment, buffers.IsLimited ? new MemoryCeiling(memory, buffers.MemoryLimit) : null, warning)
             : SidecarProgram.RunAsync(environment, engine => engine with
             {
                 Buffers = buffers,

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using Konsul.Mesh.Api.Features.NodeAgents;
@@ -11,6 +12,7 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Cache;
 /// An LRU cache of server responses by token and target, each kept current by a blocking query. A server ends that query when the token
 /// or its policies change, so an entry never outlives the permission while servers are reachable. Thread-safe.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class WatchCache(
     ServerClient servers, int capacity, long maxBytes, AgentMetrics metrics, TimeProvider time, CancellationToken stopping)
 {
@@ -19,6 +21,9 @@ internal sealed class WatchCache(
 
     private static readonly TimeSpan MinWatchInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromMinutes(11);
+
+    /// <summary>Each response takes a buffer of 16 KiB until it is read, so a whole cache must not ask at once after an outage.</summary>
+    private readonly SemaphoreSlim _catchingUp = new(32);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<(string Owner, string Target), CacheEntry> _entries = [];
@@ -146,10 +151,9 @@ internal sealed class WatchCache(
             {
                 var (started, online) = (time.GetTimestamp(), servers.Changed.Next);
                 var target = index == 0 ? entry.Target : $"{entry.Target}{separator}index={index}&wait=10m";
-                var response = servers.IsUnreachable
-                    ? BufferedResponse.Unreachable(servers.LastError)
-                    : await servers.SendAsync(
-                        HttpMethod.Get, target, token, null, index == 0 ? ServerClient.Timeout : WatchTimeout, either.Token);
+                var response = await (failures > 0 && !entry.IsPinned && entry.Target != AgentProtocol.TokenPath
+                    ? CatchUpAsync(target, token, either.Token)
+                    : SendAsync(target, token, index == 0 ? ServerClient.Timeout : WatchTimeout, either.Token));
                 Store(entry, response, isWatched: true);
                 (index, failures) = response.Index == 0 ? (0, Math.Min(failures + 1, 100)) : (response.Index, 0);
                 if (failures > 0 && !servers.IsOnline)
@@ -169,6 +173,24 @@ internal sealed class WatchCache(
                 entry.CompleteFirst(await servers.GetAsync(entry.Target, token, CancellationToken.None));
         }
     }
+
+    private async Task<BufferedResponse> CatchUpAsync(string target, string? token, CancellationToken cancellation)
+    {
+        await _catchingUp.WaitAsync(cancellation);
+        try
+        {
+            return await SendAsync(target, token, ServerClient.Timeout, cancellation);
+        }
+        finally
+        {
+            _catchingUp.Release();
+        }
+    }
+
+    private Task<BufferedResponse> SendAsync(string target, string? token, TimeSpan timeout, CancellationToken cancellation) =>
+        servers.IsUnreachable
+            ? Task.FromResult(BufferedResponse.Unreachable(servers.LastError))
+            : servers.SendAsync(HttpMethod.Get, target, token, null, timeout, cancellation);
 
     private void Store(CacheEntry entry, BufferedResponse response, bool isWatched)
     {

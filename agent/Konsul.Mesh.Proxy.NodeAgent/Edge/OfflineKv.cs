@@ -76,8 +76,11 @@ internal sealed class OfflineKv(
         if (!request.IsKv || !IsPlain(request.Target))
             return null;
         var target = KvTarget.Parse(request.Target);
-        var (known, isQueued) = (Known(target, request.Token), queue.Pending.Exists(write => target.Covers(write.Key)));
-        if (!isQueued && (cached is not null || !known.IsComplete))
+        var isQueued = queue.Pending.Exists(write => target.Covers(write.Key));
+        if (!isQueued && cached is not null)
+            return null;
+        var known = Known(target, request.Token);
+        if (!isQueued && !known.IsComplete)
             return null;
         var response = await InvokeAsync(request, "GET", [], target, known);
         return response.IsTransient ? null : response;
@@ -110,11 +113,12 @@ internal sealed class OfflineKv(
     {
         var (owner, keys, isComplete) = (WatchCache.OwnerOf(token), new Dictionary<string, KnownKey>(), false);
         var entries = cache.Snapshot(entry => entry.Owner == owner && entry.Target.StartsWith(KvTarget.Route, StringComparison.Ordinal));
-        foreach (var entry in entries.Where(entry => IsPlain(entry.Target)).OrderBy(entry => (entry.ValidAt, entry.Response.Index)))
+        var relevant = entries.Where(entry => wanted.Affects(entry.Target) && IsPlain(entry.Target));
+        foreach (var entry in relevant.OrderBy(entry => (entry.ValidAt, entry.Response.Index)))
         {
             var source = KvTarget.Parse(entry.Target);
             var isNamesOnly = source.Query.Has("keys");
-            if (!source.Overlaps(wanted) || (isNamesOnly && (!wanted.Query.Has("keys") || source.Key != wanted.Key)))
+            if (isNamesOnly && (!wanted.Query.Has("keys") || source.Key != wanted.Key))
                 continue;
             foreach (var key in keys.Keys.Where(key => !isNamesOnly && source.Covers(key)).ToList())
                 keys.Remove(key);

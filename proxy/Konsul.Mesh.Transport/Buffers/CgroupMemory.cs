@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Transport.Buffers;
 /// <summary>The cgroup, of version 1 or 2, whose memory limit binds this process (cgroups(7)).</summary>
 /// <param name="Folder">Contains the cgroup's files.</param>
 /// <param name="Limit">In bytes.</param>
-internal sealed record CgroupMemory(string Folder, long Limit)
+public sealed record CgroupMemory(string Folder, long Limit)
 {
     /// <summary>cgroup v1 reports no limit as a number near 2^63.</summary>
     private const long NoLimit = 1L << 56;

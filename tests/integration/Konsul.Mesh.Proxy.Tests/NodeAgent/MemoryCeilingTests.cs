@@ -8,7 +8,7 @@ public sealed class MemoryCeilingTests
     private const long MiB = 1024 * 1024;
 
     [Theory]
-    [InlineData(30, new[] { 31, 37, 38, 36, 40 }, new[] { 38, 40 })]
+    [InlineData(23, new[] { 24, 30, 31, 29, 33 }, new[] { 31, 33 })]
     [InlineData(42, new[] { 43, 43, 44, 45, 44 }, new[] { 43, 45 })]
     public void Garbage_IsCollectedAboveTheCeiling_ButOnlyAfterGrowth(int live, int[] samples, int[] collectedAt)
     {
