@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.TestKit.Network;
+using static Konsul.Mesh.TestKit.Processes.ProcessEndings;
 
 namespace Konsul.Mesh.TestKit.Processes;
 
@@ -65,12 +66,7 @@ public sealed class MariaDbProcess : IAsyncDisposable
 
     public async Task StopAsync()
     {
-        if (_process is null)
-            return;
-        if (!_process.HasExited)
-            _process.Send(Signal.Terminate);
-        await _process.WaitForExitAsync();
-        await _process.DisposeAsync();
+        await ShutDownAsync(_process, Signal.Terminate);
         _process = null;
     }
 
@@ -94,14 +90,4 @@ public sealed class MariaDbProcess : IAsyncDisposable
 
     private static ProgramProcess StartClient(string sql, string[] login) =>
         ProgramProcess.Start("mariadb", Client, ["--no-defaults", "-BN", "--default-character-set=utf8mb4", .. login, "-e", sql]);
-
-    private static async Task<string> OutputAsync(ProgramProcess process)
-    {
-        await using (process)
-        {
-            return await process.WaitForExitAsync() == 0
-                ? process.StandardOutput
-                : throw new InvalidOperationException($"{process.Name} failed: {process.Output}");
-        }
-    }
 }

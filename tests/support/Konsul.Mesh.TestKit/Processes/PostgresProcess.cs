@@ -1,4 +1,5 @@
 using Konsul.Mesh.TestKit.Network;
+using static Konsul.Mesh.TestKit.Processes.ProcessEndings;
 
 namespace Konsul.Mesh.TestKit.Processes;
 
@@ -52,12 +53,7 @@ public sealed class PostgresProcess : IAsyncDisposable
 
     public async Task StopAsync()
     {
-        if (_process is null)
-            return;
-        if (!_process.HasExited)
-            _process.Send(Signal.Interrupt);
-        await _process.WaitForExitAsync();
-        await _process.DisposeAsync();
+        await ShutDownAsync(_process, Signal.Interrupt);
         _process = null;
     }
 
@@ -85,15 +81,5 @@ public sealed class PostgresProcess : IAsyncDisposable
             : [];
         string[] command = [.. user, Path.Combine(Binaries!, program), .. arguments];
         return _site?.Start(program, command[0], command[1..]) ?? ProgramProcess.Start(program, command[0], command[1..]);
-    }
-
-    private static async Task<string> OutputAsync(ProgramProcess process)
-    {
-        await using (process)
-        {
-            return await process.WaitForExitAsync() == 0
-                ? process.StandardOutput
-                : throw new InvalidOperationException($"{process.Name} failed: {process.Output}");
-        }
     }
 }
