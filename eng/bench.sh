@@ -4,8 +4,8 @@
 #   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder COUNT=folder (bench/README.md)
 #   figures: CHANGES=10; all: pairs and figures
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="footprint comparison failover followers transfer state"
-#   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=500 SIDECARS=10000
-#     PARTS="catalog watchers dns traffic agents registration secrets audit directory services subscribe sidecars"
+#   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=500 SIDECARS=10000 MINUTES=20
+#     PARTS="catalog watchers dns traffic agents registration edge secrets audit directory services subscribe sidecars"
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint idle-cpu tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
 #   wan: ROUNDS=3 PARTS="gateways failover replication trust peering"
 #   proxyless: ROUNDS=15 DURATION=1 WARMUP=4 PARTS="python node"
@@ -23,7 +23,7 @@ declare -A package=([haproxy]=haproxy [nginx]=nginx-light [wrk]=wrk [h2load]=ngh
 [ -n "${COUNT:-}" ] && package+=([valgrind]=valgrind [objcopy]=binutils [perf]=linux-perf)
 ulimit -n "$(ulimit -Hn)"
 [ "${1:-}" = cluster ] && package=([etcd]=etcd-server [etcdctl]=etcd-client [h2load]=nghttp2-client)
-[ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux [h2load]=nghttp2-client)
+[ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux [mosquitto]=mosquitto [h2load]=nghttp2-client)
 [ "${1:-}" = sidecar ] && package=([haproxy]=haproxy [nginx]=nginx-light [openssl]=openssl [curl]=curl [wrk]=wrk [redis-server]=redis-server [redis-cli]=redis-tools)
 [ "${1:-}" = proxyless ] && package=([node]=nodejs [npm]=npm [openssl]=openssl)
 [ "${1:-}" = library ] && package=([haproxy]=haproxy [openssl]=openssl)

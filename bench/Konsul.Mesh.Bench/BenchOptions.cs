@@ -72,6 +72,9 @@ public sealed record BenchOptions
     /// <summary>The memory limit of each sidecar in the parts that set one.</summary>
     public int MemoryMebibytes { get; init; } = 64;
 
+    /// <summary>How long the edge agent runs.</summary>
+    public int Minutes { get; init; } = 20;
+
     /// <summary>The size of each transfer that is read slowly.</summary>
     public int TransferMebibytes { get; init; } = 4;
 
@@ -186,6 +189,7 @@ public sealed record BenchOptions
             Sidecars = (Whole("FEW_SIDECARS", defaults.Sidecars.Small, 10_000), Whole("SIDECARS", defaults.Sidecars.Large, 10_000)),
             Connections = Whole("CONNECTIONS", defaults.Connections, 15_000),
             MemoryMebibytes = Whole("MEMORY_MIB", defaults.MemoryMebibytes, 65_536),
+            Minutes = Whole("MINUTES", defaults.Minutes),
             TransferMebibytes = Whole("TRANSFER_MIB", defaults.TransferMebibytes),
             RunCluster = what == "cluster",
             RunControl = what == "control",

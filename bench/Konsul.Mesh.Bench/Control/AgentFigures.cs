@@ -29,19 +29,6 @@ internal sealed class AgentFigures(PartRun run, CancellationToken cancel) : IAsy
         return await figures.MeasureAsync();
     }
 
-    public static async Task<IReadOnlyList<FigureRow>> RunRegistrationAsync(PartRun run, CancellationToken cancel)
-    {
-        await using var figures = new AgentFigures(run, cancel);
-        await figures.StartAgentAsync(0, IPEndPoint.Parse(run.Server.Grpc).Port);
-        var (server, agent) = (figures.Register(run.Server.Api), figures.Register(figures._agents[0].Api));
-        return
-        [
-            Row("Registration at an agent, p50", "ms", null, agent.Percentile(50)),
-            Row("Registration at an agent, p99", "ms", "under 1", agent.Percentile(99)),
-            Row("Registration at an agent against the server's, p99", "x", null, agent.Percentile(99) / server.Percentile(99)),
-        ];
-    }
-
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_agents.Select(agent => agent.Process.DisposeAsync().AsTask()));
@@ -157,26 +144,6 @@ internal sealed class AgentFigures(PartRun run, CancellationToken cancel) : IAsy
         }
 
         return latencies.Percentile(99);
-    }
-
-    /// <summary>Each registration changes a port, because an identical one is not written.</summary>
-    private Latencies Register(Uri api)
-    {
-        const int Warmup = 200;
-        using var connection = RawConnection.Open(api);
-        var latencies = new Latencies();
-        for (var i = 0; i < Warmup + 1000; i++)
-        {
-            cancel.ThrowIfCancellationRequested();
-            var service = $$"""{"Name": "svc-{{i % PerHost}}", "Port": {{10_000 + i}}, "Check": {"TTL": "1h"} }""";
-            var started = run.Time.GetTimestamp();
-            connection.Put("/v1/agent/service/register", service);
-            connection.Read();
-            if (i >= Warmup)
-                latencies.Add(run.Time.GetElapsedTime(started));
-        }
-
-        return latencies;
     }
 
     private async Task PutAsync(Uri target, object body)

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Bench.Agents;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Traffic;
 
@@ -13,7 +14,8 @@ internal static class ControlParts
         new("dns", ["dnsperf", "taskset"], (run, cancel) => new DnsFigures(run.Options, run.Server, run.Folder, run.Time, run.Output).RunAsync(cancel)),
         new("traffic", [], TrafficFigures.RunAsync),
         new("agents", [], AgentFigures.RunAsync),
-        new("registration", [], AgentFigures.RunRegistrationAsync),
+        new("registration", [], RegistrationFigures.RunAsync),
+        new("edge", ["mosquitto", "dd"], EdgeFigures.RunAsync),
         new("secrets", ["h2load"], SecretFigures.RunAsync),
         new("audit", ["h2load"], SecretFigures.RunAuditAsync),
         new("directory", ["nginx"], DirectoryFigures.RunAsync),

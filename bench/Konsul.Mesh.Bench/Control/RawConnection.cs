@@ -56,9 +56,6 @@ internal sealed class RawConnection : IDisposable
 
     public void Send(byte[] request) => _socket.Send(request);
 
-    public void Put(string target, string body) =>
-        _socket.Send(Encoding.ASCII.GetBytes($"PUT {target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
-
     public async Task ReadAsync(CancellationToken cancel)
     {
         var read = 0;
