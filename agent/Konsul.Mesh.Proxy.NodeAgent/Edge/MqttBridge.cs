@@ -19,6 +19,9 @@ internal sealed class MqttBridge(
 {
     private const int MaxPayload = 64 * 1024;
 
+    /// <summary>The messages that may wait for their turn in the agent. The others wait in the broker.</summary>
+    private const int MaxBacklog = 8;
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     public async Task RunAsync(CancellationToken cancellation)
@@ -27,10 +30,15 @@ internal sealed class MqttBridge(
         {
             var inbox = new DeviceInbox(devices, log);
             using var turn = new SemaphoreSlim(1);
-            using var client = new MqttClientFactory().CreateMqttClient();
+            using var backlog = new SemaphoreSlim(MaxBacklog);
+            using var client = new MqttClientFactory().CreateMqttClient(new BoundedMqttAdapters(backlog, MaxPayload));
             var lost = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
             client.DisconnectedAsync += e => Task.FromResult(lost.TrySetResult(e.Exception?.Message ?? e.Reason.ToString()));
-            client.ApplicationMessageReceivedAsync += e => InTurnAsync(turn, () => HandleAsync(client, inbox, e, cancellation));
+            client.ApplicationMessageReceivedAsync += received =>
+            {
+                backlog.Release();
+                return InTurnAsync(turn, () => HandleAsync(client, inbox, received, cancellation));
+            };
             string reason;
             try
             {
