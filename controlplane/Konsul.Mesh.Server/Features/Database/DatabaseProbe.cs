@@ -13,16 +13,27 @@ internal sealed class DatabaseProbe(DatabaseStore store, DatabaseSessions sessio
     /// <returns>Why this server cannot log in to the database; null if it can.</returns>
     public async Task<string?> FindProblemAsync(StateView view, string name, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
-            await using var session = await sessions.OpenAsync(store.Connection(view, name)!, either.Token);
+            // MySqlConnector ignores a cancellation while it waits for a greeting, so a slow attempt is left to end by itself.
+            return await TryLoginAsync(view, name).WaitAsync(Timeout, time, cancellation);
+        }
+        catch (TimeoutException)
+        {
+            return $"No response within {DurationText.Format(Timeout)}";
+        }
+    }
+
+    private async Task<string?> TryLoginAsync(StateView view, string name)
+    {
+        try
+        {
+            await using var session = await sessions.OpenAsync(store.Connection(view, name)!, CancellationToken.None);
             return null;
         }
-        catch (Exception e) when (e is ApiException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (ApiException e)
         {
-            return timeout.IsCancellationRequested ? $"No response within {DurationText.Format(Timeout)}" : e.Message;
+            return e.Message;
         }
     }
 }
