@@ -175,6 +175,7 @@ public sealed class RevisionNamesTests : IAsyncDisposable
     [InlineData(
         ServiceKind.IngressGateway, "'Kind':'ingress-gateway','Listeners':[{'Port':80,'Protocol':'http','Services':[{'Name':'db'}]}]")]
     [InlineData(ServiceKind.TerminatingGateway, "'Kind':'terminating-gateway','Services':[{'Name':'db'}]")]
+    [InlineData(ServiceKind.TerminatingGateway, "'Kind':'terminating-gateway','Services':[{'Name':'db'},{'Name':'*'}]")]
     [InlineData(ServiceKind.MeshGateway, "'Kind':'service-intentions','Sources':[{'Name':'db','Action':'deny'}]")]
     public async Task Gateway_ShowsItsOwnEntryAndThoseOfItsServices(ServiceKind kind, string entry)
     {
