@@ -20,6 +20,9 @@ internal sealed class MemoryCeiling(IProcessMemory memory, long limit)
 
     private long _least;
 
+    /// <summary>How much data fits into a response that is built in memory.</summary>
+    public long MaxResponseBytes => limit / 32;
+
     public async Task RunAsync(TimeProvider time, CancellationToken cancellation)
     {
         while (true)

@@ -94,6 +94,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     {
         foreach (var warning in _options.Warnings.Append(earlyWarning).OfType<string>())
             _log.LogWarning("{Warning}", warning);
+        _offline?.MaxListedBytes = ceiling?.MaxResponseBytes ?? long.MaxValue;
         if (_options.Directory is null)
             _log.LogWarning("Without --cache-dir, a restart loses the services that were registered through the API.");
         var ready = _context.Readiness.Add("cluster", "no server has responded yet");

@@ -36,7 +36,7 @@ internal static class TypeDataPaging
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"The agent needs about 10 MB more of its memory limit, because it cannot use a file in {directory}: {e.Message}";
+            return $"The agent keeps 15 MB more within its memory limit, because it cannot use a file in {directory}: {e.Message}";
         }
     }
 }

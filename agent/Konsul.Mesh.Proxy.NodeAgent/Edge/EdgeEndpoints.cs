@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
@@ -15,24 +16,40 @@ internal sealed class EdgeEndpoints(WriteQueue queue, ServerClient servers, stri
         new ApiRoute("/v1/agent/edge/conflicts").Delete(RouteRule.Write(AclResource.Agent, node), ClearAsync),
     ];
 
-    private Task StatusAsync(ApiContext context) => context.JsonAsync(w =>
+    private static void Write(Utf8JsonWriter json, QueuedWrite conflict)
     {
-        w.WriteStartObject();
-        w.WriteBoolean("Online", servers.IsOnline);
-        w.WriteNumber("Queued", queue.Pending.Count);
-        w.WriteObjects("Conflicts", queue.ReadConflicts(context.Sees.Key), conflict =>
+        var (ns, key) = NamespacedKey.Split(conflict.Key);
+        json.WriteStartObject();
+        json.WriteString("Key", key);
+        json.WriteNonEmpty("Namespace", ns);
+        json.WriteString("Verb", conflict.Value is null ? "delete" : "set");
+        json.WriteBase64String("Value", conflict.Value);
+        json.WriteNumber("Flags", conflict.Flags);
+        json.WriteTime("QueuedAt", conflict.At);
+        json.WriteString("Reason", conflict.Conflict);
+        json.WriteEndObject();
+    }
+
+    /// <summary>The conflicts are read and sent one at a time, because together they may not fit into the agent's memory.</summary>
+    private async Task StatusAsync(ApiContext context)
+    {
+        var visible = queue.Conflicts.Where(conflict => context.Sees.Key(conflict.Key)).ToList();
+        var json = context.StreamJson();
+        json.WriteStartObject();
+        json.WriteBoolean("Online", servers.IsOnline);
+        json.WriteNumber("Queued", queue.Pending.Count);
+        json.WriteNonEmpty("Problem", queue.Problem ?? "");
+        json.WriteStartArray("Conflicts");
+        foreach (var conflict in visible.Select(queue.ReadConflict).OfType<QueuedWrite>())
         {
-            var (ns, key) = NamespacedKey.Split(conflict.Key);
-            w.WriteString("Key", key);
-            w.WriteNonEmpty("Namespace", ns);
-            w.WriteString("Verb", conflict.Value is null ? "delete" : "set");
-            w.WriteBase64String("Value", conflict.Value);
-            w.WriteNumber("Flags", conflict.Flags);
-            w.WriteTime("QueuedAt", conflict.At);
-            w.WriteString("Reason", conflict.Conflict);
-        });
-        w.WriteEndObject();
-    });
+            Write(json, conflict);
+            await json.FlushAsync(context.Aborted);
+        }
+
+        json.WriteEndArray();
+        json.WriteEndObject();
+        await json.DisposeAsync();
+    }
 
     private Task ClearAsync(ApiContext context)
     {

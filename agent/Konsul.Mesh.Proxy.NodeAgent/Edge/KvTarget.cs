@@ -12,6 +12,8 @@ internal readonly record struct KvTarget(string Key, QueryParameters Query)
 
     public bool IsPrefix => Query.Has("recurse") || Query.Has("keys");
 
+    public bool IsNamesOnly => Query.Has("keys");
+
     public static KvTarget Parse(string target)
     {
         var (path, query) = RequestTarget.Parse(target);

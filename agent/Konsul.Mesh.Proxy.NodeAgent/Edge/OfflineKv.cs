@@ -1,8 +1,11 @@
+using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Kv;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Local;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
 using Microsoft.AspNetCore.Http;
@@ -19,7 +22,17 @@ internal sealed class OfflineKv(
 {
     private const int MaxValue = 512 * 1024;
 
+    private static readonly BufferedResponse ListingTooLarge = BufferedResponse.Error(new ApiException(
+        503, "The queued writes under this prefix are too large to list within the agent's memory limit. "
+        + "List a longer prefix, or use ?keys and read them one at a time"));
+
     private readonly SemaphoreSlim _writing = new(1);
+
+    /// <summary>A listing takes several times the size of its values while it is built.</summary>
+    private readonly SemaphoreSlim _listing = new(1);
+
+    /// <summary>How much of the queue one listing may hold.</summary>
+    public long MaxListedBytes { get; set; } = long.MaxValue;
 
     public Task Changed => queue.Changed.Next;
 
@@ -82,13 +95,46 @@ internal sealed class OfflineKv(
         var known = Known(target, request.Token);
         if (!isQueued && !known.IsComplete)
             return null;
-        var response = await InvokeAsync(request, "GET", [], target, known);
-        return response.IsTransient ? null : response;
+        var response = await (target.IsPrefix && !target.IsNamesOnly
+            ? ListAsync(request, target, known)
+            : InvokeAsync(request, "GET", [], target, known, needsValue: _ => !target.IsNamesOnly));
+        return response.IsTransient && !ReferenceEquals(response, ListingTooLarge) ? null : response;
     }
 
-    public void Dispose() => _writing.Dispose();
+    public void Dispose()
+    {
+        _writing.Dispose();
+        _listing.Dispose();
+    }
 
     private static bool IsAccepted(BufferedResponse response) => response.Status == 200 && response.Text.Trim() == "true";
+
+    /// <summary>Only the values that the token may read are loaded, so others neither take memory nor cause a refusal.</summary>
+    private async Task<BufferedResponse> ListAsync(
+        ClientRequest request, KvTarget target, (Dictionary<string, KnownKey> Keys, bool IsComplete) known)
+    {
+        AclFilter sees;
+        try
+        {
+            sees = RequestAccess.Of(await tokens.ResolveAsync(request.Token, CancellationToken.None), request.Token).Sees;
+        }
+        catch (ApiException e)
+        {
+            return BufferedResponse.Error(e);
+        }
+
+        if (queue.Pending.Where(write => target.Covers(write.Key) && sees.Key(write.Key)).Sum(write => write.Size) > MaxListedBytes)
+            return ListingTooLarge;
+        await _listing.WaitAsync();
+        try
+        {
+            return await InvokeAsync(request, "GET", [], target, known, needsValue: sees.Key);
+        }
+        finally
+        {
+            _listing.Release();
+        }
+    }
 
     private async Task<BufferedResponse> QueueAsync(HttpContext http, ClientRequest request, byte[] value, KvTarget target)
     {
@@ -97,7 +143,7 @@ internal sealed class OfflineKv(
         {
             // After a crash, reading the write back needs the token's permissions.
             file.Save();
-            return await InvokeAsync(request, http.Request.Method, value, target, Known(target, request.Token));
+            return await InvokeAsync(request, http.Request.Method, value, target, Known(target, request.Token), needsValue: _ => true);
         }
         finally
         {
@@ -117,8 +163,8 @@ internal sealed class OfflineKv(
         foreach (var entry in relevant.OrderBy(entry => (entry.ValidAt, entry.Response.Index)))
         {
             var source = KvTarget.Parse(entry.Target);
-            var isNamesOnly = source.Query.Has("keys");
-            if (isNamesOnly && (!wanted.Query.Has("keys") || source.Key != wanted.Key))
+            var isNamesOnly = source.IsNamesOnly;
+            if (isNamesOnly && (!wanted.IsNamesOnly || source.Key != wanted.Key))
                 continue;
             foreach (var key in keys.Keys.Where(key => !isNamesOnly && source.Covers(key)).ToList())
                 keys.Remove(key);
@@ -130,19 +176,31 @@ internal sealed class OfflineKv(
         return (keys, isComplete);
     }
 
+    /// <summary>The queued writes within a target, oldest first.</summary>
+    private IEnumerable<(long Sequence, Command Command)> PendingCommands(KvTarget target, Func<string, bool> needsValue)
+    {
+        var withValues = queue.ReadPending(key => target.Covers(key) && needsValue(key))
+            .Select(write => (write.Sequence, CommandOf(write.Key, write.Value, write.Flags)));
+        var namesOnly = queue.Pending.Where(entry => target.Covers(entry.Key) && !needsValue(entry.Key))
+            .Select(entry => (entry.Sequence, CommandOf(entry.Key, entry.IsDelete ? null : [], flags: 0)));
+        return withValues.Concat(namesOnly).OrderBy(pending => pending.Sequence);
+
+        static Command CommandOf(string key, byte[]? value, ulong flags) =>
+            value is null ? new KvDelete { Key = key } : new KvSet { Key = key, Value = value, Flags = flags };
+    }
+
     private Task<BufferedResponse> InvokeAsync(
-        ClientRequest request, string method, byte[] body, KvTarget target, (Dictionary<string, KnownKey> Keys, bool IsComplete) known)
+        ClientRequest request, string method, byte[] body, KvTarget target, (Dictionary<string, KnownKey> Keys, bool IsComplete) known,
+        Func<string, bool> needsValue)
     {
         var store = new StateStore();
         foreach (var key in known.Keys.Values.OrderBy(key => key.ModifyIndex))
             store.Apply(key.ModifyIndex, CommandCodec.Encode(new KvSet { Key = key.Key, Value = key.Value, Flags = key.Flags }));
-        var pending = queue.ReadPending(target.Covers);
-        foreach (var write in pending)
+        var hasPending = false;
+        foreach (var (sequence, command) in PendingCommands(target, needsValue))
         {
-            Command command = write.Value is null
-                ? new KvDelete { Key = write.Key }
-                : new KvSet { Key = write.Key, Value = write.Value, Flags = write.Flags };
-            store.Apply(IOfflineSource.IndexBase + (ulong)write.Sequence, CommandCodec.Encode(command));
+            store.ApplyDecoded(IOfflineSource.IndexBase + (ulong)sequence, command);
+            hasPending = true;
         }
 
         var handler = api.Handler(api.StateOf(store, Enqueue), scope => [new KvEndpoints(scope.State, scope.Queries, listPolicy: false)]);
@@ -152,7 +210,7 @@ internal sealed class OfflineKv(
         {
             // The CAS on a key that the agent does not know is checked by the servers, and is a conflict if it fails.
             var (set, delete) = (command as KvSet, command as KvDelete);
-            var (cas, isKnown) = (set?.Cas ?? delete?.Cas, known.IsComplete || pending.Count > 0);
+            var (cas, isKnown) = (set?.Cas ?? delete?.Cas, known.IsComplete || hasPending);
             var result = store.Apply(store.View.Index + 1, CommandCodec.Encode(command));
             if (!result.Success || (isKnown && !result.CasHeld))
                 return Task.FromResult(result);

@@ -35,7 +35,9 @@ internal sealed class QueueDrainer(
     {
         try
         {
-            if (queue.ReadOldest() is { } write)
+            var oldest = queue.ReadOldest();
+            queue.Problem = null;
+            if (oldest is { } write)
                 return await TryReplayAsync(write, cancellation);
             log.LogWarning("Skipping the offline write to {Key}, whose file is gone.", NamespacedKey.Split(queue.Pending[0].Key).Name);
             queue.Complete(index: null);
@@ -43,6 +45,7 @@ internal sealed class QueueDrainer(
         }
         catch (Exception e) when (e is ApiException or IOException or UnauthorizedAccessException)
         {
+            queue.Problem = e.Message;
             log.Log(BackoffPolicy.LevelOf(++_failures), "The write queue is stuck until this file is mended or moved: {Reason}", e.Message);
             return false;
         }

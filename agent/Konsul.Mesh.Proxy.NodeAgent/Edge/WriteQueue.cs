@@ -42,6 +42,9 @@ internal sealed class WriteQueue
 
     public Signal Changed { get; } = new();
 
+    /// <summary>Why the oldest write cannot be read or removed, which holds up the others; null if it can.</summary>
+    public string? Problem { get; set; }
+
     /// <returns>Null if its file has been moved away, which is how an operator skips a damaged write.</returns>
     /// <exception cref="ApiException">500: a file cannot be read.</exception>
     public QueuedWrite? ReadOldest()
@@ -57,11 +60,12 @@ internal sealed class WriteQueue
             return [.. Pending.Where(entry => includesKey(entry.Key)).Select(entry => Read(_queue, entry))];
     }
 
-    /// <exception cref="ApiException">500: a file cannot be read.</exception>
-    public List<QueuedWrite> ReadConflicts(Func<string, bool> includesKey)
+    /// <returns>Null if it has been cleared meanwhile.</returns>
+    /// <exception cref="ApiException">500: its file cannot be read.</exception>
+    public QueuedWrite? ReadConflict(QueueEntry conflict)
     {
         lock (_lock)
-            return [.. Conflicts.Where(entry => includesKey(entry.Key)).Select(entry => Read(_conflicts, entry))];
+            return File.Exists(PathOf(_conflicts, conflict.Sequence)) ? Read(_conflicts, conflict) : null;
     }
 
     /// <summary>Assigns the sequence number. A later write to a key builds on what the earlier one expects.</summary>

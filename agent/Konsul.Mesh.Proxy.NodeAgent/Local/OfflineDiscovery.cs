@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
@@ -30,6 +31,10 @@ internal sealed class OfflineDiscovery(LocalCatalog local, LocalApi api, TokenCa
             new CatalogEndpoints(scope.State, scope.Queries, new ResponseCache(), scope.Settings),
         ]);
 
+        // A token that has to wait for the servers must not hold up the lookups of others.
+        if (!await CanResolveAsync(request.Token))
+            return null;
+
         // A list of a thousand devices takes several megabytes while it is built.
         await _building.WaitAsync();
         try
@@ -49,4 +54,17 @@ internal sealed class OfflineDiscovery(LocalCatalog local, LocalApi api, TokenCa
     }
 
     private static Task<ApplyResult> ReadOnly(State.Commands.Command command) => throw new NotSupportedException();
+
+    private async Task<bool> CanResolveAsync(string? token)
+    {
+        try
+        {
+            await tokens.ResolveAsync(token, CancellationToken.None);
+            return true;
+        }
+        catch (ApiException)
+        {
+            return false;
+        }
+    }
 }

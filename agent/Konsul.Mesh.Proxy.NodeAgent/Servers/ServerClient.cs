@@ -92,7 +92,10 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
         catch (Exception e) when (e is HttpRequestException or IOException or TimeoutException or ObjectDisposedException)
         {
             cancellation.ThrowIfCancellationRequested();
-            return BufferedResponse.Unreachable(e.Message);
+
+            // The pool closes a connection whose heartbeats have failed, with the requests that are on it.
+            var wasClosed = e.GetBaseException() is ObjectDisposedException or OperationCanceledException && e is not TimeoutException;
+            return BufferedResponse.Unreachable(wasClosed ? "the connection was closed before the response" : e.Message);
         }
     }
 

@@ -39,7 +39,8 @@ internal sealed class EdgeFigures(PartRun run, AgentCluster cluster, MqttDevices
         }
         catch (HttpRequestException e)
         {
-            throw new BenchException($"{e.Message} after {cgroup.OomKills} OOM kills; the agent printed:\n{figures._agent.Process?.Output}");
+            var output = figures._agent.Process?.Output;
+            throw new BenchException($"{e.Message} after {cgroup.OomKills} OOM kills; the agent printed:\n{output}");
         }
     }
 

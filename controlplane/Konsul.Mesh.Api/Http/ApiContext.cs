@@ -145,6 +145,14 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
         }
     }
 
+    /// <summary>Starts a response that is too large to render first. Filter its results before this call.</summary>
+    public Utf8JsonWriter StreamJson()
+    {
+        Http.Response.ContentType = JsonType;
+        SetFilteredHeader();
+        return new Utf8JsonWriter(Http.Response.Body, Query.Has("pretty") ? JsonOutput.Pretty : JsonOutput.Compact);
+    }
+
     /// <summary>Serializes JSON, indented for <c>?pretty</c>.</summary>
     public ReadOnlyMemory<byte> Render(Action<Utf8JsonWriter> write)
     {

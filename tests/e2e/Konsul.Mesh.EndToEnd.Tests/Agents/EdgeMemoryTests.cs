@@ -24,6 +24,6 @@ public sealed class EdgeMemoryTests
         var mappings = await File.ReadAllTextAsync($"/proc/{agent.Id}/maps", TestContext.Current.CancellationToken);
         var isNative = !mappings.Contains("libcoreclr", StringComparison.Ordinal);
         Assert.Equal(isEvictable && isNative, mappings.Contains(folder.File("new"), StringComparison.Ordinal));
-        Assert.DoesNotContain("of its memory limit", agent.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("its memory limit", agent.Output, StringComparison.Ordinal);
     }
 }

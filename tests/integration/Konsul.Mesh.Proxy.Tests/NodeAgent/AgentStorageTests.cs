@@ -50,7 +50,8 @@ public sealed class AgentStorageTests : IDisposable
 
         var reopened = OpenQueue();
         Assert.Equal([("a", 20UL), ("b", 6UL)], reopened.ReadPending(_ => true).Select(write => (write.Key, write.Expected!.Value)));
-        Assert.Equal(("b", "changed", null), reopened.ReadConflicts(_ => true).Select(c => (c.Key, c.Conflict, c.Token)).Single());
+        var conflict = reopened.ReadConflict(Assert.Single(reopened.Conflicts))!;
+        Assert.Equal(("b", "changed", null), (conflict.Key, conflict.Conflict, conflict.Token));
     }
 
     [Fact]

@@ -4,10 +4,12 @@ using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.NodeAgent;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Network;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Server.Tests.Features.NodeAgents;
@@ -147,12 +149,34 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
         await File.WriteAllTextAsync(file, "{");
 
         link.Thaw();
-        await agent.UntilAsync("/v1/agent/edge", reply => reply.Json.GetProperty("Online").GetBoolean());
+        await agent.UntilAsync("/v1/agent/edge", reply => reply.Text.Contains(Path.GetFileName(file), StringComparison.Ordinal));
         Assert.Equal(2, (await agent.GetAsync("/v1/agent/edge")).Json.GetProperty("Queued").GetInt32());
         File.Delete(file);
 
         await agent.UntilAsync("/v1/agent/edge", reply => reply.Json.GetProperty("Queued").GetInt32() == 0);
         Assert.Equal("2", (await shared.Server.GetAsync("/v1/kv/sound?raw")).Text);
+        Assert.DoesNotContain("Problem", (await agent.GetAsync("/v1/agent/edge")).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task OfflineListing_ThatExceedsTheMemoryLimit_IsRefused_ButItsKeysAreListed()
+    {
+        using var link = new FaultyRelay(shared.Server.Server.GrpcPort);
+        string[] options = ["--mode", "edge", "--server", link.Address];
+        await using (await StartAsync("large", null, options))
+            link.Freeze();
+        var ceiling = new MemoryCeiling(new NoMemory(), 32 * 100_000);
+        await using var agent = new TestAgent(shared.Server, "large", _folder.Path, null, ceiling, options);
+        await agent.UntilAsync("/v1/agent/edge", reply => reply.Status == HttpStatusCode.OK);
+        await agent.PutAsync("/v1/kv/large/a/1", new string('a', 60_000));
+        await agent.PutAsync("/v1/kv/large/b/1", new string('b', 60_000));
+
+        var whole = await agent.GetAsync("/v1/kv/large/?recurse");
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, whole.Status);
+        Assert.Contains("?keys", whole.Text, StringComparison.Ordinal);
+        Assert.Equal("""["large/a/1","large/b/1"]""", (await agent.GetAsync("/v1/kv/large/?keys")).Text);
+        Assert.Equal(60_000, (await agent.GetAsync("/v1/kv/large/a/?recurse")).Json[0].GetProperty("Value").GetBytesFromBase64().Length);
     }
 
     [Fact]
@@ -234,5 +258,14 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
         public TimeSpan Shift { get; set; }
 
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Shift;
+    }
+
+    private sealed class NoMemory : IProcessMemory
+    {
+        public long PrivateBytes() => 0;
+
+        public long SharedBytes() => 0;
+
+        public void ReleaseUnused() => throw new NotSupportedException();
     }
 }

@@ -15,6 +15,11 @@ internal sealed class TestAgent : IAsyncDisposable
     private readonly InProcessProgram _program;
 
     public TestAgent(TestServer server, string node, string directory, TimeProvider? time = null, params string[] more)
+        : this(server, node, directory, time, ceiling: null, more)
+    {
+    }
+
+    public TestAgent(TestServer server, string node, string directory, TimeProvider? time, MemoryCeiling? ceiling, string[] more)
     {
         string[] options =
         [
@@ -26,7 +31,7 @@ internal sealed class TestAgent : IAsyncDisposable
         _program = new InProcessProgram(AgentSchema.Create(), options, time ?? TimeProvider.System, async context =>
         {
             await using var host = new NodeAgentHost(context, new(context.Values, []), directory, values => new(values, []));
-            return await host.RunAsync();
+            return await host.RunAsync(ceiling);
         });
     }
 
