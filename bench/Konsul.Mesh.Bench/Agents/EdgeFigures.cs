@@ -44,7 +44,7 @@ internal sealed class EdgeFigures(PartRun run, AgentCluster cluster, MqttDevices
         }
     }
 
-    /// <summary>The kernel charges a file's pages to their first reader, so the agent runs from a copy that nobody has in memory.</summary>
+    /// <summary>The kernel charges a file's pages to their first reader, so the agent runs from an uncached copy.</summary>
     private static async Task<string> CopyUncachedAsync(PartRun run, CancellationToken cancel)
     {
         var folder = Directory.CreateDirectory(Path.Combine(run.Folder, "program")).FullName;

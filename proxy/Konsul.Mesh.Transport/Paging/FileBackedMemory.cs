@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Transport.Paging;
 
 /// <summary>
 /// Replaces private memory with a copy-on-write mapping of a file that has the same content. The kernel can then evict the pages that are
-/// not in use, even without swap. The file has no name, so nobody else can change it, and it is gone when the process ends.
+/// not in use, even without swap. The file has no name, so no other process opens it, and it ends with this process.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public static unsafe partial class FileBackedMemory

@@ -26,7 +26,7 @@ internal sealed class AgentRegistry(ReplicatedState state, Heartbeats heartbeats
     {
         var node = NodeOf(request);
 
-        // Nobody waits for a plain heartbeat, so it can wait to share a barrier. A change has a client waiting for it at the agent.
+        // A plain heartbeat can wait to share a barrier. A heartbeat with changes cannot, because a client of the agent waits for it.
         await (request.HasChanges() ? state.BarrierAsync(cancellation) : _barrier.WaitAsync(cancellation));
         var catalog = state.View.Catalog;
         var (known, alive) = (catalog.Node(node.Name), catalog.Check(node.Name, LivenessChecks.NodeCheckId));
