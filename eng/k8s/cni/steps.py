@@ -11,7 +11,7 @@ from collections import Counter
 from pathlib import Path
 
 import kube
-from kube import Json, eventually, expect, run
+from kube import Failure, Json, eventually, expect, run
 from scenarios import CHART, REFUSED, SHOP, SYSTEM, cluster, helm, matches, meshed_namespace, output_of, set_api_intentions, shop, system
 
 from . import node, workloads
@@ -59,17 +59,24 @@ def start_held_batch(batch: str) -> None:
     no_app_has_started(f"{batch}-.*")
 
 
+def explain_failed_call(pod: str) -> str:
+    """The app prints the response. Its cause is in the log of one of the two sidecars."""
+    sources = [(pod, "app"), (pod, "konsul-proxy"), ("api", "konsul-proxy")]
+    return "\n".join(shop("logs", name, "-c", container, "--prefix", "--tail=30") for name, container in sources)
+
+
 def batch_succeeds(batch: str) -> str:
-    def final_phases() -> Counter[str]:
-        phases = Counter(pod["status"]["phase"] for pod in kube.pods(SHOP, f"batch={batch}"))
-        expect(phases["Succeeded"] + phases["Failed"] == BATCH_SIZE, f"the pods are {dict(phases)}")
+    def final_phases() -> dict[str, str]:
+        phases = {pod["metadata"]["name"]: pod["status"]["phase"] for pod in kube.pods(SHOP, f"batch={batch}")}
+        counts = Counter(phases.values())
+        expect(counts["Succeeded"] + counts["Failed"] == BATCH_SIZE, f"the pods are {dict(counts)}")
         return phases
 
-    succeeded = eventually(final_phases, 300)["Succeeded"]
-    remark = f"{succeeded} of {BATCH_SIZE} apps were captured"
-    expect(succeeded == BATCH_SIZE, f"{remark}: {shop('logs', '-l', f'batch={batch}', '-c', 'app', '--prefix')}")
+    failed = [name for name, phase in eventually(final_phases, 300).items() if phase == "Failed"]
+    if failed:
+        raise Failure(f"the first call failed in {', '.join(failed)}: {explain_failed_call(failed[0])}")
     shop("delete", "pods", "-l", f"batch={batch}", "--wait=false")
-    return remark
+    return f"{BATCH_SIZE} apps were captured"
 
 
 def install() -> None:

@@ -5,7 +5,7 @@ from kube import Json
 from scenarios import SHOP
 
 # The first thing that an app does is a call without retries. The api is strict, so only a captured call can succeed.
-CALL = "curl -fsS -m 60 http://api"
+CALL = "curl --fail-with-body -sS -m 60 http://api"
 NGINX = 'server { listen 8080; listen 8081; return 200 "api $http_x_forwarded_client_cert\\n"; }'
 
 
