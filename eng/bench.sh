@@ -44,7 +44,7 @@ if [ ${#missing[@]} -gt 0 ]; then
     fi
     apt-get update -qq >/dev/null || true
     for name in "${missing[@]}"; do # one at a time, so that an unavailable package does not block the rest
-      apt-get install -y -qq --no-install-recommends "$name" >/dev/null 2>&1 || echo "could not install $name"
+      apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=600 "$name" >/dev/null 2>&1 || echo "could not install $name"
     done
     [ -z "$(trap -p EXIT)" ] || { rm -f /usr/sbin/policy-rc.d; trap - EXIT; }
   else

@@ -2,6 +2,7 @@
 # Sourced by the scripts that need programs from Debian.
 
 # PACKAGE...: installs them, or names them and returns 69 where that is not possible.
+# It waits for another installation, such as the demo's, which runs beside it in the gate.
 install_packages() {
   [ $# -gt 0 ] || return 0
   if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then

@@ -5,6 +5,9 @@ set -uo pipefail
 PATH=$PATH:/usr/sbin
 [[ ${1:-} =~ ^(gate)?$ ]] || { echo "usage: eng/install-test-tools.sh [gate]" >&2; exit 64; }
 
+# shellcheck source=eng/debian-packages.sh
+. "$(dirname "$0")/debian-packages.sh"
+
 # Debian has no Consul, Nomad, oauth2-proxy, OpenTofu, Traefik or Vault.
 # shellcheck source=eng/k8s/tools.sh
 . "$(dirname "$0")/k8s/tools.sh"
@@ -41,9 +44,7 @@ done
 [ ${#missing[@]} -eq 0 ] && exit 0
 
 if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null 2>&1; then
-  echo "installing: ${missing[*]}"
-  export DEBIAN_FRONTEND=noninteractive
-  if apt-get update -qq >/dev/null && apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null; then
+  if install_packages "${missing[@]}"; then
     # These packages start services on installation; the tests start their own.
     for service in etcd haproxy mosquitto nginx postgresql slapd unbound; do
       [[ " ${missing[*]} " == *" $service"* ]] && service "$service" stop >/dev/null 2>&1

@@ -39,7 +39,9 @@ internal sealed class TcpServiceStep : IDemoStep
     {
         if (Programs.Find("redis-server") is null && Environment.UserName == "root" && Programs.Find("apt-get") is { } apt)
         {
-            await using var install = ProgramProcess.Start("apt-get", apt, ["install", "-y", "-q", "redis-server", "redis-tools"]);
+            // Without the timeout, apt-get fails at once while another installation runs.
+            string[] arguments = ["install", "-y", "-q", "-o", "DPkg::Lock::Timeout=240", "redis-server", "redis-tools"];
+            await using var install = ProgramProcess.Start("apt-get", apt, arguments);
             await install.WaitForExitAsync(TimeSpan.FromMinutes(5));
         }
 
