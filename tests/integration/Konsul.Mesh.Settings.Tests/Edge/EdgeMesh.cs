@@ -57,7 +57,12 @@ public abstract class EdgeMesh(Apps apps) : IClassFixture<Apps>, IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        await Mesh.DisposeAsync();
+        // A test that is skipped has started no mesh.
+        if (Mesh is not null)
+        {
+            await Mesh.DisposeAsync();
+        }
+
         await _plain.DisposeAsync();
         GC.SuppressFinalize(this);
     }
