@@ -96,7 +96,8 @@ https_by_name() {
   within 90 prints "^pay $gateway_ip\$" call egress "https://$pay"
   prints "$refused" call egress "https://$other"
   prints "^pay $neighbor_ip\$" call egress-neighbor "https://$pay"
-  konsulctl explain egress/web "$pay:443"
+  # The gateway is refused a certificate until its token covers the new link. It reports the end of that error within a second.
+  within 5 konsulctl explain egress/web "$pay:443"
   prints 'denies the call' konsulctl explain egress/web "$other:443"
 }
 
