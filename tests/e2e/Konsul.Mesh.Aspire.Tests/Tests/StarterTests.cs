@@ -58,8 +58,7 @@ public sealed class StarterTests(ITestOutputHelper output)
 
             foreach (var closed in UrlsOf("ApiService", profile))
             {
-                var refusal = await Assert.ThrowsAsync<HttpRequestException>(() => TestApp.Http.GetAsync($"{closed}/weatherforecast"));
-                Assert.Equal(HttpRequestError.ConnectionError, refusal.HttpRequestError);
+                await AssertClosedAsync($"{closed}/weatherforecast");
             }
 
             Assert.False(Directory.Exists(abandoned));
@@ -69,6 +68,12 @@ public sealed class StarterTests(ITestOutputHelper output)
             await appHost.WaitForExitAsync().WaitAsync(TestApp.Patience);
             output.WriteLine($"It stopped in {clock.Elapsed.TotalSeconds:0.0} s.");
             Assert.Empty(temporary.GetDirectories("konsul*"));
+
+            // Aspire stops the apps after the app host has exited, and the other profile uses one of the same ports.
+            foreach (var url in UrlsOf("Web", profile))
+            {
+                await TestApp.EventuallyAsync(() => AssertClosedAsync($"{url}/weather"));
+            }
         }
         catch
         {
@@ -144,6 +149,12 @@ public sealed class StarterTests(ITestOutputHelper output)
         using var client = app.CreateHttpClient("webfrontend");
 
         Assert.Contains("<p>Drizzle</p>", await client.GetStringAsync("/weather"));
+    }
+
+    private static async Task AssertClosedAsync(string url)
+    {
+        var refusal = await Assert.ThrowsAsync<HttpRequestException>(() => TestApp.Http.GetAsync(url));
+        Assert.Equal(HttpRequestError.ConnectionError, refusal.HttpRequestError);
     }
 
     /// <summary><c>dotnet run</c> does not pass on a signal. A terminal sends it to the app host too.</summary>
