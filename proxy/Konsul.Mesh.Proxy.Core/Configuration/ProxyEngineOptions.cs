@@ -247,7 +247,7 @@ public sealed record ProxyEngineOptions
     public PeakEwmaOptions Balancing { get; init; } = new();
 
     /// <summary>The budgets that all kmux links share. They are derived from <see cref="Buffers"/>.</summary>
-    internal MuxOptions Links { get; private init; } = new(new BufferBudget());
+    internal MuxOptions Links { get; init; } = new(new BufferBudget());
 
     internal HostNetwork Network { get; init; } = new();
 
