@@ -51,7 +51,8 @@ public abstract class LimitedEngineTestBase : IAsyncLifetime
         _monitor = SampleAsync(monitor);
         var app = await FakeApp.StartAsync(async context =>
         {
-            await (context.Request.Path == "/transfer" ? TransfersEnd.Task : Task.CompletedTask);
+            var isHeld = context.Request.Path == "/transfer" && !context.Request.Query.ContainsKey("empty");
+            await (isHeld ? TransfersEnd.Task : Task.CompletedTask);
             if (context.Request.Path == "/upload")
             {
                 UploadBegan.TrySetResult();

@@ -18,14 +18,15 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
     [InlineData(2)]
     public async Task SmallCalls_BehindParkedTransfers_AreServedAndSoAreTheTransfersLater(int eventLoops)
     {
-        var (_, port) = await StartCallerAsync(Limited with { EventLoops = eventLoops });
+        var (web, port) = await StartCallerAsync(Limited with { EventLoops = eventLoops });
+        var smallCall = await SmallCallOfAnotherFlowAsync(web, port);
         var held = Fill();
-        var transfers = await SendAsync(port, Crowd, Transfer + Small);
+        var transfers = await SendAsync(port, Crowd, Transfer + smallCall);
 
         for (var i = 0; i < 20; i++)
         {
             using var small = await MessageStream.ConnectAsync(port);
-            Assert.Equal(200, (await small.RequestAsync(Small))?.Status);
+            Assert.Equal(200, (await small.RequestAsync(smallCall))?.Status);
         }
 
         TransfersEnd.SetResult();
@@ -40,6 +41,8 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
     public async Task Parking_WithoutRoom_RefusesTheLargestFlowAndServesTheOthers()
     {
         var (web, port) = await StartCallerAsync(Limited);
+        var smallCall = await SmallCallOfAnotherFlowAsync(web, port);
+        var accepted = ListenerOf(web).Accepted;
         Budget.AddHeld(Budget.Size + (3 * MiB));
 
         var transfers = await SendAsync(port, 300, Transfer);
@@ -48,8 +51,8 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
         var replies = Task.WhenEach(transfers.Select(transfer => transfer.ReadAsync()));
         var refusal = await replies.Select(async (reply, _, _) => await reply).FirstAsync(reply => reply is not null);
         using var small = await MessageStream.ConnectAsync(port);
-        await small.WriteAsync(Small);
-        await Eventually.TrueAsync(() => ListenerOf(web).Accepted == 301, () => ListenerOf(web));
+        await small.WriteAsync(smallCall);
+        await Eventually.TrueAsync(() => ListenerOf(web).Accepted == accepted + 301, () => ListenerOf(web));
         Budget.AddHeld(-4 * MiB);
 
         Assert.Equal((503, "OM"), (refusal?.Status, refusal?["x-konsul-response-flags"]));
@@ -157,6 +160,9 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
         using var client = Sidecar.Client(await gateway.AddIngressAsync(usesTls: false));
         (client.DefaultRequestVersion, client.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
         Assert.Equal("ok", await client.GetStringAsync("/small"));
+        var flows = new FlowTable(Budget, gateway);
+        await flows.EndedAsync(1);
+        flows.ForgetSmallFlows();
 
         // This leaves no room, but does not overdraw the budget, which would reset a socket whose body piles up.
         var held = Budget.Size + MiB;
@@ -168,5 +174,16 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
 
         using var response = await upload;
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+    }
+
+    /// <returns>A request that does not share the transfers' flow. The proxy knows neither flow to be small.</returns>
+    private async Task<string> SmallCallOfAnotherFlowAsync(Sidecar proxy, int port)
+    {
+        var flows = new FlowTable(Budget, proxy);
+        using var client = await MessageStream.ConnectAsync(port);
+        await client.RequestAsync("GET /transfer?empty HTTP/1.1\r\nHost: app\r\n\r\n");
+        var path = await flows.FindUnsharedPathAsync(client, requests: 1);
+        flows.ForgetSmallFlows();
+        return $"GET {path} HTTP/1.1\r\nHost: app\r\n\r\n";
     }
 }

@@ -14,8 +14,6 @@ public sealed class BufferAdmissionTests
     /// <summary>A route whose responses are not known to be small.</summary>
     private const string Unknown = "GET /files/1 HTTP/1.1\r\nHost: x\r\n\r\n";
 
-    private const int FlowTableSize = 1024;
-
     private readonly CertFactory _certs = new();
     private readonly BufferBudget _budget = new();
 
@@ -57,7 +55,7 @@ public sealed class BufferAdmissionTests
             (request, sidecar) => sidecar.WriteAsync(request["host"] == "slow" ? "" : Ok));
         var transfers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => pair.ConnectAsync()));
         await Task.WhenAll(transfers.Select(client => client.RequestAsync(Get)));
-        var path = await FindPathWithOwnFlowsAsync(pair, requests: 1 + transfers.Length);
+        var path = await FlowsOf(pair).FindUnsharedPathAsync(transfers[0], requests: 1 + transfers.Length);
         _budget.AddHeld(_budget.Size * 7 / 8);
         await Task.WhenAll(transfers.Select(client => client.WriteAsync($"GET {path} HTTP/1.1\r\nHost: slow\r\n\r\n")));
         await QueuedAsync(1);
@@ -170,40 +168,14 @@ public sealed class BufferAdmissionTests
     private Task<LanePair> StartAsync(Lane lane) =>
         LanePair.StartAsync(_certs, Options(lane) with { Buffers = _budget }, (_, sidecar) => sidecar.WriteAsync(Ok));
 
-    /// <summary>Flows share the entries of a table by a random hash, so an unknown route could pass for one of the earlier ones.</summary>
+    private FlowTable FlowsOf(LanePair pair) => new(_budget, pair.Web, pair.Api);
+
     private async Task ForgetSmallFlowsAsync(LanePair pair, int requests)
     {
-        await pair.EndedAsync(requests);
-        SmallFlows().ForEach(flow => flow.IsSmall = false);
+        var flows = FlowsOf(pair);
+        await flows.EndedAsync(requests);
+        flows.ForgetSmallFlows();
     }
-
-    /// <summary>
-    /// Finds a path whose two flows, one in each sidecar, share no entry of that table with each other or with an earlier request.
-    /// A small response marks the entries that a path uses. The marks are removed again.
-    /// </summary>
-    private async Task<string> FindPathWithOwnFlowsAsync(LanePair pair, int requests)
-    {
-        await pair.EndedAsync(requests);
-        var earlier = SmallFlows();
-        using var client = await pair.ConnectAsync();
-        for (var letter = 'a'; letter <= 'z'; letter++)
-        {
-            var path = $"/{letter}";
-            await client.RequestAsync($"GET {path} HTTP/1.1\r\nHost: x\r\n\r\n");
-            await pair.EndedAsync(++requests);
-            var marked = SmallFlows().Except(earlier).ToList();
-            marked.ForEach(flow => flow.IsSmall = false);
-            if (marked.Count == 2)
-            {
-                return path;
-            }
-        }
-
-        throw new InvalidOperationException("No path has two flows of its own.");
-    }
-
-    private List<RequestFlow> SmallFlows() =>
-        [.. Enumerable.Range(0, FlowTableSize).Select(_budget.Admission.FlowOf).Where(flow => flow.IsSmall)];
 
     private Task QueuedAsync(int count) => Eventually.HoldsAsync($"{count} wait", () => Task.FromResult(_budget.Admission.Count == count));
 }
