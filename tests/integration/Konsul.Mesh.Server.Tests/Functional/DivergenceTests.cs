@@ -64,7 +64,12 @@ public sealed class DivergenceTests : IAsyncLifetime
         var health = await _cluster[await _cluster.LeaderAsync()].GetAsync("/v1/operator/autopilot/health");
         Assert.Equal(429, (int)health.Status);
         using var body = JsonDocument.Parse(health.Text);
-        Assert.All(body.RootElement.GetProperty("Servers").EnumerateArray(), s => Assert.False(s.GetProperty("Healthy").GetBoolean()));
+        var isHealthy = body.RootElement.GetProperty("Servers").EnumerateArray()
+            .ToDictionary(s => s.GetProperty("Address").GetString()!, s => s.GetProperty("Healthy").GetBoolean());
+
+        // The stopped server is left out: it counts as healthy until it has been silent for the last-contact threshold.
+        Assert.False(isHealthy[_cluster.AddressOf(leader)]);
+        Assert.False(isHealthy[_cluster.AddressOf((leader + 1) % 3)]);
         Assert.False(harmed.Server.Failed.IsCompleted);
     }
 
