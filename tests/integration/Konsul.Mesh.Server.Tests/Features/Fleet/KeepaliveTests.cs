@@ -90,7 +90,8 @@ public sealed class KeepaliveTests : IAsyncLifetime
         // The clock moves on only when the acknowledgment is current and no earlier round of the registration is still running.
         async Task StepAsync()
         {
-            _time.Advance(TimeSpan.FromSeconds(2));
+            // A jump fires the keepalive at the end of the step. An acknowledgment from its middle would never count as current.
+            _time.Jump(TimeSpan.FromSeconds(2));
             await Eventually.TrueAsync(() => _pool.Keepalive.AcceptedFor == _pool.Keepalive.HeartbeatValidity, () => "no acknowledgment");
             var probes = _probes;
             await Eventually.HoldsAsync("a new round begins", () =>
