@@ -61,16 +61,22 @@ public sealed class DivergenceTests : IAsyncLifetime
         await Eventually.HoldsAsync("both differ, as both see it", async () =>
             (await harmed.GetAsync("/metrics")).Text.Contains("konsul_raft_state_differing{verdict=\"disputed\"} 2\n", StringComparison.Ordinal)
             && (await _cluster[leader].GetAsync("/metrics")).Text.Contains("konsul_raft_state_differing{verdict=\"disputed\"} 2\n", StringComparison.Ordinal));
-        var health = await _cluster[await _cluster.LeaderAsync()].GetAsync("/v1/operator/autopilot/health");
-        Assert.Equal(429, (int)health.Status);
-        using var body = JsonDocument.Parse(health.Text);
-        var isHealthy = body.RootElement.GetProperty("Servers").EnumerateArray()
-            .ToDictionary(s => s.GetProperty("Address").GetString()!, s => s.GetProperty("Healthy").GetBoolean());
-
-        // The stopped server is left out: it counts as healthy until it has been silent for the last-contact threshold.
+        var isHealthy = await HealthByAddressAsync();
         Assert.False(isHealthy[_cluster.AddressOf(leader)]);
         Assert.False(isHealthy[_cluster.AddressOf((leader + 1) % 3)]);
+
+        // The stopped server counts as healthy until it has been silent for the last-contact threshold.
+        await Eventually.HoldsAsync("no server is healthy", async () => !(await HealthByAddressAsync()).ContainsValue(true));
         Assert.False(harmed.Server.Failed.IsCompleted);
+
+        async Task<Dictionary<string, bool>> HealthByAddressAsync()
+        {
+            var health = await _cluster[await _cluster.LeaderAsync()].GetAsync("/v1/operator/autopilot/health");
+            Assert.Equal(429, (int)health.Status);
+            using var body = JsonDocument.Parse(health.Text);
+            return body.RootElement.GetProperty("Servers").EnumerateArray()
+                .ToDictionary(s => s.GetProperty("Address").GetString()!, s => s.GetProperty("Healthy").GetBoolean());
+        }
     }
 
     [Fact]
