@@ -180,6 +180,10 @@ internal sealed class Sidecar : IAsyncDisposable
     /// <summary>Requests that have ended in it.</summary>
     public long RequestsIn(Lane lane) => (long)Metrics.Lanes.Requests(lane.ToString().ToLowerInvariant()).Value;
 
+    /// <summary>Waits until exactly this many requests have ended, in all lanes together.</summary>
+    public Task EndedAsync(int requests) =>
+        Eventually.HoldsAsync("the requests are counted", () => Task.FromResult(Enum.GetValues<Lane>().Sum(RequestsIn) == requests));
+
     public int Port(string listener) => Engine.Describe().Listeners.Single(l => l.Name == listener).Port;
 
     /// <summary>A client of one upstream, as an app has it.</summary>

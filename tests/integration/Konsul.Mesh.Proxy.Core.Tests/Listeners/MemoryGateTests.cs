@@ -160,9 +160,8 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
         using var client = Sidecar.Client(await gateway.AddIngressAsync(usesTls: false));
         (client.DefaultRequestVersion, client.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
         Assert.Equal("ok", await client.GetStringAsync("/small"));
-        var flows = new FlowTable(Budget, gateway);
-        await flows.EndedAsync(1);
-        flows.ForgetSmallFlows();
+        await gateway.EndedAsync(1);
+        new FlowTable(Budget, gateway).ForgetSmallFlows();
 
         // This leaves no room, but does not overdraw the budget, which would reset a socket whose body piles up.
         var held = Budget.Size + MiB;
@@ -181,7 +180,7 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
     {
         var flows = new FlowTable(Budget, proxy);
         using var client = await MessageStream.ConnectAsync(port);
-        await client.RequestAsync("GET /transfer?empty HTTP/1.1\r\nHost: app\r\n\r\n");
+        await client.RequestAsync("GET /transfer?nowait HTTP/1.1\r\nHost: app\r\n\r\n");
         var path = await flows.FindUnsharedPathAsync(client, requests: 1);
         flows.ForgetSmallFlows();
         return $"GET {path} HTTP/1.1\r\nHost: app\r\n\r\n";

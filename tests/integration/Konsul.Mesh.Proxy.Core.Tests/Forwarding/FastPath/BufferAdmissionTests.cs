@@ -172,9 +172,8 @@ public sealed class BufferAdmissionTests
 
     private async Task ForgetSmallFlowsAsync(LanePair pair, int requests)
     {
-        var flows = FlowsOf(pair);
-        await flows.EndedAsync(requests);
-        flows.ForgetSmallFlows();
+        await pair.EndedAsync(requests);
+        FlowsOf(pair).ForgetSmallFlows();
     }
 
     private Task QueuedAsync(int count) => Eventually.HoldsAsync($"{count} wait", () => Task.FromResult(_budget.Admission.Count == count));

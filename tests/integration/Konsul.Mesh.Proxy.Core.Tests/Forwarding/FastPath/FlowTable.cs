@@ -1,5 +1,3 @@
-using Konsul.Mesh.Proxy.Core.Configuration;
-using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.Transport.Buffers;
 
@@ -13,10 +11,6 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 internal sealed class FlowTable(BufferBudget budget, params Sidecar[] sidecars)
 {
     private const int Entries = 1024;
-
-    /// <summary>Waits until this many requests have ended, and so have marked their flows.</summary>
-    public Task EndedAsync(int requests) => Eventually.HoldsAsync(
-        "the requests are counted", () => Task.FromResult(sidecars.All(s => Enum.GetValues<Lane>().Sum(s.RequestsIn) == requests)));
 
     public void ForgetSmallFlows() => SmallFlows().ForEach(flow => flow.IsSmall = false);
 
@@ -44,6 +38,9 @@ internal sealed class FlowTable(BufferBudget budget, params Sidecar[] sidecars)
 
         throw new InvalidOperationException("No path has flows of its own.");
     }
+
+    /// <summary>A request marks its flow as it ends.</summary>
+    private Task EndedAsync(int requests) => Task.WhenAll(sidecars.Select(sidecar => sidecar.EndedAsync(requests)));
 
     private List<RequestFlow> SmallFlows() =>
         [.. Enumerable.Range(0, Entries).Select(budget.Admission.FlowOf).Where(flow => flow.IsSmall)];

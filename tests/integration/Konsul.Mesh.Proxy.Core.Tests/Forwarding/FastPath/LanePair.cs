@@ -64,8 +64,7 @@ internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) 
     public Task<MessageStream> ConnectAsync() => MessageStream.ConnectAsync(Port);
 
     /// <summary>Waits until both have counted so many, the first one included.</summary>
-    public Task EndedAsync(int requests) => Eventually.HoldsAsync(
-        "the requests are counted", () => Task.FromResult(new[] { Api, Web }.All(s => Enum.GetValues<Lane>().Sum(s.RequestsIn) == requests)));
+    public Task EndedAsync(int requests) => Task.WhenAll(Api.EndedAsync(requests), Web.EndedAsync(requests));
 
     public Task RouteAsync(params ImmutableArray<RouteRule> rules) =>
         Web.MustApplyAsync(s => s with { RouteTables = s.RouteTables.SetItem(Cluster, new RouteTable(Cluster, rules)) });
