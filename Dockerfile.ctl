@@ -1,5 +1,5 @@
 # konsulctl, for init containers, Jobs and CI.
-#   docker build -f Dockerfile.ctl -t konsul-mesh/konsulctl:0.4.0 --build-arg COMMIT=$(git rev-parse HEAD) .
+#   docker build -f Dockerfile.ctl -t konsul-mesh/konsulctl:0.5.0 --build-arg COMMIT=$(git rev-parse HEAD) .
 
 # The sdk and build stages are the same in the Dockerfiles of all programs, so the layer cache compiles them once.
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS sdk
@@ -18,14 +18,14 @@ ENV PATH=/usr/share/dotnet:/usr/bin:/bin \
     DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
 WORKDIR /src
 COPY . .
-# How the programs are compiled: see eng/restore.sh.
+# How the programs are compiled: see eng/build/restore.sh.
 ARG AOT=on
 RUN --mount=type=cache,id=konsul-nuget,target=/root/.nuget/packages \
     --mount=type=cache,id=konsul-programs,target=/var/cache/konsul,sharing=locked \
-    ARCH=$TARGETARCH AOT=$AOT PROGRAM_CACHE=/var/cache/konsul/$TARGETARCH NO_STAMP=1 eng/dist.sh && rm -rf artifacts ui/node_modules
+    ARCH=$TARGETARCH AOT=$AOT PROGRAM_CACHE=/var/cache/konsul/$TARGETARCH NO_STAMP=1 eng/build/dist.sh && rm -rf artifacts ui/node_modules
 # Shown by --version; the build context has no .git. It comes last, so that a new commit compiles nothing.
 ARG COMMIT
-RUN eng/stamp.sh "$COMMIT" dist/bin/*
+RUN eng/build/stamp.sh "$COMMIT" dist/bin/*
 
 # Scripts and `konsulctl lock` need a shell and the usual tools.
 FROM --platform=$BUILDPLATFORM docker.io/library/debian:13-slim AS root

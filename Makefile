@@ -5,19 +5,19 @@ help: ## list the targets
 	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
 
 demo: ## build and run a small mesh step by step (ONCE=1: exit after the steps)
-	@eng/demo.sh
+	@eng/build/demo.sh
 
 build: ## compile the solution, with analyzers
-	@eng/dotnet.sh build Konsul.Mesh.sln -c Release -v q -nologo
+	@eng/build/dotnet.sh build Konsul.Mesh.sln -c Release -v q -nologo
 
 programs: ## build the server, the proxy and konsulctl for the JIT in artifacts/programs (the quick way to try them)
-	@eng/build.sh eng/quickstart.slnf
+	@eng/build/programs.sh eng/build/quickstart.slnf
 
 library: ## pack the .NET library and the client in artifacts/packages (ASPIRE=1: the Aspire package too)
-	@eng/library.sh
+	@eng/build/library.sh
 
 dist: ## compile the programs natively into dist/bin (15 minutes at first; later only those that changed)
-	@eng/dist.sh
+	@eng/build/dist.sh
 
 images: ## build the container images as OCI archives in dist/images (ARCH="amd64 arm64" REGISTRY=konsul-mesh)
 	@eng/images/build.sh
@@ -26,110 +26,110 @@ release: ## write the images, chart, tarballs, NuGet packages, SBOMs, licenses a
 	@eng/release/build.sh
 
 package: ## pack this machine's programs and the NuGet packages, without container tools
-	@eng/package.sh
+	@eng/release/package.sh
 
 version: ## copy the version in Directory.Build.props to the chart, manifests and image names
-	@eng/version.sh
+	@eng/release/version.sh
 
 install: ## compile the programs natively, and install them with their systemd units (PREFIX=/usr/local, DESTDIR)
-	@PREFIX="$(or $(PREFIX),/usr/local)" DESTDIR="$(DESTDIR)" eng/install.sh
+	@PREFIX="$(or $(PREFIX),/usr/local)" DESTDIR="$(DESTDIR)" eng/build/install.sh
 
 docs: ## regenerate the reference pages, the OpenAPI document and the web UI's API types
 	@KONSUL_UPDATE_GOLDEN=1 dotnet run -c Release --project tests/unit/Konsul.Mesh.Docs.Tests
-	@eng/ui.sh dev && npm run --prefix ui --silent types
+	@eng/build/ui.sh dev && npm run --prefix ui --silent types
 
 site: ## build the manual as a static site with search in dist/site (BASE=/path/)
 	@eng/site/build.sh
 
 lint: ## check analyzers, formatting, line length, scripts, workflows, versions and the web UI
-	@eng/lint.sh
+	@eng/lint/lint.sh
 
 test: ## install test tools, build, and run the unit, integration and smoke tests
-	@eng/test.sh smoke integration unit
+	@eng/test/xunit.sh smoke integration unit
 
 verify: ## the gate, and the suites that the changes since a commit can affect (SINCE=COMMIT SUITES=NAMES NATIVE=1 DRY_RUN=1)
-	@eng/verify.sh
+	@eng/test/verify.sh
 
 test-all: ## the gate and every other suite, on the native programs (root)
-	@eng/verify.sh --all
+	@eng/test/verify.sh --all
 
 test-fast: ## unit tests
-	@eng/test.sh unit
+	@eng/test/xunit.sh unit
 
 test-integration: ## components on real sockets and disks, and the stored data of every release
-	@eng/test.sh integration
+	@eng/test/xunit.sh integration
 
 test-long: ## the slow unit and integration tests, such as the whole settings matrix
-	@eng/test.sh long
+	@eng/test/xunit.sh long
 
 test-simulation: ## a sample of the cluster simulation, and the other long seeded tests
-	@eng/test.sh simulation
+	@eng/test/xunit.sh simulation
 
 test-smoke: ## mTLS, load balancing and intentions through real programs
-	@eng/test.sh smoke
+	@eng/test/xunit.sh smoke
 
 test-e2e: ## routing, gateways, restarts, CA rotation, datacenters, diagnosis and monitoring
-	@eng/test.sh e2e
+	@eng/test/xunit.sh e2e
 
 test-deployments: ## multi-host deployments, node agents and secrets (root)
-	@eng/test.sh deployments
+	@eng/test/xunit.sh deployments
 
 test-ui: ## the web UI, in Node.js and Chromium
-	@eng/test.sh ui
+	@eng/test/xunit.sh ui
 
 test-cluster: ## server clusters under crashes, partitions and disk faults
-	@eng/test.sh cluster
+	@eng/test/xunit.sh cluster
 
 test-clients: ## third-party Consul, etcd and DNS clients
-	@eng/test.sh clients
+	@eng/test/xunit.sh clients
 
 test-neighbors: ## steady clients beside others that cancel, reconnect, stall, idle or flood
-	@eng/test.sh neighbors
+	@eng/test/xunit.sh neighbors
 
 test-library: ## the .NET library beside sidecars: third-party peers, root rotation, outages and diagnosis
-	@eng/test.sh library
+	@eng/test/xunit.sh library
 
 test-proxyless: ## Go, Python and Node gRPC over xDS, and Traefik over the SPIFFE Workload API
-	@eng/test.sh proxyless
+	@eng/test/xunit.sh proxyless
 
 test-upgrade: ## data, servers and sidecars of every release
-	@eng/test.sh upgrade
+	@eng/test/xunit.sh upgrade
 
 test-package: ## the release tarball and make install
-	@eng/test-package.sh
+	@eng/suites/package.sh
 
 test-tutorials: ## the commands of both tutorials (root)
-	@eng/test.sh tutorials
+	@eng/test/xunit.sh tutorials
 
 test-framework: ## an app that uses ASP.NET Core widely, with and without the library's package (VERSIONS=lowest|newest)
-	@eng/test-framework.sh
+	@eng/suites/framework.sh
 
 test-aspire: ## the Aspire package on Aspire's orchestrator, outside the checkout
-	@eng/test-aspire.sh
+	@eng/suites/aspire.sh
 
 test-images: ## the images and the Compose file under Podman (root)
-	@eng/test-images.sh
+	@eng/suites/images.sh
 
 test-release: ## the files of make release, outside the checkout (root)
-	@eng/test-release.sh
+	@eng/suites/release.sh
 
 test-arm64: ## the smoke and image tests on the arm64 programs, under qemu-user (root)
-	@eng/test-arm64.sh
+	@eng/suites/arm64.sh
 
 test-cgroup2: ## slow readers at the chart's memory limits on cgroup v2, in a virtual machine
-	@eng/test-cgroup2.sh
+	@eng/suites/cgroup2.sh
 
 test-systemd: ## the systemd units with their sandbox, in a virtual machine (root)
-	@eng/test-systemd.sh
+	@eng/suites/systemd.sh
 
 test-manifests: ## the Kubernetes manifests, with kustomize and a real API server
-	@eng/test-manifests.sh
+	@eng/suites/manifests.sh
 
 e2e-transparent: ## transparent proxying in network namespaces (root)
-	@eng/test.sh e2e -- -class '*.TransparentTests'
+	@eng/test/xunit.sh e2e -- -class '*.TransparentTests'
 
 e2e-wan: ## three datacenters and two peers joined only by mesh gateways, and the disaster recovery runbook (root)
-	@eng/test.sh wan
+	@eng/test/xunit.sh wan
 
 e2e-k8s: ## the Helm chart and the kustomize manifests on real pods (root; ONLY="helm cni"; CLUSTER=kubeconfig: the current context)
 	@eng/k8s/e2e.sh
@@ -138,43 +138,43 @@ conformance: ## the Gateway API project's suite on real pods (root; SUITE=FILE I
 	@eng/k8s/conformance.sh
 
 soak: ## random process, network, disk and clock faults on Raft and etcd (root; MINUTES=20 SEED=1)
-	@eng/soak.sh "$(or $(MINUTES),20)" "$(or $(SEED),1)"
+	@eng/suites/soak.sh "$(or $(MINUTES),20)" "$(or $(SEED),1)"
 
 sim: ## deterministic cluster simulation (SEEDS=1000 FROM=1; replay: SEED=123 TRACE=1; WITHOUT=Rule)
-	@SEEDS="$(SEEDS)" FROM="$(FROM)" SEED="$(SEED)" TRACE="$(TRACE)" WITHOUT="$(WITHOUT)" eng/sim.sh
+	@SEEDS="$(SEEDS)" FROM="$(FROM)" SEED="$(SEED)" TRACE="$(TRACE)" WITHOUT="$(WITHOUT)" eng/suites/sim.sh
 
 fuzz: ## fuzz the parsers that have property tests (RUNS=1000000)
-	@eng/fuzz.sh $(RUNS)
+	@eng/suites/fuzz.sh $(RUNS)
 
 fuzz-dns: ## fuzz the DNS decoder (N=1000000 SEED=1)
-	@eng/fuzz-dns.sh "$(or $(N),1000000)" "$(or $(SEED),1)"
+	@eng/suites/fuzz-dns.sh "$(or $(N),1000000)" "$(or $(SEED),1)"
 
 corpus: ## run external Raft scripts and client histories (DIR, default KONSUL_CORPUS or ../shared/corpus)
-	@eng/corpus.sh $(if $(DIR),"$(DIR)")
+	@eng/suites/corpus.sh $(if $(DIR),"$(DIR)")
 
 bench: ## benchmark the proxy against HAProxy and list the performance goals
-	@eng/bench.sh
+	@eng/bench/bench.sh
 
 bench-cluster: ## benchmark three servers: against etcd, failover, large state
-	@eng/bench.sh cluster
+	@eng/bench/bench.sh cluster
 
 bench-control: ## benchmark the control plane: catalog, blocking queries, DNS, agents, many sidecars
-	@eng/bench.sh control
+	@eng/bench/bench.sh control
 
 bench-sidecar: ## benchmark sidecars: added latency, faults, many endpoints and connections
-	@eng/bench.sh sidecar
+	@eng/bench/bench.sh sidecar
 
 bench-proxyless: ## benchmark proxyless gRPC against direct mTLS and a sidecar pair
-	@eng/bench.sh proxyless
+	@eng/bench/bench.sh proxyless
 
 bench-library: ## benchmark the .NET library against direct mTLS, a sidecar pair and an HAProxy pair
-	@eng/bench.sh library
+	@eng/bench/bench.sh library
 
 bench-rollout: ## benchmark how long a bad guarded change stays in effect
-	@eng/bench.sh rollout
+	@eng/bench/bench.sh rollout
 
 bench-wan: ## benchmark three datacenters and two peers: gateway faults, failover, replication, promotion (root)
-	@eng/bench.sh wan
+	@eng/bench/bench.sh wan
 
 bench-k8s: ## benchmark Kubernetes: install, pod start, enforcement, controller scale (root)
 	@bench/k8s/run
@@ -183,7 +183,7 @@ bench-ui: ## benchmark the service map in Chromium at 500 and 5,000 services
 	@bench/ui/run
 
 bench-restore: ## benchmark restoring a large snapshot (BEFORE=programs to compare with)
-	@eng/bench.sh restore
+	@eng/bench/bench.sh restore
 
 clean: ## remove build output
 	@rm -rf artifacts dist

@@ -61,7 +61,7 @@ try
         AppContext.SetSwitch("System.Net.SocketsHttpHandler.Http2FlowControl.DisableDynamicWindowSizing", true);
         AppContext.SetData("System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "0");
 
-        // eng/bench.sh sets these for the simulator alone.
+        // eng/bench/bench.sh sets these for the simulator alone.
         foreach (var name in (string[])["DOTNET_gcServer", "DOTNET_GCDynamicAdaptationMode", "DOTNET_GCgen0size"])
             Environment.SetEnvironmentVariable(name, null);
     }

@@ -4,7 +4,7 @@
 #   REGISTRY=konsul-mesh   the images are named REGISTRY/NAME:VERSION
 #   BASES=local|registry   make the base images from this machine's SDK and Debian's packages, or pull them
 #                          (default: local for root on Debian, which has mmdebstrap and the archive's keys; else registry)
-#   AOT                    see eng/restore.sh (default: on)
+#   AOT                    see eng/build/restore.sh (default: on)
 #   SourceRevisionId       the commit that the images name. By default, images of the same inputs are kept for the day with their commit
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -12,8 +12,8 @@ cd "$(dirname "$0")/../.."
 . eng/images/common.sh
 # shellcheck source=eng/images/bases.sh
 . eng/images/bases.sh
-# shellcheck source=eng/program-inputs.sh
-. eng/program-inputs.sh
+# shellcheck source=eng/build/program-inputs.sh
+. eng/build/program-inputs.sh
 
 usage() { echo "images: $*" >&2; exit 64; }
 read -ra architectures <<<"${ARCH:-$host_arch}"
@@ -75,7 +75,7 @@ inputs_checksum() {
   local program
   {
     echo "${store##*/} $registry ${AOT:-on} ${SOURCE_URL:-}"
-    cksum Dockerfile.* .dockerignore eng/stamp.sh eng/images/{bases,build,rootfs,toolchain}.sh
+    cksum Dockerfile.* .dockerignore eng/build/stamp.sh eng/images/{bases,build,rootfs,toolchain}.sh
     for program in "${programs[@]}"; do source_checksums "$program"; done
   } | cksum
 }

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # Sourced in the repository's root: what the images are called, and where make images puts them.
 # shellcheck disable=SC2034 # the scripts that source this use the variables
-# shellcheck source=eng/debian-packages.sh
-. eng/debian-packages.sh
+# shellcheck source=eng/tools/debian-packages.sh
+. eng/tools/debian-packages.sh
 
 version=$(sed -nE 's|.*<Version>(.*)</Version>.*|\1|p' Directory.Build.props)
 oci_arch() { sed 's/x86_64/amd64/; s/aarch64/arm64/' <<<"$1"; }

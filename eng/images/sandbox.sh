@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by eng/test-images.sh as PID 1 of new namespaces: a Podman of its own in $work, with no route out and no registry.
+# Sourced by eng/suites/images.sh as PID 1 of new namespaces: a Podman of its own in $work, with no route out and no registry.
 # shellcheck disable=SC2154 # the suite sets $work and $arch
 
 # The address of the node on the containers' network, where the tests' own servers listen.

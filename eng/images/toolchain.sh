@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# toolchain.sh ARCH: in a Dockerfile's build stage, installs what eng/dist.sh needs beside the SDK to compile for amd64 or arm64.
+# toolchain.sh ARCH: in a Dockerfile's build stage, installs what eng/build/dist.sh needs beside the SDK to compile for amd64 or arm64.
 set -euo pipefail
 packages=(ca-certificates clang nodejs npm)
 if [ "$1" != "$(dpkg --print-architecture)" ]; then

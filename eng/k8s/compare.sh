@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=eng/k8s/tools.sh
 . eng/k8s/tools.sh
 install_kubernetes
-[ -n "${NO_BUILD:-}" ] || eng/dotnet.sh build tests/e2e/Konsul.Mesh.Comparison.Tests -c Release -v q -nologo -clp:NoSummary ||
+[ -n "${NO_BUILD:-}" ] || eng/build/dotnet.sh build tests/e2e/Konsul.Mesh.Comparison.Tests -c Release -v q -nologo -clp:NoSummary ||
   { printf 'failed: build\n0 passed, 1 failed\n'; exit 1; }
 exec eng/k8s/cluster.sh run "$dir" env NO_BUILD=1 COMPARISON_KUBECONFIG="$dir/pki/admin.conf" COMPARISON_ROWS="${2:-${ROWS:-}}" \
-  COMPARISON_KEEP="${KEEP:-}" COMPARISON_RESTRICTED="${RESTRICTED:-}" eng/test.sh comparison
+  COMPARISON_KEEP="${KEEP:-}" COMPARISON_RESTRICTED="${RESTRICTED:-}" eng/test/xunit.sh comparison

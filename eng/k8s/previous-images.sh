@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=eng/images/common.sh
 . eng/images/common.sh
-dir=$1 work=$1/previous commit=${PREVIOUS_RELEASE:-$(eng/previous-release.sh --newest)}
+dir=$1 work=$1/previous commit=${PREVIOUS_RELEASE:-$(eng/release/previous-release.sh --newest)}
 cluster() { eng/k8s/cluster.sh "$1" "$dir" "${@:2}" >/dev/null; }
 
 # NAME [PROGRAMS...]: today's image with its settings, and with these folders in place of its programs.
@@ -27,8 +27,8 @@ load_image() {
 
 git cat-file -e "$commit^{commit}" 2>/dev/null || exit 0
 tag=$(git show "$commit:deploy/k8s/chart/Chart.yaml" | sed -n 's/^appVersion: //p')
-server_and_proxy=$(eng/previous-release.sh "$commit")
-controller_and_cli=$(eng/previous-release.sh --kubernetes "$commit")
+server_and_proxy=$(eng/release/previous-release.sh "$commit")
+controller_and_cli=$(eng/release/previous-release.sh --kubernetes "$commit")
 load_image konsul-server "${server_and_proxy#*=}" "${controller_and_cli#*=}"
 load_image konsul-proxy "${server_and_proxy#*=}"
 load_image konsul-init # holds only nft, as it did then

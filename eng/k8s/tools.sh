@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Sourced: finds or installs the Kubernetes tools.
-# shellcheck source=eng/debian-packages.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../debian-packages.sh"
+# shellcheck source=eng/tools/debian-packages.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../tools/debian-packages.sh"
 
 # Prints why this machine cannot run pods; nothing when it can.
 why_no_pods() {

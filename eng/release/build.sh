@@ -14,7 +14,7 @@ cd "$(dirname "$0")/../.."
 . eng/release/common.sh
 export ARCH=${ARCH:-amd64 arm64}
 
-eng/version.sh --check
+eng/release/version.sh --check
 if [ -e .git ] && [ -n "$(git status --porcelain)" ]; then
   echo "release: warning: the checkout has uncommitted changes, which the commit in --version does not show" >&2
 fi

@@ -38,7 +38,7 @@ write_tarball() {
 write_nuget_packages() {
   local project
   for project in Client AspNetCore Aspire.Hosting; do
-    eng/dotnet.sh pack client/Konsul.Mesh.$project -v q -nologo --artifacts-path artifacts/pack -p:RunAnalyzers=false \
+    eng/build/dotnet.sh pack client/Konsul.Mesh.$project -v q -nologo --artifacts-path artifacts/pack -p:RunAnalyzers=false \
       ${SOURCE_URL:+"-p:RepositoryUrl=$SOURCE_URL"} -o "$1"
   done
 }
@@ -47,7 +47,7 @@ write_nuget_packages() {
 describe_library() {
   local name=Konsul.Mesh.AspNetCore packages
   packages=$(dotnet msbuild client/$name -getProperty:NuGetPackageRoot -p:ArtifactsPath="$PWD/artifacts/pack")
-  eng/dotnet.sh run --file eng/notices/Notices.cs -- "$1" "$packages" artifacts/pack/bin/$name/release/$name.deps.json
+  eng/build/dotnet.sh run --file eng/build/notices/Notices.cs -- "$1" "$packages" artifacts/pack/bin/$name/release/$name.deps.json
   SYFT_CHECK_FOR_APP_UPDATE=false syft scan -q "dir:$1/$name" --source-name $name --source-version "$version" \
     -o "spdx-json=$2/$name.$version.spdx.json"
   rm "$1/$name/$name.deps.json"

@@ -6,7 +6,7 @@ internal static class HaProxyBuild
     /// <summary>The host's, which is 2.6 on Debian 12.</summary>
     public const string Host = "haproxy";
 
-    /// <summary>3.0, which eng/bench.sh unpacks from Debian 13.</summary>
+    /// <summary>3.0, which eng/bench/bench.sh unpacks from Debian 13.</summary>
     public const string Version3 = "haproxy3";
 
     public static IEnumerable<string> Installed(BenchOptions options) => new[] { Host, Version3 }.Where(options.HasProgram);

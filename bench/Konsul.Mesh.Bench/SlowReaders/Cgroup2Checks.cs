@@ -7,7 +7,7 @@ using Konsul.Mesh.Bench.Processes;
 namespace Konsul.Mesh.Bench.SlowReaders;
 
 /// <summary>
-/// The checks of eng/test-cgroup2.sh, which runs them in a virtual machine: slow readers at the Helm chart's memory limits. Each prints
+/// The checks of eng/suites/cgroup2.sh, which runs them in a virtual machine: slow readers at the Helm chart's memory limits. Each prints
 /// one line that starts with "passed:" or "failed:".
 /// </summary>
 internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, TextWriter output)

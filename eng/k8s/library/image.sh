@@ -8,7 +8,7 @@ dir=$1 root=$1/library-image
 dotnet=$(realpath "$(command -v dotnet)")
 home=${dotnet%/*}
 
-eng/dotnet.sh build eng/k8s/library/App.cs -c Release -v q -nologo -p:RunAnalyzers=false -o "$root/app" >&2
+eng/build/dotnet.sh build eng/k8s/library/App.cs -c Release -v q -nologo -p:RunAnalyzers=false -o "$root/app" >&2
 cp -R --parents "$home/host" "$home/shared" "$root"
 
 # The runtime loads OpenSSL by name, so ldd does not list it.

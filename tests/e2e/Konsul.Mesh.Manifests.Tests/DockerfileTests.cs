@@ -5,7 +5,7 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Manifests.Tests;
 
-/// <summary>Static checks of the Dockerfiles. eng/test-images.sh tests the images themselves.</summary>
+/// <summary>Static checks of the Dockerfiles. eng/suites/images.sh tests the images themselves.</summary>
 public sealed partial class DockerfileTests
 {
     public static TheoryData<string> Files => [.. Images.Select(row => row.Data.Item1)];

@@ -4,7 +4,7 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Releases;
 
-/// <summary>A released commit, whose programs eng/previous-release.sh builds.</summary>
+/// <summary>A released commit, whose programs eng/release/previous-release.sh builds.</summary>
 public sealed record PreviousRelease(string Commit)
 {
     /// <summary>The first build of 0.1.0.</summary>

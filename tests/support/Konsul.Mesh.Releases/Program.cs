@@ -2,7 +2,7 @@ using Konsul.Mesh.Releases.Recordings;
 
 namespace Konsul.Mesh.Releases;
 
-/// <summary>The recorder, which eng/record-release.sh runs.</summary>
+/// <summary>The recorder, which eng/release/record-release.sh runs.</summary>
 internal static class Program
 {
     private static async Task<int> Main(string[] arguments)

@@ -11,7 +11,7 @@ public sealed class SourceRulesTests
     [Fact]
     public void Types_OverTheSizeCap_AreExactlyTheListedExceptions()
     {
-        var listed = File.ReadLines(Path.Combine(Repository.Root, "eng", "size-exceptions.txt"))
+        var listed = File.ReadLines(Path.Combine(Repository.Root, "eng", "lint", "size-exceptions.txt"))
             .Where(line => line.Length > 0 && !line.StartsWith('#'))
             .Select(line => line.Split(' ')[0]);
 

@@ -1,11 +1,11 @@
 namespace Konsul.Mesh.TestKit.Tests;
 
-/// <summary>eng/library.sh with a stand-in for the SDK, whose packages hold the text of the file "source".</summary>
+/// <summary>eng/build/library.sh with a stand-in for the SDK, whose packages hold the text of the file "source".</summary>
 public sealed class LibraryScriptTests : IDisposable
 {
     private const string Cached = "cache/konsul.mesh.client";
 
-    private readonly ScratchRepository _repository = new("eng/library.sh", "eng/dotnet.sh");
+    private readonly ScratchRepository _repository = new("eng/build/library.sh", "eng/build/dotnet.sh");
 
     public LibraryScriptTests()
     {
@@ -46,5 +46,5 @@ public sealed class LibraryScriptTests : IDisposable
     }
 
     private Task<string> PackAsync(string variables = "ASPIRE=") =>
-        _repository.RunAsync($"chmod +x sdk/dotnet; PATH=$PWD/sdk:$PATH {variables} eng/library.sh");
+        _repository.RunAsync($"chmod +x sdk/dotnet; PATH=$PWD/sdk:$PATH {variables} eng/build/library.sh");
 }

@@ -3,7 +3,7 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.TestKit.Tests;
 
-/// <summary>eng/dist.sh reuses a compiled program until one of its sources changes, and stamps the commit into it afterwards.</summary>
+/// <summary>eng/build/dist.sh reuses a compiled program until one of its sources changes, and stamps the commit into it afterwards.</summary>
 public sealed partial class ProgramReuseTests
 {
     [Theory]
@@ -39,11 +39,11 @@ public sealed partial class ProgramReuseTests
     [InlineData("", "")]
     public async Task Stamp_ACommit_ReplacesThePlaceholderAndKeepsTheSize(string commit, string shown)
     {
-        using var repository = new ScratchRepository("eng/stamp.sh");
-        var placeholder = await repository.RunAsync("eng/stamp.sh --placeholder");
+        using var repository = new ScratchRepository("eng/build/stamp.sh");
+        var placeholder = await repository.RunAsync("eng/build/stamp.sh --placeholder");
         repository.Write("program", $"é\0{placeholder}\0end");
 
-        var stamped = await repository.RunAsync($"eng/stamp.sh '{commit}' program && cat program");
+        var stamped = await repository.RunAsync($"eng/build/stamp.sh '{commit}' program && cat program");
 
         Assert.Equal($"é\0{shown.PadRight(placeholder.Length)}\0end", stamped);
     }
@@ -53,10 +53,10 @@ public sealed partial class ProgramReuseTests
     [InlineData("abc1234", "has no placeholder")]
     public async Task Stamp_WhatItCannotWrite_FailsAndSaysWhy(string commit, string message)
     {
-        using var repository = new ScratchRepository("eng/stamp.sh");
+        using var repository = new ScratchRepository("eng/build/stamp.sh");
         repository.Write("program", "stamped already");
 
-        var (code, output) = await repository.TryRunAsync($"eng/stamp.sh {commit} program");
+        var (code, output) = await repository.TryRunAsync($"eng/build/stamp.sh {commit} program");
 
         Assert.NotEqual(0, code);
         Assert.Contains(message, output, StringComparison.Ordinal);
@@ -64,7 +64,7 @@ public sealed partial class ProgramReuseTests
 
     private static async Task<string[]> LinesAsync(string command)
     {
-        var (code, output) = await ScratchRepository.RunInAsync(Programs.Root, $"set -eu; . eng/program-inputs.sh; {command}");
+        var (code, output) = await ScratchRepository.RunInAsync(Programs.Root, $"set -eu; . eng/build/program-inputs.sh; {command}");
         Assert.True(code == 0, output);
         return output.Split('\n');
     }

@@ -40,7 +40,7 @@ public sealed class ReleasedFixturesTests
     public void Releases_AreTheSameInTheCodeTheFixturesAndTheScript()
     {
         var folders = Directory.GetDirectories(GoldenFile.ReleasedFolder).Select(Path.GetFileName);
-        var script = File.ReadAllText(Path.Combine(Programs.Root, "eng", "previous-release.sh"));
+        var script = File.ReadAllText(Path.Combine(Programs.Root, "eng", "release", "previous-release.sh"));
 
         Assert.Equal(PreviousRelease.All.Order(StringComparer.Ordinal), folders.Order(StringComparer.Ordinal));
         Assert.Contains($"releases=({string.Join(' ', PreviousRelease.All)})\n", script, StringComparison.Ordinal);

@@ -2,7 +2,7 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.TestKit.Tests;
 
-/// <summary>eng/suites.sh covers the repository, and selects the suites that can find a change's faults.</summary>
+/// <summary>eng/test/suites.sh covers the repository, and selects the suites that can find a change's faults.</summary>
 public sealed class SuiteTableTests
 {
     private const string Features = "controlplane/Konsul.Mesh.Server/Features";
@@ -13,7 +13,7 @@ public sealed class SuiteTableTests
     {
         Assert.SkipUnless(Path.Exists(Path.Combine(Programs.Root, ".git")), "this is not a Git checkout");
 
-        var (code, output) = await ScratchRepository.RunInAsync(Programs.Root, "eng/verify.sh --check");
+        var (code, output) = await ScratchRepository.RunInAsync(Programs.Root, "eng/test/verify.sh --check");
 
         Assert.True(code == 0, output);
     }
@@ -47,9 +47,9 @@ public sealed class SuiteTableTests
 
     private static async Task<string> SelectAsync(string path)
     {
-        using var repository = new ScratchRepository("eng/verify.sh", "eng/steps.sh", "eng/suites.sh");
+        using var repository = new ScratchRepository("eng/test/verify.sh", "eng/test/steps.sh", "eng/test/suites.sh");
         await repository.CommitAsync();
         repository.Write(path, "changed");
-        return await repository.RunAsync("DRY_RUN=1 eng/verify.sh");
+        return await repository.RunAsync("DRY_RUN=1 eng/test/verify.sh");
     }
 }

@@ -1,15 +1,15 @@
 namespace Konsul.Mesh.TestKit.Tests;
 
-/// <summary>eng/verify.sh on a small table, whose suites report what a file says and note that they ran.</summary>
+/// <summary>eng/test/verify.sh on a small table, whose suites report what a file says and note that they ran.</summary>
 public sealed class VerifyScriptTests : IAsyncLifetime
 {
     private const string Passing = "1 passed, 0 failed\n";
 
-    private readonly ScratchRepository _repository = new("eng/verify.sh", "eng/steps.sh");
+    private readonly ScratchRepository _repository = new("eng/test/verify.sh", "eng/test/steps.sh");
 
     public async ValueTask InitializeAsync()
     {
-        _repository.Write("eng/suites.sh", """
+        _repository.Write("eng/test/suites.sh", """
             native_inputs=(core/native.csproj)
             suite gate nothing alone 'echo gate >>artifacts/ran' eng .gitignore core
             suite red nothing shared 'echo red >>artifacts/ran; cat red/result' red
@@ -125,11 +125,11 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     [Fact]
     public async Task Verify_AfterSharedSuitesThatEndOutOfOrder_RunsTheOthersAlone()
     {
-        _repository.Write("eng/programs-under-test.sh", "");
-        _repository.Write("eng/install-test-tools.sh", "");
+        _repository.Write("eng/test/programs-under-test.sh", "");
+        _repository.Write("eng/tools/install-test-tools.sh", "");
         _repository.Write("Makefile", "build:\n");
         _repository.Write("blue/run", "mkdir artifacts/lock && sleep 0.3 && rmdir artifacts/lock");
-        _repository.Write("eng/suites.sh", """
+        _repository.Write("eng/test/suites.sh", """
             native_inputs=(core/native.csproj)
             suite gate nothing alone true eng .gitignore core Makefile
             suite slow programs shared 'sleep 0.5' red
@@ -137,7 +137,7 @@ public sealed class VerifyScriptTests : IAsyncLifetime
             suite first nothing alone 'sh blue/run' blue
             suite second nothing alone 'sh blue/run' blue
             """);
-        await _repository.RunAsync("chmod +x eng/*.sh");
+        await _repository.RunAsync("chmod +x eng/*/*.sh");
 
         var run = await VerifyAsync(option: "--all");
 
@@ -169,7 +169,7 @@ public sealed class VerifyScriptTests : IAsyncLifetime
 
         var output = (await VerifyAsync("DRY_RUN=1")).Output;
 
-        Assert.Contains("\ngreen/source belongs to no suite in eng/suites.sh\nSuites to run", output, StringComparison.Ordinal);
+        Assert.Contains("\ngreen/source belongs to no suite in eng/test/suites.sh\nSuites to run", output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -197,9 +197,9 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     [InlineData("rm -r blue", "blue' did not match")]
     public async Task Check_ATableThatIsOutOfDate_NamesThePath(string change, string message)
     {
-        await _repository.RunAsync($"eng/verify.sh --check && {{ {change}; }}");
+        await _repository.RunAsync($"eng/test/verify.sh --check && {{ {change}; }}");
 
-        var (code, output) = await _repository.TryRunAsync("LC_ALL=C eng/verify.sh --check");
+        var (code, output) = await _repository.TryRunAsync("LC_ALL=C eng/test/verify.sh --check");
 
         Assert.Equal(1, code);
         Assert.Contains(message, output, StringComparison.Ordinal);
@@ -208,7 +208,7 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     private async Task<(int Code, string Output, string Ran)> VerifyAsync(string variables = "", string option = "")
     {
         _repository.Write("artifacts/ran", "");
-        var (code, output) = await _repository.TryRunAsync($"{variables} eng/verify.sh {option}");
+        var (code, output) = await _repository.TryRunAsync($"{variables} eng/test/verify.sh {option}");
         return (code, output, await _repository.RunAsync("xargs <artifacts/ran"));
     }
 }

@@ -4,7 +4,7 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Soak;
 
-/// <summary>What the soak tests share: the settings from eng/soak.sh, the dealing of faults, and the record of violations.</summary>
+/// <summary>What the soak tests share: the settings from eng/suites/soak.sh, the dealing of faults, and the record of violations.</summary>
 internal sealed class SoakRun(ITestOutputHelper output)
 {
     private readonly List<string> _violations = [];

@@ -39,7 +39,7 @@ public sealed class TutorialTests
             ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
             ["DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE"] = "true",
 
-            // The host has no route out. eng/test.sh has built everything, and so has downloaded the library's dependencies.
+            // The host has no route out. eng/test/xunit.sh has built everything, and so has downloaded the library's dependencies.
             ["NO_BUILD"] = "1",
             ["NuGetAudit"] = "false",
             ["NUGET_PACKAGES"] = hosts.PathOf("packages"),

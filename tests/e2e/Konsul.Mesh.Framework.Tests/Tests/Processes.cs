@@ -21,7 +21,7 @@ public sealed class Processes : IDisposable
     public string Output => string.Join('\n', _output.TakeLast(200));
 
     public static string Variable(string name) =>
-        Environment.GetEnvironmentVariable(name) ?? throw new InvalidOperationException($"{name} is not set; run eng/test-framework.sh.");
+        Environment.GetEnvironmentVariable(name) ?? throw new InvalidOperationException($"{name} is not set; run eng/suites/framework.sh.");
 
     /// <summary>Below the ephemeral range, so that no connection takes the port before its program listens.</summary>
     public static int FreePort()

@@ -12,7 +12,7 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Server.Tests.Upgrades;
 
-/// <summary>The server opens the data that eng/record-release.sh recorded from each release.</summary>
+/// <summary>The server opens the data that eng/release/record-release.sh recorded from each release.</summary>
 public sealed class RecordedServerTests
 {
     public static TheoryData<string> Commits => [.. PreviousRelease.All];

@@ -21,7 +21,7 @@ public sealed record GrpcAppProcess(ProgramProcess Process, int Port) : IAsyncDi
     public static async Task<string?> WhyNotAsync() =>
         File.Exists(Interpreter) ? await NodePackages.WhyNotAsync(Folder) : "grpcio from conda-forge is not installed";
 
-    public static string? WhyNotGo() => File.Exists(GoApp) ? null : "eng/grpc-go.sh has not built the Go app";
+    public static string? WhyNotGo() => File.Exists(GoApp) ? null : "eng/tools/grpc-go.sh has not built the Go app";
 
     /// <summary>The environment of an app whose <c>konsul-proxy xds</c> writes to <paramref name="directory"/>.</summary>
     public static Dictionary<string, string> XdsEnvironment(string directory, bool nodeRbac = true) => new()

@@ -15,7 +15,7 @@ public static class Programs
 
     public static string Ctl => In(Folder, "konsulctl");
 
-    /// <summary>A tool that eng/install-test-tools.sh installs from conda-forge, or null.</summary>
+    /// <summary>A tool that eng/tools/install-test-tools.sh installs from conda-forge, or null.</summary>
     public static string? FindInstalled(string tool)
     {
         var path = InCondaPrefix(tool, tool);

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# make install: the programs, systemd units and example configuration, below $DESTDIR$PREFIX.
+# With NO_BUILD=1, or under sudo, an existing dist/bin is installed as it is.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+prefix=${PREFIX:-/usr/local}
+[[ $prefix != \~/* ]] || prefix=$HOME/${prefix#*/}
+[[ $prefix == /* ]] || { echo "install: PREFIX must be an absolute path, not \"$prefix\"" >&2; exit 64; }
+prefix=${prefix%/}
+root=${DESTDIR:-}$prefix
+bin=$root/bin units=$root/lib/systemd/system examples=$root/share/konsul-mesh
+
+umask 022
+if ! mkdir -p "$bin" "$units" "$examples" 2>/dev/null || [ ! -w "$bin" ]; then
+  echo "install: cannot write to ${root:-/}; use sudo, or PREFIX=\$HOME/.local" >&2
+  exit 73
+fi
+if [ -z "${NO_BUILD:-}${SUDO_USER:-}" ] || [ ! -d dist/bin ]; then eng/build/dist.sh; fi
+
+install -m 755 dist/bin/{konsul-server,konsul-proxy,konsulctl} "$bin/"
+install -m 644 deploy/systemd/*.yaml "$examples/"
+for unit in deploy/systemd/*.service; do
+  BIN=${prefix//%/%%}/bin awk '
+    sub(/^ExecStart=\/usr\/local\/bin/, "") {
+      path = ENVIRON["BIN"] $1
+      $1 = "ExecStart=" (path ~ / / ? "\"" path "\"" : path)
+    } 1' "$unit" >"$units/${unit##*/}"
+done
+echo "Installed $(dist/bin/konsul-server --version), konsul-proxy and konsulctl in $bin"
