@@ -5,7 +5,8 @@
 #   BASES=local|registry   make the base images from this machine's SDK and Debian's packages, or pull them
 #                          (default: local for root on Debian, which has mmdebstrap and the archive's keys; else registry)
 #   AOT                    see eng/build/restore.sh (default: on)
-#   SourceRevisionId       the commit that the images name. By default, images of the same inputs are kept for the day with their commit
+#   SourceRevisionId       the commit that the images name. By default, images of the same inputs are kept with their commit
+#   eng/images/build.sh --bases   only prepares what the sources cannot change: the base images and the compilers
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=eng/images/common.sh
@@ -16,6 +17,7 @@ cd "$(dirname "$0")/../.."
 . eng/build/program-inputs.sh
 
 usage() { echo "images: $*" >&2; exit 64; }
+[[ $* =~ ^(--bases)?$ ]] || usage "the only option is --bases"
 read -ra architectures <<<"${ARCH:-$host_arch}"
 for arch in "${architectures[@]}"; do
   [[ $arch =~ ^(amd64|arm64)$ ]] || usage "ARCH must be amd64, arm64 or both, not \"$arch\""
@@ -31,21 +33,9 @@ bases=${BASES:-$bases}
 require_programs buildah runc jq
 [ "$bases" = registry ] || require_programs mmdebstrap
 
-# The store is apart from the user's own, because stand-ins carry the names of public images.
-# It lasts for one day and one SDK, so that no cached layer keeps a security update out of the images.
-stores=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/images
-store=$stores/$bases-$(date +%F)
-[ "$bases" = registry ] || store+=-$(dotnet --version 2>/dev/null || true)
-mkdir -p "$store"
-exec 9>"$stores.lock"
-flock 9
-as_owner=()
-[ "$(id -u)" = 0 ] || as_owner=(buildah unshare)
-# A build that was killed leaves its containers mounted.
-findmnt --json --list --output TARGET | jq -r --arg stores "$stores/" '.filesystems[].target | select(startswith($stores))' |
-  sort -r | xargs -r -d '\n' umount
-find "$stores" -mindepth 1 -maxdepth 1 ! -path "$store" -exec "${as_owner[@]}" rm -rf --one-file-system {} +
-buildah() { command buildah --root "$store/root" --runroot "$store/run" "$@" 9>&-; }
+# shellcheck source=eng/images/store.sh
+. eng/images/store.sh
+open_store "$bases"
 
 # NAME: the name that container runtimes give to REGISTRY/NAME:VERSION. Without a host, that is one of Docker Hub's.
 reference() {
@@ -113,11 +103,25 @@ build_image() {
   write_archive "$1" "$2"
 }
 
+# ARCH: caches the layers that precede the sources. They are the same in the Dockerfiles of all programs.
+build_toolchain() {
+  echo "Preparing the compilers for $1"
+  sed '/^COPY \. \.$/,$d' Dockerfile.proxy >artifacts/images/Dockerfile.toolchain
+  buildah build -q --layers "$pull" --network host --platform "linux/$1" -f artifacts/images/Dockerfile.toolchain \
+    --build-arg "BUILDPLATFORM=linux/$host_arch" --build-arg "TARGETARCH=$1" . >/dev/null
+}
+
 pull=--pull
 [ "$bases" = registry ] || pull=--pull-never
 commit=${SourceRevisionId:-$([ ! -e .git ] || git rev-parse HEAD)}
 declare -A dockerfiles=([konsul-server]=controlplane [konsul-proxy]=proxy [konsulctl]=ctl [konsul-init]=init [konsul-cni]=cni)
 mkdir -p "$images_folder" artifacts/images
+if [ "${1:-}" = --bases ]; then
+  [ "$bases" = registry ] || make_bases
+  for arch in "${architectures[@]}"; do build_toolchain "$arch"; done
+  exit
+fi
+
 for arch in "${architectures[@]}"; do
   inputs=$(inputs_checksum)
   if is_up_to_date "$arch" "$inputs"; then

@@ -24,23 +24,33 @@ require_programs() {
   install_packages "${missing[@]}"
 }
 
+# SUITE...: makes the current folder the home of other_apt, and fetches the package lists of these Debian suites into it.
+# That apt has sources and lists of its own, so nothing is installed and the host may run another release.
+fetch_package_lists() {
+  local keyring=/usr/share/keyrings/debian-archive-keyring.gpg suite archive
+  require_programs $keyring=debian-archive-keyring >&2 || return # Ubuntu does not install it by default
+  mkdir -p lists/partial
+  touch status
+  for suite; do
+    archive=debian
+    [[ $suite != *-security ]] || archive=debian-security
+    echo "deb [arch=amd64 signed-by=$keyring] http://deb.debian.org/$archive $suite main"
+  done >sources.list
+  other_apt apt-get update --error-on=any
+}
+
 # FOLDER "SUITE..." COMMAND...: unpacks packages of other Debian suites into the folder, unless it exists. The command prints their names,
-# and may call other_apt. That apt has sources and lists of its own, so nothing is installed and the host may run another release.
+# and may call other_apt.
 unpack_packages() (
   target=$1
   [ ! -d "$target" ] || exit 0
-  keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-  require_programs $keyring=debian-archive-keyring || exit # Ubuntu does not install it by default
   mkdir -p "${target%/*}"
   staging=$(mktemp -d "$target.XXXXXX")
   trap 'rm -rf "$staging"' EXIT
   cd "$staging" || exit
-  mkdir -p lists/partial unpacked
-  touch status
-  for suite in $2; do
-    echo "deb [arch=amd64 signed-by=$keyring] http://deb.debian.org/debian $suite main"
-  done >sources.list
-  other_apt apt-get update --error-on=any || exit
+  mkdir unpacked
+  # shellcheck disable=SC2086 # one word for each suite
+  fetch_package_lists $2 || exit
   names=$("${@:3}") || exit
   echo "downloading into $target: $(xargs <<<"$names")"
   # shellcheck disable=SC2086 # one word for each package
@@ -49,7 +59,16 @@ unpack_packages() (
   mv unpacked "$target"
 )
 
-# PROGRAM ARGUMENT...: runs apt-get or apt-cache on the sources of unpack_packages.
+# RELEASE PACKAGE...: prints the name and newest version of these packages and their dependencies, with Debian's security updates.
+package_versions() (
+  lists=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/package-lists/$1
+  mkdir -p "$lists" && cd "$lists" || exit
+  fetch_package_lists "$1" "$1-updates" "$1-security" >&2 || exit
+  installation=$(other_apt apt-get install --simulate --no-install-recommends "${@:2}") || exit
+  sed -nE 's/^Inst (\S+) \((\S+) .*/\1 \2/p' <<<"$installation" | LC_ALL=C sort
+)
+
+# PROGRAM ARGUMENT...: runs apt-get or apt-cache on the lists of fetch_package_lists.
 other_apt() {
   "$1" -qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=/dev/null -o "Dir::State::Lists=$PWD/lists" \
     -o "Dir::State::Status=$PWD/status" -o "Dir::Cache=$PWD" -o APT::Architecture=amd64 -o Acquire::Languages=none \
