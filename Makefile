@@ -2,7 +2,9 @@
 .PHONY: $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 
 help: ## list the targets
-	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
+	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
+	@printf '\nThe suites, which make verify selects from:\n'
+	@eng/test/suite.sh --list | expand -t 20
 
 demo: ## build and run a small mesh step by step (ONCE=1: exit after the steps)
 	@eng/build/demo.sh
@@ -47,6 +49,9 @@ lint: ## check analyzers, formatting, line length, scripts, workflows, versions 
 test: ## install test tools, build, and run the unit, integration and smoke tests
 	@eng/test/xunit.sh smoke integration unit
 
+prepare: ## fetch and build what no edit changes, on idle CPU time: tools, base images and the released versions (root)
+	@eng/tools/prepare.sh
+
 verify: ## the gate, and the suites that the changes since a commit can affect (SINCE=COMMIT SUITES=NAMES NATIVE=1 DRY_RUN=1)
 	@eng/test/verify.sh
 
@@ -59,77 +64,14 @@ test-fast: ## unit tests
 test-integration: ## components on real sockets and disks, and the stored data of every release
 	@eng/test/xunit.sh integration
 
-test-long: ## the slow unit and integration tests, such as the whole settings matrix
-	@eng/test/xunit.sh long
-
-test-simulation: ## a sample of the cluster simulation, and the other long seeded tests
-	@eng/test/xunit.sh simulation
-
-test-smoke: ## mTLS, load balancing and intentions through real programs
-	@eng/test/xunit.sh smoke
-
-test-e2e: ## routing, gateways, restarts, CA rotation, datacenters, diagnosis and monitoring
-	@eng/test/xunit.sh e2e
-
-test-deployments: ## multi-host deployments, node agents and secrets (root)
-	@eng/test/xunit.sh deployments
-
-test-ui: ## the web UI, in Node.js and Chromium
-	@eng/test/xunit.sh ui
-
-test-cluster: ## server clusters under crashes, partitions and disk faults
-	@eng/test/xunit.sh cluster
-
-test-clients: ## third-party Consul, etcd and DNS clients
-	@eng/test/xunit.sh clients
-
-test-neighbors: ## steady clients beside others that cancel, reconnect, stall, idle or flood
-	@eng/test/xunit.sh neighbors
-
-test-library: ## the .NET library beside sidecars: third-party peers, root rotation, outages and diagnosis
-	@eng/test/xunit.sh library
-
-test-proxyless: ## Go, Python and Node gRPC over xDS, and Traefik over the SPIFFE Workload API
-	@eng/test/xunit.sh proxyless
-
-test-upgrade: ## data, servers and sidecars of every release
-	@eng/test/xunit.sh upgrade
-
-test-package: ## the release tarball and make install
-	@eng/suites/package.sh
-
-test-tutorials: ## the commands of both tutorials (root)
-	@eng/test/xunit.sh tutorials
-
-test-framework: ## an app that uses ASP.NET Core widely, with and without the library's package (VERSIONS=lowest|newest)
-	@eng/suites/framework.sh
-
-test-aspire: ## the Aspire package on Aspire's orchestrator, outside the checkout
-	@eng/suites/aspire.sh
-
-test-images: ## the images and the Compose file under Podman (root)
-	@eng/suites/images.sh
-
-test-release: ## the files of make release, outside the checkout (root)
-	@eng/suites/release.sh
-
-test-arm64: ## the smoke and image tests on the arm64 programs, under qemu-user (root)
-	@eng/suites/arm64.sh
-
-test-cgroup2: ## slow readers at the chart's memory limits on cgroup v2, in a virtual machine
-	@eng/suites/cgroup2.sh
-
-test-systemd: ## the systemd units with their sandbox, in a virtual machine (root)
-	@eng/suites/systemd.sh
-
-test-manifests: ## the Kubernetes manifests, with kustomize and a real API server
-	@eng/suites/manifests.sh
+# Every row of eng/test/suites.sh is a target.
+test-%:
+	@eng/test/suite.sh $*
 
 e2e-transparent: ## transparent proxying in network namespaces (root)
 	@eng/test/xunit.sh e2e -- -class '*.TransparentTests'
 
-e2e-wan: ## three datacenters and two peers joined only by mesh gateways, and the disaster recovery runbook (root)
-	@eng/test/xunit.sh wan
+e2e-wan: test-wan ## the same as test-wan
 
 e2e-k8s: ## the Helm chart and the kustomize manifests on real pods (root; ONLY="helm cni"; CLUSTER=kubeconfig: the current context)
 	@eng/k8s/e2e.sh

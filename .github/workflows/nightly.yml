@@ -16,11 +16,12 @@ jobs:
       timeout-minutes: 180
       artifact: test-all-results
 
-  emulated:
+  # The suites that eng/test/suites.sh marks as nightly.
+  nightly-suites:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-arm64, test-cgroup2]
+        target: [test-arm64, test-audit, test-cgroup2, test-modes]
     uses: ./.github/workflows/run.yml
     with:
       command: make ${{ matrix.target }}

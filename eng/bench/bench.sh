@@ -52,8 +52,8 @@ if [ ${#missing[@]} -gt 0 ]; then
   fi
 fi
 
-# shellcheck source=eng/k8s/tools.sh
-. eng/k8s/tools.sh
+# shellcheck source=eng/tools/third-party.sh
+. eng/tools/third-party.sh
 [ "${1:-}" != proxyless ] || install_grpc_python
 if [[ "${1:-pairs}" =~ ^(pairs|all)$ && "${PAIRS:-traefik}" == *traefik* && "${LOADS:-ingress}" == *ingress* ]]; then
   conda_tool traefik traefik traefik=3 || echo "could not install traefik"

@@ -15,22 +15,33 @@ project_of() {
   esac
 }
 
+# PROJECT: sets file to its project file.
+find_project() {
+  for file in {agent,ca,cli,client,controlplane,core,proxy,tests/support}/"$1/$1.csproj"; do
+    [ ! -f "$file" ] || return 0
+  done
+  return 1
+}
+
 # PROJECT: prints its folder.
-folder_of() { find agent ca cli controlplane core proxy -maxdepth 1 -name "$1"; }
+folder_of() {
+  local file
+  find_project "$1" && echo "${file%/*}"
+}
 
 # PROJECT: prints its folder, and those of the projects that it references directly or indirectly.
 referenced_folders() {
-  local pending=("$1") seen=' ' project folder reference
+  local reference='<ProjectReference Include=".*/([^/]+)\.csproj"' pending=("$1") seen=' ' project file line
   while [ ${#pending[@]} -gt 0 ]; do
     project=${pending[0]}
     pending=("${pending[@]:1}")
     [[ $seen != *" $project "* ]] || continue
     seen+="$project "
-    folder=$(folder_of "$project")
-    echo "$folder"
-    while read -r reference; do
-      pending+=("$reference")
-    done < <(sed -nE 's|.*<ProjectReference Include=".*/([^/]+)\.csproj".*|\1|p' "$folder/$project.csproj")
+    find_project "$project" || return
+    echo "${file%/*}"
+    while read -r line; do
+      [[ $line != *ProjectReference* || ! $line =~ $reference ]] || pending+=("${BASH_REMATCH[1]}")
+    done <"$file"
   done
 }
 

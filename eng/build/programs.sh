@@ -10,7 +10,8 @@ command -v dotnet >/dev/null || { echo "build: dotnet is not on PATH; install th
 
 if [ -z "${NO_BUILD:-}" ]; then
   echo "Restoring packages and compiling. The first build takes a few minutes."
-  eng/build/dotnet.sh build "${1:-eng/build/programs.slnf}" -c Release -nologo -v m -tl:off -clp:NoSummary "-p:RunAnalyzers=${ANALYZERS:-false}" |
+  eng/build/dotnet.sh build "${1:-eng/build/programs.slnf}" -c Release -nologo -v m -tl:off -clp:NoSummary \
+    "-p:RunAnalyzers=${ANALYZERS:-false}" |
     sed -uE '/^ *(Restored |Determining |.* up-to-date for restore|$|Build succeeded|0 Warning|0 Error|Time Elapsed)/d; s/^ *([^ ]+) -> .*/  built \1/'
 fi
 

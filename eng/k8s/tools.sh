@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Sourced: finds or installs the Kubernetes tools.
-# shellcheck source=eng/tools/debian-packages.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../tools/debian-packages.sh"
+# Sourced: says whether this machine can run the local cluster, and installs what that needs.
+# shellcheck source=eng/tools/third-party.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../tools/third-party.sh"
 
 # Prints why this machine cannot run pods; nothing when it can.
 why_no_pods() {
@@ -18,29 +18,6 @@ why_no_pods() {
 
 # Prints the folder with the Gateway API's CRDs and conformance manifests. Call it in the repository's root.
 gateway_api_data() { realpath -m "${KONSUL_GATEWAY_API:-../shared/gateway-api}"; }
-
-# NAME PROGRAM PACKAGE...: puts PROGRAM on PATH, installing the conda-forge packages into the user's cache if needed.
-conda_tool() {
-  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/$1
-  PATH=$prefix/bin:$PATH
-  mkdir -p "${prefix%/*}"
-  (
-    flock 9 2>/dev/null || true # suites may run side by side
-    ! command -v "$2" >/dev/null || exit 0
-    command -v micromamba >/dev/null || { echo "$2 is missing: install micromamba, or put ${*:3} on PATH" >&2; exit 1; }
-    echo "installing ${*:3} into $prefix"
-    micromamba create -y -q -p "$prefix" -c conda-forge "${@:3}"
-  ) 9>"$prefix.lock"
-}
-
-install_kubernetes() { conda_tool kubernetes-1.34 kube-apiserver kubernetes-{server,node,client}=1.34 etcd coredns; }
-
-install_helm() { conda_tool helm-4 helm kubernetes-helm=4.2; }
-
-# For tests/support/grpc-apps. The subshell keeps this Python off PATH.
-install_grpc_python() (conda_tool grpcio "${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/grpcio/bin/python3" grpcio=1.80)
-
-install_go() { conda_tool go go go-nocgo=1.26; }
 
 install_node_packages() {
   require_programs containerd runc jq openssl nft=nftables ip=iproute2 nginx=nginx-light redis-server curl socat wrk pgrep=procps npm \

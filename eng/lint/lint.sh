@@ -6,8 +6,8 @@ cd "$(dirname "$0")/../.." || exit
 export LC_ALL=C
 line_limit_since=4b3c6b9
 script_lint_since=76db94a
-# shellcheck source=eng/k8s/tools.sh
-. eng/k8s/tools.sh
+# shellcheck source=eng/tools/third-party.sh
+. eng/tools/third-party.sh
 status=0
 
 # The build runs every analyzer and code style rule; a full dotnet format would spend minutes repeating them.
@@ -58,7 +58,7 @@ scripts() {
 }
 
 workflows() {
-  conda_tool actionlint actionlint actionlint=1.7 || { echo "SKIP workflows: actionlint is not installed"; return; }
+  install_actionlint || { echo "SKIP workflows: actionlint is not installed"; return; }
   actionlint .github/workflows/*.yml
 }
 
@@ -71,7 +71,7 @@ new_files() {
 
 python_scripts() {
   new_files '*.py' || return 0
-  conda_tool ruff ruff ruff=0.16 || { echo "SKIP Python: ruff is not installed"; return; }
+  install_ruff || { echo "SKIP Python: ruff is not installed"; return; }
   ruff check --quiet --no-cache --isolated --line-length 140 --select E,F,W,B "${files[@]}"
 }
 

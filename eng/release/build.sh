@@ -6,8 +6,8 @@
 #   BASES, AOT             see eng/images/build.sh
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-# shellcheck source=eng/k8s/tools.sh
-. eng/k8s/tools.sh
+# shellcheck source=eng/tools/third-party.sh
+. eng/tools/third-party.sh
 # shellcheck source=eng/images/common.sh
 . eng/images/common.sh
 # shellcheck source=eng/release/common.sh
@@ -19,7 +19,7 @@ if [ -e .git ] && [ -n "$(git status --porcelain)" ]; then
   echo "release: warning: the checkout has uncommitted changes, which the commit in --version does not show" >&2
 fi
 install_helm
-conda_tool syft syft syft=1
+install_syft
 echo "A release takes about 20 minutes for each architecture on two cores. Programs that have not changed are not compiled again."
 SourceRevisionId=${SourceRevisionId:-$([ ! -e .git ] || git rev-parse HEAD)} eng/images/build.sh
 

@@ -6,8 +6,8 @@ set -euo pipefail
 [ $# = 2 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 64; }
 KONSUL_IMAGES=$(realpath "$1") registry=$2
 cd "$(dirname "$0")/../.."
-# shellcheck source=eng/k8s/tools.sh
-. eng/k8s/tools.sh
+# shellcheck source=eng/tools/third-party.sh
+. eng/tools/third-party.sh
 # shellcheck source=eng/images/common.sh
 . eng/images/common.sh
 require_programs buildah

@@ -40,7 +40,8 @@ count() { sed -nE "s/.*[ ,]$1: ([0-9]+),.*/\1/p" "$work/log" | tail -n 1; }
 passed=0 failed=0
 for versions in $VERSIONS; do
   rm -rf "$work"/{App,Tests}/{bin,obj}
-  Versions=$versions eng/build/dotnet.sh build "$work/Tests" -v q -nologo -clp:NoSummary || abort_suite "building with the $versions versions"
+  Versions=$versions eng/build/dotnet.sh build "$work/Tests" -v q -nologo -clp:NoSummary ||
+    abort_suite "building with the $versions versions"
   dotnet "$work/Tests/bin/Debug/net10.0/Tests.dll" -noLogo -noColor "$@" 2>&1 | tee "$work/log"
   code=$? total=$(count Total) failures=$(count Failed)
   passed=$((passed + total - failures))

@@ -7,8 +7,8 @@
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
 PATH=$PATH:/usr/sbin
-# shellcheck source=eng/k8s/tools.sh
-. eng/k8s/tools.sh
+# shellcheck source=eng/tools/third-party.sh
+. eng/tools/third-party.sh
 # shellcheck source=eng/suites/checks.sh
 . eng/suites/checks.sh
 # shellcheck source=eng/images/common.sh
@@ -23,10 +23,9 @@ if [ -z "${IMAGE_TEST_FOLDER:-}" ]; then
   skip_suite_if test-images "$(why_no_images)"
   [ -n "${NO_BUILD:-}" ] || eng/images/build.sh || abort_suite images
   eng/tools/install-test-tools.sh
-  require_programs podman runc iptables readelf=binutils /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns ||
-    abort_suite tools
+  install_podman || abort_suite tools
   [ "$arch" = "$host_arch" ] || require_programs qemu-aarch64-static=qemu-user-static || abort_suite tools
-  conda_tool compose docker-compose docker-compose
+  install_compose
   mkdir -p /var/lib/containers
   work=$(mktemp -d)
   trap 'rm -rf --one-file-system "$work"' EXIT

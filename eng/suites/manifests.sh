@@ -4,12 +4,11 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 project=Konsul.Mesh.Manifests.Tests
 
-# shellcheck source=eng/k8s/tools.sh
-. eng/k8s/tools.sh
+# shellcheck source=eng/tools/third-party.sh
+. eng/tools/third-party.sh
 install_kubernetes || echo "tests that need the Kubernetes tools will be skipped"
 install_helm || echo "tests that need Helm will be skipped"
-# Argo CD runs health scripts in an implementation of Lua 5.1.
-require_programs lua5.1 || echo "tests that need Lua will be skipped"
+install_lua || echo "tests that need Lua will be skipped"
 [ -n "${NO_BUILD:-}" ] || eng/build/dotnet.sh build tests/e2e/$project -c Release -v q -nologo -clp:NoSummary
 eng/build/programs.sh
 export KONSUL_BIN=${KONSUL_BIN:-$PWD/artifacts/programs}

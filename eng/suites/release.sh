@@ -117,7 +117,7 @@ helm_install() {
 # The tag workflow's push, to a registry in a network namespace of its own.
 publish() {
   local name arch registry=localhost:5000/example inside
-  conda_tool crane crane crane || skip "crane is not installed"
+  install_crane || skip "crane is not installed"
   unshare --net sh -c 'ip link set lo up && exec crane registry serve --address 127.0.0.1:5000' >/dev/null 2>&1 &
   inside=(nsenter --target $! --net)
   trap 'jobs -p | xargs -r kill' EXIT

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# programs-under-test.sh jit|native|release [SUITE...]: builds what eng/test/verify.sh runs those suites on, after the solution's build.
+# programs-under-test.sh jit|native|release: builds what eng/test/verify.sh runs the suites on, after the solution's build.
 #   jit       launchers in artifacts/programs
 #   native    dist/bin. Where images can be built, these are the very programs that they contain
 #   release   the same, and dist/release
@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=eng/images/common.sh
 . eng/images/common.sh
-[[ ${1:-} =~ ^(jit|native|release)$ ]] || { echo "usage: eng/test/programs-under-test.sh jit|native|release [SUITE...]" >&2; exit 64; }
+[[ ${1:-} =~ ^(jit|native|release)$ ]] || { echo "usage: eng/test/programs-under-test.sh jit|native|release" >&2; exit 64; }
 export ARCH=$host_arch
 
 if [ "$1" = jit ]; then
@@ -18,10 +18,3 @@ else
   if [ "$1" = release ]; then eng/release/build.sh; else eng/images/build.sh; fi
   export_programs "$host_arch" dist
 fi
-
-for suite in "${@:2}"; do
-  case $suite in
-    upgrade) eng/release/previous-release.sh ;;
-    k8s-nodes) eng/release/previous-release.sh "$(eng/release/previous-release.sh --newest)" && eng/release/previous-release.sh --kubernetes ;;
-  esac
-done

@@ -1,32 +1,28 @@
 #!/usr/bin/env bash
-# Builds and runs test suites, names every skipped and failed test, and ends with "N passed, N failed[, N skipped]".
-#   eng/test/xunit.sh SUITE... [-- XUNIT-OPTION...]   CONTRIBUTING.md describes the suites
+# Builds and runs xunit suites, names every skipped and failed test, and ends with "N passed, N failed[, N skipped]".
+#   eng/test/xunit.sh SUITE... [-- XUNIT-OPTION...]
+#   SUITE        unit, integration, an xunit suite of eng/test/suites.sh, or the name of a unit or integration test project
 #   NO_BUILD=1   uses the existing Release build, programs and tools
 #   KONSUL_BIN   the programs under test (default: dist/bin; a plain build for smoke and tutorials alone)
 #   JOBS         test projects that run at once (default: one more than there are cores), and classes of an end-to-end suite
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
+# shellcheck source=eng/test/table.sh
+. eng/test/table.sh
+# shellcheck source=eng/tools/third-party.sh
+. eng/tools/third-party.sh
 e2e=Konsul.Mesh.EndToEnd.Tests
 simulation=Konsul.Mesh.Simulation.Tests
 comparison=Konsul.Mesh.Comparison.Tests # eng/k8s/compare.sh runs this suite on a cluster
 results=$PWD/artifacts/test-results
 slots=${JOBS:-$(($(nproc) + 1))}
-
-# The namespaces of the end-to-end suites. The suite e2e has all other tests; eng/suites/soak.sh runs the suite soak.
-declare -A namespaces=(
-  [smoke]=Smoke [deployments]="Deployments Agents Secrets" [ui]=WebUi [cluster]=Cluster [clients]="Clients Dns" [upgrade]=Upgrades
-  [neighbors]=Neighbors [library]=Library [proxyless]=Proxyless [tutorials]=Tutorials [wan]=Wan [soak]=Soak
-)
-published='e2e|deployments|ui|cluster|clients|library|neighbors|proxyless|upgrade|wan' # the suites that test dist/bin
-# The tests of these suites mostly wait, so several classes run at once. The others assert deadlines, or share one mesh.
-side_by_side='e2e|deployments|cluster|clients|library|tutorials|upgrade|wan'
 isolate=()
 
-# SUITE: prints the xunit options that select it.
+# SUITE: prints the xunit options that select it. The suite whose namespaces are "others" has the tests that no other suite names.
 filter() {
-  local names=${namespaces[$1]:-${namespaces[*]}} option=-namespace name
-  [ "$1" != e2e ] || option=-namespace-
-  for name in $names; do echo "$option $e2e.$name"; done
+  local selected=${namespaces[$1]} option=-namespace name
+  [ "$selected" != others ] || selected=${namespaces[*]/others/} option=-namespace-
+  for name in $selected; do echo "$option $e2e.$name"; done
 }
 
 # PROJECT OPTION...
@@ -38,12 +34,12 @@ xunit() {
     env --default-signal=INT dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor "${@:2}"
 }
 
-# Every test belongs to exactly one suite, and eng/test/suites.sh has each suite once.
+# Every test belongs to exactly one suite.
 check_partition() {
-  local suite command options problems
+  local suite options problems
   problems=$(
     diff <(xunit $e2e -list methods | grep "^$e2e" | sort) <(
-      for suite in e2e "${!namespaces[@]}"; do
+      for suite in "${!namespaces[@]}"; do
         read -rd '' -a options < <(filter "$suite")
         xunit $e2e -list methods "${options[@]}" | grep "^$e2e" || echo "the suite $suite is empty"
       done | sort
@@ -54,10 +50,6 @@ check_partition() {
     git grep --untracked -oE 'Trait\("Suite", "[^"]*"' -- '*.cs' | grep -vE '^tests/(unit|integration)/.*"(long|simulation)"$' |
       sed 's/^/no suite has the trait in /'
     git grep --untracked -lE '^\s*\[(Fact|Theory|InlineData)\(.*\b(Explicit|Skip) *=' -- '*.cs' | sed 's/^/a test is switched off in /'
-    for suite in simulation long e2e "${!namespaces[@]}"; do
-      case $suite in smoke) command=.ci/run ;; soak) command="'eng/suites/soak.sh" ;; *) command="'eng/test/xunit.sh $suite'" ;; esac
-      [ "$(grep '^suite ' eng/test/suites.sh | grep -cF " $command")" = 1 ] || echo "eng/test/suites.sh must run $suite once"
-    done
   )
   [ -z "$problems" ] || { printf '%s\nfailed: partition\n0 passed, 1 failed\n' "$problems"; return 1; }
   echo "1 passed, 0 failed"
@@ -95,20 +87,28 @@ start() {
 }
 
 abort() { printf 'failed: %s\n0 passed, 1 failed\n' "$1"; exit 1; }
+is_project() { [[ $1 == *.Tests ]] && [[ -d tests/unit/$1 || -d tests/integration/$1 ]]; }
 wants() { [[ " ${suites[*]} " =~ \ ($1)\  ]]; }
 
 suites=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do suites+=("$1"); shift; done
 extra=("${@:2}")
-known="unit|integration|long|simulation|smoke|tutorials|$published|partition"
+# The table's suites that this script runs, and those of them that test dist/bin. The gate runs smoke on a plain build.
+known=unit\|integration published=
+for suite in "${names[@]}"; do
+  [ "${commands[$suite]}" = "eng/test/xunit.sh $suite" ] || continue
+  known+=\|$suite
+  [[ ${needs[$suite]} != programs || $suite = smoke ]] || published+=${published:+|}$suite
+done
 for suite in "${suites[@]:-}"; do
-  [[ $suite =~ ^($known|comparison)$ ]] || { echo "test: unknown suite \"$suite\"; use one of ${known//|/, }" >&2; exit 64; }
+  [[ $suite =~ ^($known|comparison|partition)$ ]] || is_project "$suite" ||
+    { echo "test: unknown suite \"$suite\"; use a test project or one of ${known//|/, }" >&2; exit 64; }
 done
 
 if [ -z "${NO_BUILD:-}" ]; then
   if wants "long|tutorials|$published"; then
     eng/tools/install-test-tools.sh &
-  elif wants 'integration|smoke'; then
+  elif wants 'integration|smoke|[^ ]+\.Tests'; then
     eng/tools/install-test-tools.sh gate &
   fi
   echo "Building"
@@ -131,8 +131,7 @@ if [ -z "${KONSUL_BIN:-}" ]; then
   fi
 fi
 if wants proxyless; then
-  # shellcheck source=eng/k8s/tools.sh
-  (. eng/k8s/tools.sh && install_grpc_python) || echo "Tests that need grpcio will be skipped."
+  install_grpc_python || echo "Tests that need grpcio will be skipped."
   eng/tools/grpc-go.sh
   case $? in
     0) ;;
@@ -141,11 +140,7 @@ if wants proxyless; then
   esac
 fi
 if wants tutorials; then NO_BUILD='' ANALYZERS=true eng/build/library.sh || abort "packing the library"; fi
-if wants deployments; then
-  # shellcheck source=eng/tools/debian-packages.sh
-  (. eng/tools/debian-packages.sh && require_programs socat /usr/sbin/iptables=iptables /usr/lib/cni/bridge=containernetworking-plugins) ||
-    echo "The test of Nomad's sidecars will be skipped."
-fi
+if wants deployments; then install_cni_bridge || echo "The test of Nomad's sidecars will be skipped."; fi
 if wants upgrade && [ -z "${PREVIOUS_DIST:-}" ]; then
   PREVIOUS_DIST=$(eng/release/previous-release.sh) || abort "building the previous release"
   export PREVIOUS_DIST
@@ -166,6 +161,8 @@ for suite in "${suites[@]}"; do
     done
   elif [ "$suite" = comparison ]; then
     start comparison $comparison
+  elif is_project "$suite"; then
+    start "${suite#Konsul.Mesh.}" "$suite" -trait- Suite=simulation
   elif [ -d "tests/$suite" ] && [ "$suite" != e2e ]; then
     # Largest first, so that the small projects fill the end.
     for project in $(du -s tests/"$suite"/*.Tests | sort -rn | cut -d/ -f3 | grep -vxF $simulation); do
@@ -173,7 +170,7 @@ for suite in "${suites[@]}"; do
     done
   else
     read -rd '' -a options < <(filter "$suite")
-    [[ ! $suite =~ ^($side_by_side)$ ]] || options+=(-parallel collections -maxThreads "$slots")
+    [ "${classes[$suite]}" = serial ] || options+=(-parallel collections -maxThreads "$slots")
     # Chromium fails requests with ERR_NETWORK_CHANGED when an address changes, as when other tests create their networks.
     # Node's xDS server listens on every interface.
     if [[ $suite =~ ^(ui|proxyless)$ ]] && unshare --net ip link set lo up 2>/dev/null; then

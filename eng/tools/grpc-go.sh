@@ -3,8 +3,8 @@
 # Debian 13's own gRPC for Go lacks xDS. Delete the cache folder grpc-go to get a newer one.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-# shellcheck source=eng/k8s/tools.sh
-. eng/k8s/tools.sh
+# shellcheck source=eng/tools/third-party.sh
+. eng/tools/third-party.sh
 sources=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/grpc-go
 
 # The packages that the app imports. Their declared dependencies are ten times as large.

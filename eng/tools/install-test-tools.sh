@@ -5,12 +5,10 @@ set -uo pipefail
 PATH=$PATH:/usr/sbin
 [[ ${1:-} =~ ^(gate)?$ ]] || { echo "usage: eng/tools/install-test-tools.sh [gate]" >&2; exit 64; }
 
-# shellcheck source=eng/tools/debian-packages.sh
-. "$(dirname "$0")/debian-packages.sh"
+# shellcheck source=eng/tools/third-party.sh
+. "$(dirname "$0")/third-party.sh"
 
 # Debian has no Consul, Nomad, oauth2-proxy, OpenTofu, Traefik or Vault.
-# shellcheck source=eng/k8s/tools.sh
-. "$(dirname "$0")/../k8s/tools.sh"
 conda_tool vault vault vault || echo "Tests that need Vault will be skipped."
 declare -A package=(
   [redis-server]=redis-server [redis-cli]=redis-tools [openssl]=openssl [curl]=curl [promtool]=prometheus [node]=nodejs [npm]=npm

@@ -1,2 +1,2 @@
-// The tests start real programs. By default they run one at a time; eng/test/xunit.sh runs several classes at once in the suites that allow it.
+// The tests start real programs. They run one at a time, unless their suite has classes=parallel in eng/test/suites.sh.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]

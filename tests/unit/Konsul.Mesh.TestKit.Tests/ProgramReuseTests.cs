@@ -3,7 +3,7 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.TestKit.Tests;
 
-/// <summary>eng/build/dist.sh reuses a compiled program until one of its sources changes, and stamps the commit into it afterwards.</summary>
+/// <summary>eng/build/dist.sh reuses a compiled program until one of its sources changes, and then stamps the commit in.</summary>
 public sealed partial class ProgramReuseTests
 {
     [Theory]

@@ -5,6 +5,13 @@ namespace Konsul.Mesh.TestKit.Tests;
 /// <summary>A Git repository in a temporary folder, with copies of some of this checkout's scripts.</summary>
 internal sealed class ScratchRepository : IDisposable
 {
+    /// <summary>eng/test/verify.sh with what it sources, but for the table of suites.</summary>
+    public static readonly string[] VerifyScripts =
+    [
+        "eng/test/verify.sh", "eng/test/changes.sh", "eng/test/idle.sh", "eng/test/schedule.sh", "eng/test/steps.sh", "eng/test/table.sh",
+        "eng/build/program-inputs.sh",
+    ];
+
     private readonly TemporaryFolder _folder = new();
 
     public ScratchRepository(params string[] scripts)
@@ -22,7 +29,7 @@ internal sealed class ScratchRepository : IDisposable
     public static async Task<(int Code, string Output)> RunInAsync(string folder, string script)
     {
         const string Prelude = """
-            unset "${!GIT_@}" SINCE SUITES NATIVE DRY_RUN NO_BUILD
+            unset "${!GIT_@}" SINCE SUITES NATIVE DRY_RUN NO_BUILD ROUNDS MINUTES
             export GIT_CONFIG_GLOBAL=/dev/null GIT_{AUTHOR,COMMITTER}_NAME=test GIT_{AUTHOR,COMMITTER}_EMAIL=test@example.com
             export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*'
             exec 2>&1
@@ -35,6 +42,13 @@ internal sealed class ScratchRepository : IDisposable
     {
         Directory.CreateDirectory(Path.GetDirectoryName(_folder.File(path))!);
         File.WriteAllText(_folder.File(path), text);
+    }
+
+    /// <summary>Writes a shell script that stands in for a program.</summary>
+    public async Task WriteScriptAsync(string path, string commands)
+    {
+        Write(path, $"#!/usr/bin/env bash\n{commands}\n");
+        await RunAsync($"chmod +x '{path}'");
     }
 
     public Task<(int Code, string Output)> TryRunAsync(string script) => RunInAsync(_folder.Path, script);

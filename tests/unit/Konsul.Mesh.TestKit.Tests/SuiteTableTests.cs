@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.TestKit.Tests;
@@ -18,18 +19,51 @@ public sealed class SuiteTableTests
         Assert.True(code == 0, output);
     }
 
-    [Theory]
-    [InlineData("docs/guides/routing.md", "gate site", "jit")]
-    [InlineData("proxy/Konsul.Mesh.Http/README.md", "gate site", "jit")]
-    [InlineData("docs/tutorial.md", "gate site tutorials", "jit")]
-    [InlineData("tests/unit/Konsul.Mesh.Dns.Tests/NewTests.cs", "gate", "jit")]
-    [InlineData($"{Features}/Rollouts/Judge.cs", "gate simulation cluster", "jit")]
-    [InlineData("proxy/Konsul.Mesh.Proxy.Core/Routing/Router.cs", "gate long e2e library framework neighbors", "jit")]
-    [InlineData("controlplane/Konsul.Mesh.State/Kv/KvTable.cs", "gate simulation upgrade cluster", "jit")]
-    [InlineData($"{Controller}/Cni/Daemon.cs", "gate manifests k8s-cni", "native")]
-    public async Task Change_ToOnePath_SelectsOnlyItsSuites(string path, string suites, string programs)
+    [Fact]
+    public async Task NightlySuites_OfTheTable_AreAllInTheNightlyWorkflow()
     {
-        Assert.Contains($"Suites to run: {suites}. Programs: {programs}.", await SelectAsync(path), StringComparison.Ordinal);
+        const string Script = """
+            . eng/test/table.sh
+            for name in "${names[@]}"; do [ "${when[$name]}" != nightly ] || echo "test-$name"; done | sort
+            """;
+
+        var (_, targets) = await ScratchRepository.RunInAsync(Programs.Root, Script);
+
+        var workflow = File.ReadAllText(Path.Combine(Programs.Root, ".github/workflows/nightly.yml"));
+        Assert.Contains($"target: [{string.Join(", ", targets.Split('\n'))}]", workflow, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("docs/guides/routing.md", "gate site", "")]
+    [InlineData("proxy/Konsul.Mesh.Http/README.md", "gate site", "")]
+    [InlineData("docs/tutorial.md", "gate site tutorials", "")]
+    [InlineData("Konsul.Mesh.sln", "gate", "")]
+    [InlineData("tests/unit/Konsul.Mesh.Dns.Tests/NewTests.cs", "gate repeat", "")]
+    [InlineData($"{Features}/Rollouts/Judge.cs", "gate simulation cluster", "")]
+    [InlineData(
+        "proxy/Konsul.Mesh.Proxy.Core/Gateways/Ingress/IngressPipeline.cs",
+        "gate long e2e library framework neighbors",
+        "k8s-chart k8s-gateway k8s-library")]
+    [InlineData($"{Controller}/Cni/Daemon.cs", "gate manifests", "k8s-cni")]
+    [InlineData("cli/Konsul.Mesh.Cli/Konsul.Mesh.Cli.csproj", "gate e2e smoke", "e2e smoke package")]
+    public async Task Change_ToOnePath_SelectsOnlyItsSuites(string path, string suites, string leftForTestAll)
+    {
+        var output = await SelectAsync(path);
+
+        Assert.Contains($"Suites to run: {suites}. Programs: jit.", output, StringComparison.Ordinal);
+        Assert.Equal(leftForTestAll, Regex.Match(output, "Left for make test-all: ([^.]+)").Groups[1].Value);
+    }
+
+    /// <summary>No row names this project. The proxy, the server and the controller reach it through their references.</summary>
+    [Fact]
+    public async Task Change_ToAReferencedProject_SelectsTheSuitesOfItsUsers()
+    {
+        const string Changed = "core/Konsul.Mesh.Net/SharedTlsContext.cs";
+
+        var output = await SelectAsync(Changed, "NATIVE=1");
+
+        string[] suites = ["cluster", "library", "neighbors", "upgrade", "k8s-gateway"];
+        Assert.All(suites, suite => Assert.Matches($"(?m)^{suite} +would run, for {Changed}$", output));
     }
 
     /// <summary>Each of these had a fault that the gate missed and this suite found.</summary>
@@ -42,14 +76,19 @@ public sealed class SuiteTableTests
     [InlineData("proxy/Konsul.Mesh.Proxy.Xds/Ads/AdsSession.cs", "proxyless")]
     public async Task Change_ThatOnceBrokeASuite_SelectsIt(string path, string suite)
     {
-        Assert.Matches($"(?m)^{suite} +would run, for {path}$", await SelectAsync(path));
+        Assert.Matches($"(?m)^{suite} +would run, for {path}$", await SelectAsync(path, "NATIVE=1"));
     }
 
-    private static async Task<string> SelectAsync(string path)
+    private static async Task<string> SelectAsync(string path, string variables = "")
     {
-        using var repository = new ScratchRepository("eng/test/verify.sh", "eng/test/steps.sh", "eng/test/suites.sh");
+        string[] parents = ["agent", "ca", "cli", "client", "controlplane", "core", "proxy", "tests/support"];
+        var projects = parents
+            .SelectMany(parent => Directory.GetDirectories(Path.Combine(Programs.Root, parent)))
+            .SelectMany(folder => Directory.GetFiles(folder, "*.csproj"))
+            .Select(project => Path.GetRelativePath(Programs.Root, project));
+        using var repository = new ScratchRepository([.. ScratchRepository.VerifyScripts, "eng/test/suites.sh", .. projects]);
         await repository.CommitAsync();
-        repository.Write(path, "changed");
-        return await repository.RunAsync("DRY_RUN=1 eng/test/verify.sh");
+        await repository.RunAsync($"mkdir -p $(dirname {path}) && echo >>{path}");
+        return await repository.RunAsync($"DRY_RUN=1 {variables} eng/test/verify.sh");
     }
 }

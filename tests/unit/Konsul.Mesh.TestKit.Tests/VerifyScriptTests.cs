@@ -5,15 +5,15 @@ public sealed class VerifyScriptTests : IAsyncLifetime
 {
     private const string Passing = "1 passed, 0 failed\n";
 
-    private readonly ScratchRepository _repository = new("eng/test/verify.sh", "eng/test/steps.sh");
+    private readonly ScratchRepository _repository = new(ScratchRepository.VerifyScripts);
 
     public async ValueTask InitializeAsync()
     {
         _repository.Write("eng/test/suites.sh", """
-            native_inputs=(core/native.csproj)
-            suite gate nothing alone 'echo gate >>artifacts/ran' eng .gitignore core
-            suite red nothing shared 'echo red >>artifacts/ran; cat red/result' red
-            suite blue nothing alone 'echo blue >>artifacts/ran; sh blue/run' blue
+            native_inputs=(core/native.csproj) native_suites=(red)
+            suite gate '' needs=nothing runs=alone command='echo gate >>artifacts/ran' -- eng .gitignore core
+            suite red '' needs=nothing command='echo red >>artifacts/ran; cat red/result' -- red
+            suite blue '' needs=nothing runs=alone command='echo blue >>artifacts/ran; sh blue/run' -- blue
             """);
         _repository.Write("core/native.csproj", "");
         _repository.Write("red/result", Passing);
@@ -101,14 +101,28 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("core/Code.cs", "class Code;", "jit")]
-    [InlineData("core/Json.cs", "[JsonSerializable(typeof(int))]", "native")]
-    [InlineData("core/native.csproj", "<Project/>", "native")]
-    public async Task Verify_AChangeThatTrimmingCouldBreak_ChoosesTheNativePrograms(string path, string text, string programs)
+    [InlineData("core/Json.cs", "[JsonSerializable(typeof(int))]")]
+    [InlineData("core/native.csproj", "<Project/>")]
+    public async Task Verify_AChangeThatTrimmingCouldBreak_NamesTheSuitesThatNeedTheNativePrograms(string path, string text)
     {
         _repository.Write(path, text);
 
-        Assert.Contains($"Programs: {programs}.", (await VerifyAsync("DRY_RUN=1")).Output, StringComparison.Ordinal);
+        var onJit = await VerifyAsync();
+        var onNative = await VerifyAsync("NATIVE=1 DRY_RUN=1");
+
+        Assert.Contains("Suites to run: gate red. Programs: jit.", onJit.Output, StringComparison.Ordinal);
+        Assert.Contains($"{path} can break the native programs alone.", onJit.Output, StringComparison.Ordinal);
+        Assert.Contains("Left for make test-all: red.", onJit.Output, StringComparison.Ordinal);
+        Assert.Contains("Programs: native.", onNative.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("Left for", onNative.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Verify_OfOrdinaryCode_LeavesNothingForTheNativePrograms()
+    {
+        _repository.Write("core/Code.cs", "class Code;");
+
+        Assert.DoesNotContain("Left for", (await VerifyAsync()).Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -120,28 +134,6 @@ public sealed class VerifyScriptTests : IAsyncLifetime
 
         Assert.Equal("red", run.Ran);
         Assert.Matches("\ngate +affected, but left out by SUITES\nred +passed\nblue +not affected$", run.Output);
-    }
-
-    [Fact]
-    public async Task Verify_AfterSharedSuitesThatEndOutOfOrder_RunsTheOthersAlone()
-    {
-        _repository.Write("eng/test/programs-under-test.sh", "");
-        _repository.Write("eng/tools/install-test-tools.sh", "");
-        _repository.Write("Makefile", "build:\n");
-        _repository.Write("blue/run", "mkdir artifacts/lock && sleep 0.3 && rmdir artifacts/lock");
-        _repository.Write("eng/test/suites.sh", """
-            native_inputs=(core/native.csproj)
-            suite gate nothing alone true eng .gitignore core Makefile
-            suite slow programs shared 'sleep 0.5' red
-            suite quick programs shared true red
-            suite first nothing alone 'sh blue/run' blue
-            suite second nothing alone 'sh blue/run' blue
-            """);
-        await _repository.RunAsync("chmod +x eng/*/*.sh");
-
-        var run = await VerifyAsync(option: "--all");
-
-        Assert.Matches("\nfirst +passed\nsecond +passed$", run.Output);
     }
 
     [Fact]
@@ -203,6 +195,21 @@ public sealed class VerifyScriptTests : IAsyncLifetime
 
         Assert.Equal(1, code);
         Assert.Contains(message, output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("suite green '' runs=often -- red", "the suite green has the unknown setting \"runs=often\"")]
+    [InlineData("suite green '' red", "the suite green has the unknown setting \"red\"")]
+    [InlineData("suite green '' needs=build", "the suite green has no inputs")]
+    [InlineData("suite green '' -- project:Gone", "project:Gone names no project")]
+    public async Task Verify_WithAMistakeInTheTable_RunsNothingAndNamesIt(string row, string message)
+    {
+        await _repository.RunAsync($"printf '\\n%s' \"{row}\" >>eng/test/suites.sh");
+
+        var run = await VerifyAsync();
+
+        Assert.Equal((65, ""), (run.Code, run.Ran));
+        Assert.Contains(message, run.Output, StringComparison.Ordinal);
     }
 
     private async Task<(int Code, string Output, string Ran)> VerifyAsync(string variables = "", string option = "")

@@ -22,7 +22,7 @@ public static class Programs
         return Find(tool) ?? (File.Exists(path) ? path : null);
     }
 
-    /// <summary>Where <c>conda_tool</c> in eng/k8s/tools.sh installs a program.</summary>
+    /// <summary>Where <c>conda_tool</c> in eng/tools/third-party.sh installs a program.</summary>
     public static string InCondaPrefix(string name, string program)
     {
         var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } folder

@@ -1,0 +1,36 @@
+# shellcheck shell=bash
+# Sourced in the repository's root: reads the table in eng/test/suites.sh into one array for each column, by the suite's name.
+# shellcheck disable=SC2034 # the scripts that source this use the columns
+
+names=()
+declare -A descriptions needs runs when commands namespaces classes old_releases inputs
+declare -A allowed_values=(
+  [needs]='nothing|build|programs|images|release' [runs]='shared|alone|idle' [when]='always|change|nightly'
+  [classes]='serial|parallel' [old_releases]='none|all|newest' [command]='.+' [namespaces]='.+'
+)
+
+# NAME DESCRIPTION COLUMN=VALUE... -- INPUT...
+suite() {
+  local name=$1 column value
+  local -A row=([needs]=programs [runs]=shared [when]=always [classes]=serial [old_releases]=none [command]="eng/test/xunit.sh $1")
+  descriptions[$name]=$2
+  shift 2
+  while [ "${1:-}" != -- ]; do
+    [ $# -gt 0 ] || { echo "eng/test/suites.sh: the suite $name has no inputs" >&2; exit 65; }
+    column=${1%%=*} value=${1#*=}
+    if [[ -z ${allowed_values[$column]:-} || ! $value =~ ^(${allowed_values[$column]})$ ]]; then
+      echo "eng/test/suites.sh: the suite $name has the unknown setting \"$1\"" >&2
+      exit 65
+    fi
+    row[$column]=$value
+    shift
+  done
+  names+=("$name")
+  needs[$name]=${row[needs]} runs[$name]=${row[runs]} when[$name]=${row[when]} commands[$name]=${row[command]}
+  classes[$name]=${row[classes]} old_releases[$name]=${row[old_releases]}
+  [ ! -v 'row[namespaces]' ] || namespaces[$name]=${row[namespaces]}
+  printf -v "inputs[$name]" '%s\n' "${@:2}"
+}
+
+# shellcheck source=eng/test/suites.sh
+. eng/test/suites.sh
