@@ -24,8 +24,6 @@ public sealed class AdmissionQueue(BufferBudget budget)
     private const int RequestsPerFlow = 2;
     private const int RequestsPerSmallFlow = 32;
 
-    /// <summary>Flows with the same hash share an entry, so clients cannot grow the table.</summary>
-    private readonly RequestFlow?[] _flows = new RequestFlow?[1024];
     private readonly LinkedList<Waiter> _waiters = [];
     private TimeSpan _now;
     private int _active;
@@ -45,12 +43,6 @@ public sealed class AdmissionQueue(BufferBudget budget)
 
     /// <summary>Idle requests, such as event streams, hold no buffers, but enough of them would end the process.</summary>
     private bool HasTooManyRequests => budget.IsSpent && Volatile.Read(ref _active) > budget.MemoryLimit / MemoryPerRequest;
-
-    public RequestFlow FlowOf(int hash)
-    {
-        ref var flow = ref _flows[(uint)hash % _flows.Length];
-        return flow ?? Interlocked.CompareExchange(ref flow, new RequestFlow(), null) ?? flow;
-    }
 
     /// <summary>Waits for room. The caller continues on its event loop.</summary>
     /// <param name="holdsData">

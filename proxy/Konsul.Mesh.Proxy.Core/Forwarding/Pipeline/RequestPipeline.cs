@@ -1,4 +1,4 @@
-using System.Runtime.CompilerServices;
+using System.Net;
 using Konsul.Mesh.Model.Traffic;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -16,6 +16,10 @@ internal abstract class RequestPipeline(ForwardingServices services)
 {
     /// <summary>So many first windows leave most of an HTTP/2 connection's window to its admitted streams.</summary>
     private const int MaxQueuedUploads = 16;
+
+    private static readonly object LocalApp = new();
+
+    private readonly RequestFlowTable _flows = new();
 
     public ForwardingServices Services => services;
 
@@ -49,15 +53,21 @@ internal abstract class RequestPipeline(ForwardingServices services)
         return reply;
     }
 
+    /// <summary>A peer is known by its recorders, which all connections of its identity share, and an ingress client by address.</summary>
+    private static object ClientOf(ConnectionState connection) => connection switch
+    {
+        { Traffic: { } caller } => caller,
+        { Listener.Model.Ingress: not null, Remote: IPEndPoint remote } => remote.Address,
+        _ => LocalApp,
+    };
+
     /// <summary>A flow is a calling service, a destination and a route, such as <c>GET /orders/{id}</c>.</summary>
-    private static int FlowHash(ProxyRequest request)
+    private RequestFlowTable.Entry? UseFlow(ProxyRequest request)
     {
         var path = request.GetPath(stackalloc char[RouteLimiter.MaxLength]);
         var route = RouteTemplate.Of(request.Method, path, request.IsGrpc, stackalloc char[RouteLimiter.MaxLength]);
-        return HashCode.Combine(
-            RuntimeHelpers.GetHashCode(request.Connection.Traffic),
-            RuntimeHelpers.GetHashCode(request.Destination.Cluster),
-            string.GetHashCode(route));
+        var key = new RequestFlowKey(request.Connection.Traffic, request.Destination.Cluster?.Model.Config.Name, route);
+        return _flows.Use(key, ClientOf(request.Connection));
     }
 
     /// <summary>Whether it is an upload that cannot wait. HTTP/2 at an ingress gateway can, because its first window is small.</summary>
@@ -76,9 +86,11 @@ internal abstract class RequestPipeline(ForwardingServices services)
     private async PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
     {
         var buffers = services.Options.Buffers;
-        var flow = buffers.Admission.FlowOf(FlowHash(request));
+        var entry = UseFlow(request);
+        var flow = entry?.Flow;
         if (!await buffers.Admission.EnterAsync(flow, HoldsData(request), request.Aborted))
         {
+            entry?.Release();
             request.Connection.Pending.Gated?.EndRequest();
             return Reject(request, LocalReply.Overloaded(request, request.BodyLength != 0, buffers));
         }
@@ -89,8 +101,13 @@ internal abstract class RequestPipeline(ForwardingServices services)
         }
         finally
         {
-            flow.IsSmall = request.BytesRelayed is { } bytes ? bytes <= RequestFlow.SmallResponse : flow.IsSmall;
+            if (flow is not null && request.BytesRelayed is { } bytes)
+            {
+                flow.IsSmall = bytes <= RequestFlow.SmallResponse;
+            }
+
             buffers.Admission.Leave(flow);
+            entry?.Release();
             request.Connection.Pending.Gated?.EndRequest();
         }
     }

@@ -51,7 +51,7 @@ public abstract class LimitedEngineTestBase : IAsyncLifetime
         _monitor = SampleAsync(monitor);
         var app = await FakeApp.StartAsync(async context =>
         {
-            var isHeld = context.Request.Path == "/transfer" && !context.Request.Query.ContainsKey("nowait");
+            var isHeld = context.Request.Path == "/transfer";
             await (isHeld ? TransfersEnd.Task : Task.CompletedTask);
             if (context.Request.Path == "/upload")
             {

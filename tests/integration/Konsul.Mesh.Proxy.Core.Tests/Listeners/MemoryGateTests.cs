@@ -18,15 +18,14 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
     [InlineData(2)]
     public async Task SmallCalls_BehindParkedTransfers_AreServedAndSoAreTheTransfersLater(int eventLoops)
     {
-        var (web, port) = await StartCallerAsync(Limited with { EventLoops = eventLoops });
-        var smallCall = await SmallCallOfAnotherFlowAsync(web, port);
+        var (_, port) = await StartCallerAsync(Limited with { EventLoops = eventLoops });
         var held = Fill();
-        var transfers = await SendAsync(port, Crowd, Transfer + smallCall);
+        var transfers = await SendAsync(port, Crowd, Transfer + Small);
 
         for (var i = 0; i < 20; i++)
         {
             using var small = await MessageStream.ConnectAsync(port);
-            Assert.Equal(200, (await small.RequestAsync(smallCall))?.Status);
+            Assert.Equal(200, (await small.RequestAsync(Small))?.Status);
         }
 
         TransfersEnd.SetResult();
@@ -41,8 +40,6 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
     public async Task Parking_WithoutRoom_RefusesTheLargestFlowAndServesTheOthers()
     {
         var (web, port) = await StartCallerAsync(Limited);
-        var smallCall = await SmallCallOfAnotherFlowAsync(web, port);
-        var accepted = ListenerOf(web).Accepted;
         Budget.AddHeld(Budget.Size + (3 * MiB));
 
         var transfers = await SendAsync(port, 300, Transfer);
@@ -51,8 +48,8 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
         var replies = Task.WhenEach(transfers.Select(transfer => transfer.ReadAsync()));
         var refusal = await replies.Select(async (reply, _, _) => await reply).FirstAsync(reply => reply is not null);
         using var small = await MessageStream.ConnectAsync(port);
-        await small.WriteAsync(smallCall);
-        await Eventually.TrueAsync(() => ListenerOf(web).Accepted == accepted + 301, () => ListenerOf(web));
+        await small.WriteAsync(Small);
+        await Eventually.TrueAsync(() => ListenerOf(web).Accepted == 301, () => ListenerOf(web));
         Budget.AddHeld(-4 * MiB);
 
         Assert.Equal((503, "OM"), (refusal?.Status, refusal?["x-konsul-response-flags"]));
@@ -161,7 +158,6 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
         (client.DefaultRequestVersion, client.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
         Assert.Equal("ok", await client.GetStringAsync("/small"));
         await gateway.EndedAsync(1);
-        new FlowTable(Budget, gateway).ForgetSmallFlows();
 
         // This leaves no room, but does not overdraw the budget, which would reset a socket whose body piles up.
         var held = Budget.Size + MiB;
@@ -173,16 +169,5 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
 
         using var response = await upload;
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
-    }
-
-    /// <returns>A request that does not share the transfers' flow. The proxy knows neither flow to be small.</returns>
-    private async Task<string> SmallCallOfAnotherFlowAsync(Sidecar proxy, int port)
-    {
-        var flows = new FlowTable(Budget, proxy);
-        using var client = await MessageStream.ConnectAsync(port);
-        await client.RequestAsync("GET /transfer?nowait HTTP/1.1\r\nHost: app\r\n\r\n");
-        var path = await flows.FindUnsharedPathAsync(client, requests: 1);
-        flows.ForgetSmallFlows();
-        return $"GET {path} HTTP/1.1\r\nHost: app\r\n\r\n";
     }
 }

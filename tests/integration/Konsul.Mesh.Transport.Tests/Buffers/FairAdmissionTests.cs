@@ -14,7 +14,7 @@ public sealed class FairAdmissionTests
     [Fact]
     public void Flow_BesideOneThatFillsTheQueue_GetsTwoRequestsAtATime()
     {
-        var (bulk, other) = (Queue.FlowOf(1), Queue.FlowOf(2));
+        var (bulk, other) = (new RequestFlow(), new RequestFlow());
         Enter(bulk, 5000);
         var waiting = Queue.Count;
 
@@ -25,7 +25,7 @@ public sealed class FairAdmissionTests
     [Fact]
     public async Task Waiter_WhoseFlowHasRoomAgain_OvertakesThoseBeforeIt()
     {
-        var (bulk, other) = (Queue.FlowOf(1), Queue.FlowOf(2));
+        var (bulk, other) = (new RequestFlow(), new RequestFlow());
         _budget.AddHeld(25 * MiB);
         Enter(bulk, 100);
         Enter(other, 2);
@@ -42,9 +42,9 @@ public sealed class FairAdmissionTests
     [Fact]
     public void SmallFlow_AfterManyFlowsHaveFilledTheBudget_PassesUntilItIsOverdrawn()
     {
-        var small = Queue.FlowOf(0);
+        var small = new RequestFlow();
         small.IsSmall = true;
-        var admitted = Enumerable.Range(1, 1000).Sum(hash => Enter(Queue.FlowOf(hash), 1));
+        var admitted = Enumerable.Range(1, 1000).Sum(_ => Enter(new RequestFlow(), 1));
         Assert.Equal(256, admitted);
 
         Assert.Equal(10, Enter(small, 10));
@@ -55,7 +55,7 @@ public sealed class FairAdmissionTests
     [Fact]
     public void IdleRequests_ThatHaveTakenTheMemory_LeaveRoomOnlyForSmallFlows()
     {
-        var (watches, small) = (Queue.FlowOf(1), Queue.FlowOf(2));
+        var (watches, small) = (new RequestFlow(), new RequestFlow());
         small.IsSmall = true;
         for (var i = 0; i < 1000; i++)
         {

@@ -28,7 +28,7 @@ public sealed class BufferAdmissionTests
         await using var pair = await StartAsync(lane);
         using var client = await pair.ConnectAsync();
         await client.RequestAsync(Get);
-        await ForgetSmallFlowsAsync(pair, requests: 2);
+        await pair.EndedAsync(2);
         _budget.AddHeld(_budget.Size);
 
         await client.WriteAsync(Unknown);
@@ -55,9 +55,9 @@ public sealed class BufferAdmissionTests
             (request, sidecar) => sidecar.WriteAsync(request["host"] == "slow" ? "" : Ok));
         var transfers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => pair.ConnectAsync()));
         await Task.WhenAll(transfers.Select(client => client.RequestAsync(Get)));
-        var path = await FlowsOf(pair).FindUnsharedPathAsync(transfers[0], requests: 1 + transfers.Length);
+        await pair.EndedAsync(1 + transfers.Length);
         _budget.AddHeld(_budget.Size * 7 / 8);
-        await Task.WhenAll(transfers.Select(client => client.WriteAsync($"GET {path} HTTP/1.1\r\nHost: slow\r\n\r\n")));
+        await Task.WhenAll(transfers.Select(client => client.WriteAsync("GET /transfer HTTP/1.1\r\nHost: slow\r\n\r\n")));
         await QueuedAsync(1);
 
         using var small = await pair.ConnectAsync();
@@ -72,6 +72,28 @@ public sealed class BufferAdmissionTests
         Array.ForEach(transfers, client => client.Dispose());
     }
 
+    [Fact]
+    public async Task NewRoutes_AfterThousandsOfSmallOnes_DoNotPassForSmall()
+    {
+        const int SmallRoutes = 2000;
+        await using var pair = await StartAsync(Lane.Fast);
+        var clients = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => pair.ConnectAsync()));
+        await Task.WhenAll(clients.Select(client => client.RequestAsync(Get)));
+        for (var route = 0; route < SmallRoutes; route++)
+        {
+            // A segment with more than two digits would count as an ID.
+            await clients[0].RequestAsync($"GET /a{route / 100}/b{route % 100} HTTP/1.1\r\nHost: x\r\n\r\n");
+        }
+
+        await pair.EndedAsync(1 + clients.Length + SmallRoutes);
+        _budget.AddHeld(_budget.Size);
+
+        await Task.WhenAll(clients.Select((client, i) => client.WriteAsync($"GET /new{i} HTTP/1.1\r\nHost: x\r\n\r\n")));
+
+        await QueuedAsync(clients.Length);
+        Array.ForEach(clients, client => client.Dispose());
+    }
+
     [Theory]
     [MemberData(nameof(EveryLane))]
     public async Task Queue_IsLeftByAClosedClientAndAStoppedListener(Lane lane)
@@ -80,7 +102,7 @@ public sealed class BufferAdmissionTests
         {
             using var client = await pair.ConnectAsync();
             await client.RequestAsync(Get);
-            await ForgetSmallFlowsAsync(pair, requests: 2);
+            await pair.EndedAsync(2);
             _budget.AddHeld(_budget.Size);
             await client.WriteAsync(Unknown);
             using var late = await pair.ConnectAsync();
@@ -167,14 +189,6 @@ public sealed class BufferAdmissionTests
 
     private Task<LanePair> StartAsync(Lane lane) =>
         LanePair.StartAsync(_certs, Options(lane) with { Buffers = _budget }, (_, sidecar) => sidecar.WriteAsync(Ok));
-
-    private FlowTable FlowsOf(LanePair pair) => new(_budget, pair.Web, pair.Api);
-
-    private async Task ForgetSmallFlowsAsync(LanePair pair, int requests)
-    {
-        await pair.EndedAsync(requests);
-        FlowsOf(pair).ForgetSmallFlows();
-    }
 
     private Task QueuedAsync(int count) => Eventually.HoldsAsync($"{count} wait", () => Task.FromResult(_budget.Admission.Count == count));
 }
