@@ -6,5 +6,5 @@ namespace Konsul.Mesh.Proxy.Core.Networking;
 internal static class LoopTimers
 {
     /// <summary>The same clock, whose timers fire on the calling event loop if there is one.</summary>
-    public static TimeProvider OnCurrentLoop(this TimeProvider time) => EventLoop.Current?.Time ?? time;
+    public static TimeProvider OnCurrentLoop(this TimeProvider time) => EventLoop.Current?.Adopt(time) ?? time;
 }

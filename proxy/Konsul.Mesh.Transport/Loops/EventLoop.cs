@@ -30,6 +30,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
     private readonly CallBatch _calls = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ILogger _log;
+    private readonly bool _runsOnSystemTime;
     private readonly SlicePolicy _slices;
     private volatile int _turn;
     private volatile bool _isStopping;
@@ -43,6 +44,7 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
         Watch = new LoopStallMonitor(Name, options.SlowCallback, options.Time, log);
         _slices = new SlicePolicy(options.Time.TimestampFrequency);
         Time = new LoopTime(this, options.Time);
+        _runsOnSystemTime = ReferenceEquals(options.Time, TimeProvider.System);
         new Thread(() => Run(options.ArePinned)) { IsBackground = true, Name = Name }.UnsafeStart();
     }
 
@@ -72,6 +74,10 @@ public sealed class EventLoop : PipeScheduler, IAsyncDisposable
 
     /// <summary>CPU time that its thread had used when it last ran after <see cref="RequestCpuTime"/>.</summary>
     internal TimeSpan CpuTime { get; private set; }
+
+    /// <summary>The same clock, with timers that fire on this loop. For the system clock, that is normally <see cref="Time"/>.</summary>
+    public TimeProvider Adopt(TimeProvider time) =>
+        _runsOnSystemTime && ReferenceEquals(time, TimeProvider.System) ? Time : new PostingTime(this, time);
 
     /// <summary>Queues work to run on the loop in order, never inline. Thread-safe.</summary>
     public void Post(IThreadPoolWorkItem work) => Add(_posted, work);

@@ -31,7 +31,7 @@ public sealed class ManualTimeProvider : TimeProvider
         }
     }
 
-    /// <summary>How many timers wait; lets a test see that the code under test has armed its own before it moves time.</summary>
+    /// <summary>How many timers wait. To wait for a particular one, use <see cref="FireAsync"/> or <see cref="ArmedAsync"/>.</summary>
     public int ArmedTimers
     {
         get
@@ -71,24 +71,41 @@ public sealed class ManualTimeProvider : TimeProvider
     public void Advance(TimeSpan by)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);
-        DateTimeOffset end;
-        lock (_lock)
-        {
-            end = _now + by;
-        }
+        AdvanceTo(GetUtcNow() + by);
+    }
 
-        while (TakeNextDue(end) is { } timer)
-        {
-            timer.Fire();
-        }
+    /// <summary>Waits until a timer of this length is armed, and advances to it. Timers that are due before it fire too.</summary>
+    /// <param name="length">What the timer was last set to, or its period once it has fired. Of several, the next counts.</param>
+    /// <param name="count">Waits for this many such timers, and fires them all.</param>
+    /// <param name="timeout">In real time; by default <see cref="Eventually.DefaultTimeout"/>.</param>
+    /// <exception cref="TimeoutException">No such timer was armed; the message lists the others.</exception>
+    public async Task FireAsync(TimeSpan length, int count = 1, TimeSpan? timeout = null)
+    {
+        var due = await ArmedAsync(length, count, timeout);
+        AdvanceTo(due);
+    }
 
-        lock (_lock)
+    /// <summary>Waits as <see cref="FireAsync"/> does, but leaves the clock where it is.</summary>
+    /// <returns>When the timer is due.</returns>
+    public async Task<DateTimeOffset> ArmedAsync(TimeSpan length, int count = 1, TimeSpan? timeout = null)
+    {
+        DateTimeOffset? due = null;
+        var what = count == 1 ? $"a timer of {length} is armed" : $"{count} timers of {length} are armed";
+        await Eventually.HoldsAsync(what, () => Task.FromResult(Look()), timeout);
+        return due!.Value;
+
+        string? Look()
         {
-            _now = end;
+            lock (_lock)
+            {
+                var matching = _timers.Where(t => t.Due is not null && t.Length == length);
+                due = matching.Select(t => t.Due).Order().ElementAtOrDefault(count - 1);
+                return due is null ? DescribeArmed() : null;
+            }
         }
     }
 
-    /// <summary>Advances the clock in steps until the condition holds, for a loop that may not have armed its timer yet.</summary>
+    /// <summary>Advances the clock in steps until the condition holds, for a loop or a timer whose length the test cannot know.</summary>
     /// <param name="what">For the timeout message.</param>
     /// <param name="step">Must be short relative to timeouts that should not fire.</param>
     /// <param name="condition">Checked before each step.</param>
@@ -103,6 +120,25 @@ public sealed class ManualTimeProvider : TimeProvider
         return Task.FromResult(false);
     });
 
+    private void AdvanceTo(DateTimeOffset end)
+    {
+        while (TakeNextDue(end) is { } timer)
+        {
+            timer.Fire();
+        }
+
+        lock (_lock)
+        {
+            _now = end > _now ? end : _now;
+        }
+    }
+
+    private string DescribeArmed()
+    {
+        var armed = _timers.Where(t => t.Due is not null).OrderBy(t => t.Due).Select(t => $"{t.Length} (due in {t.Due - _now})");
+        return $"armed timers: {string.Join(", ", armed.DefaultIfEmpty("none"))}";
+    }
+
     private ManualTimer? TakeNextDue(DateTimeOffset end)
     {
         lock (_lock)
@@ -112,6 +148,7 @@ public sealed class ManualTimeProvider : TimeProvider
             {
                 _now = next.Due!.Value > _now ? next.Due.Value : _now;
                 next.Due = next.Period > TimeSpan.Zero ? next.Due + next.Period : null;
+                next.Length = next.Period;
             }
 
             return next;
@@ -122,6 +159,9 @@ public sealed class ManualTimeProvider : TimeProvider
     {
         public DateTimeOffset? Due { get; set; }
 
+        /// <summary>Of the wait that ends at <see cref="Due"/>.</summary>
+        public TimeSpan Length { get; set; }
+
         public TimeSpan Period { get; private set; }
 
         public void Fire() => callback(state);
@@ -131,6 +171,7 @@ public sealed class ManualTimeProvider : TimeProvider
             lock (time._lock)
             {
                 Due = dueTime < TimeSpan.Zero ? null : time._now + dueTime;
+                Length = dueTime;
                 Period = period;
                 if (!time._timers.Contains(this))
                 {

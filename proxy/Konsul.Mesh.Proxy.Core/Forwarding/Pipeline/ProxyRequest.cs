@@ -239,7 +239,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     {
         // On another thread, the request would use or open another loop's link.
         var loop = EventLoop.Current;
-        await Task.Delay(delay, loop?.Time ?? services.Time, Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var time = loop?.Adopt(services.Time) ?? services.Time;
+        await Task.Delay(delay, time, Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await new LoopSwitch(loop);
     }
 
