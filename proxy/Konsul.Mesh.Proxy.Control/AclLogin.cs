@@ -117,7 +117,7 @@ internal sealed class AclLogin(LoginOptions options, ServerPool servers, ServerA
     {
         if (secret is null)
             return;
-        using var deadline = new CancellationTokenSource(LogoutTimeout, time);
+        using var deadline = new CancellationTokenSource(LogoutTimeout, servers.TransportTime);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         try
         {

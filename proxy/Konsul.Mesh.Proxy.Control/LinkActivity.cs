@@ -14,7 +14,7 @@ internal sealed class LinkActivity(TimeProvider time)
     /// <summary>How long the open connections have received nothing; zero without one.</summary>
     public TimeSpan Silence => Volatile.Read(ref _connections) > 0 ? time.GetElapsedTime(LastReceived) : TimeSpan.Zero;
 
-    /// <summary>A timestamp; 0 before the first handshake.</summary>
+    /// <summary>A timestamp of <see cref="ServerPool.TransportTime"/>; 0 before the first handshake.</summary>
     public long LastReceived => Volatile.Read(ref _lastReceived);
 
     /// <summary>Wraps a connection that has completed its handshake.</summary>

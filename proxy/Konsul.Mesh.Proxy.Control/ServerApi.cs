@@ -145,14 +145,17 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
     private async Task<ApiResult> SendAsync(
         ServerLink link, HttpRequestMessage request, string target, bool isBlocking, CancellationToken cancellation)
     {
-        var (started, timeout) = (time.GetTimestamp(), _isExiting ? ExitTimeout : servers.Timeouts.Scale(RequestTimeout));
+        var transportTime = servers.TransportTime;
+        var started = transportTime.GetTimestamp();
+        var timeout = _isExiting ? ExitTimeout : servers.Timeouts.Scale(RequestTimeout);
         var credential = request.Options.TryGetValue(ServerPool.OwnToken, out _) ? null : servers.Credential;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         await using var silence =
             isBlocking ? null : link.Activity.CancelOnSilence(either, servers.Timeouts.Scale(ServerLink.SilenceTimeout));
         try
         {
-            var response = await ApiCall.SendAsync(limit => servers.SendAsync(link, request, target, limit), timeout, time, either.Token);
+            var response = await ApiCall.SendAsync(
+                limit => servers.SendAsync(link, request, target, limit), timeout, transportTime, either.Token);
             if (response.Status == HttpStatusCode.Forbidden)
                 credential?.Reject();
             var text = response.Text;
@@ -172,7 +175,7 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
-            return new ApiResult(null, $"no response from {link.Address} within {time.GetElapsedTime(started).TotalSeconds:0} s");
+            return new ApiResult(null, $"no response from {link.Address} within {transportTime.GetElapsedTime(started).TotalSeconds:0} s");
         }
     }
 }

@@ -64,7 +64,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
             // A denied stream tries one server after another, and is not followed.
             var link = servers.Link(state.Denial is null ? discovery.Server : servers.Preferred);
             servers.ResetSilent(except: link);
-            var started = time.GetTimestamp();
+            var started = servers.TransportTime.GetTimestamp();
             var validFor = link.LastHeartbeat == 0 ? TimeSpan.Zero : HeartbeatValidity - time.GetElapsedTime(link.LastHeartbeat);
             validFor = TimeSpan.FromTicks(Math.Max(validFor.Ticks, servers.Keepalive.HealthyFor.Ticks));
             var hasHeartbeat = state.Connected && validFor > TimeSpan.Zero;
@@ -137,8 +137,8 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
 
     private async Task<Health> CheckAsync(ServerLink link, bool hasStream, CancellationToken cancellation)
     {
-        var started = time.GetTimestamp();
-        using var deadline = new CancellationTokenSource(servers.Timeouts.Scale(ServerLink.SilenceTimeout), time);
+        var started = servers.TransportTime.GetTimestamp();
+        using var deadline = new CancellationTokenSource(servers.Timeouts.Scale(ServerLink.SilenceTimeout), servers.TransportTime);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         try
         {
@@ -151,7 +151,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
         {
             cancellation.ThrowIfCancellationRequested();
-            if (e.InnerException is SocketException || time.GetElapsedTime(started) < RetryInterval)
+            if (e.InnerException is SocketException || servers.TransportTime.GetElapsedTime(started) < RetryInterval)
                 return Health.Refused;
             if (link.Activity.LastReceived > started)
                 return Health.Slow;

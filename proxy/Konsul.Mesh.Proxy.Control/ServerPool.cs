@@ -38,6 +38,12 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     public StreamKeepalive Keepalive { get; } = new(time, SystemRandom.Instance);
 
+    /// <summary>
+    /// The clock of the deadlines that wait for a server over the wire, and of <see cref="LinkActivity"/>. Intervals, backoff and validity
+    /// run on the main clock, which a test can thus move faster than a server replies. Never compare timestamps of the two.
+    /// </summary>
+    public TimeProvider TransportTime { get; init; } = TimeProvider.System;
+
     /// <summary>Adjusts the TLS options of new links, for a process that simulates many proxies.</summary>
     public Action<SslClientAuthenticationOptions>? ConfigureTls { get; init; }
 
@@ -207,12 +213,15 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     public ServerLink Link(string address) => _links.GetOrAdd(address, CreateLink);
 
     /// <summary>A link outside the pool, to try before <see cref="Replace"/>.</summary>
-    public ServerLink CreateLink(string address) =>
-        new(address, Validate, time, ValidLeaf, Timeouts.Scale(ServerLink.ConnectTimeout) + (Keepalive.ReconnectSpread / 4), ConfigureTls)
+    public ServerLink CreateLink(string address)
+    {
+        var connectTimeout = Timeouts.Scale(ServerLink.ConnectTimeout) + (Keepalive.ReconnectSpread / 4);
+        return new ServerLink(address, Validate, TransportTime, ValidLeaf, connectTimeout, ConfigureTls)
         {
             SocketPath = SocketPath,
             Spelling = Spelling,
         };
+    }
 
     public void Dispose() => RemoveAll(link => link.Dispose());
 
@@ -267,7 +276,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
     private async Task<string?> PinRootsOfAsync(string address, CancellationToken cancellation)
     {
-        var offered = await UnverifiedRoots.FetchAsync(address, SocketPath, Spelling, time, cancellation);
+        var offered = await UnverifiedRoots.FetchAsync(address, SocketPath, Spelling, TransportTime, cancellation);
         var domain = offered.Bundle.TrustDomain;
         using var chain = new X509Chain();
         chain.ChainPolicy.ExtraStore.AddRange(offered.Presented);

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Proxy.Control;
 /// <summary>
 /// Moves the discovery stream when its server sheds it, but only to a server that has room and accepts this proxy. Otherwise it stays.
 /// </summary>
-internal sealed class StreamRebalancer(ServerPool servers, DiscoveryClient discovery, ProxyNode node, TimeProvider time)
+internal sealed class StreamRebalancer(ServerPool servers, DiscoveryClient discovery, ProxyNode node, TimeProvider transportTime)
 {
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -44,7 +44,7 @@ internal sealed class StreamRebalancer(ServerPool servers, DiscoveryClient disco
 
     private async Task<bool> HasRoomAsync(ServerLink link, CancellationToken cancellation)
     {
-        using var deadline = new CancellationTokenSource(ServerLink.ConnectTimeout, time);
+        using var deadline = new CancellationTokenSource(ServerLink.ConnectTimeout, transportTime);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         try
         {

@@ -41,7 +41,7 @@ public sealed class ProxyEngine : IAsyncDisposable
     private int _disposed;
 
     /// <param name="loggers">Request-level events are Debug; nothing is logged per request at Information.</param>
-    /// <param name="time">Defaults to the system clock.</param>
+    /// <param name="time">For policies; see <see cref="ProxyEngineOptions.TransportTime"/>. Defaults to the system clock.</param>
     /// <param name="random">For load balancing; defaults to the shared generator.</param>
     /// <param name="outside">For a terminating gateway: the certificates of the services outside the mesh that it stands for.</param>
     public ProxyEngine(

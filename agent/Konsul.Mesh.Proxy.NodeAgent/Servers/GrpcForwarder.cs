@@ -66,7 +66,7 @@ internal sealed class GrpcForwarder : IDisposable
         {
             if (Interlocked.Increment(ref _connections) > MaxConnections || !HostPort.TryParse(_servers.Preferred, out var server))
                 return;
-            using var timeout = new CancellationTokenSource(ServerLink.ConnectTimeout, _time);
+            using var timeout = new CancellationTokenSource(ServerLink.ConnectTimeout, _servers.TransportTime);
             var upstream = await HappyEyeballs.ConnectAsync(server.Host, server.Port, timeout.Token);
             await using var outbound = new NetworkStream(upstream, ownsSocket: true);
             client.NoDelay = upstream.NoDelay = true;

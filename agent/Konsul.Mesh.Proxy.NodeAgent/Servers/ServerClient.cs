@@ -87,7 +87,8 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
         try
         {
             return Decode(await ApiCall.SendAsync(
-                limit => link?.SendAsync(request, target, limit) ?? pool.SendAsync(request, target, limit), timeout, time, cancellation));
+                limit => link?.SendAsync(request, target, limit) ?? pool.SendAsync(request, target, limit),
+                timeout, pool.TransportTime, cancellation));
         }
         catch (Exception e) when (e is HttpRequestException or IOException or TimeoutException or ObjectDisposedException)
         {

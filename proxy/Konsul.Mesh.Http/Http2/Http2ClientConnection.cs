@@ -56,11 +56,14 @@ internal sealed class Http2ClientConnection : Http2Connection
     public bool IsUseless => LastId == 0 && (IsLeaving || PeerMaxStreams == 0);
 
     /// <summary>Starts the connection, and completes when the upstream has sent its SETTINGS. Called once.</summary>
-    /// <exception cref="IOException">The upstream does not speak HTTP/2, or closed the connection.</exception>
-    public Task BeginAsync()
+    /// <param name="transportTime">Limits the wait.</param>
+    /// <exception cref="IOException">The upstream does not speak HTTP/2, closed the connection, or stayed silent.</exception>
+    public async Task BeginAsync(TimeProvider transportTime)
     {
+        using var deadline = transportTime.CreateTimer(
+            static c => ((Http2ClientConnection)c!).CloseUnlessReady(), this, SettingsTimeout, Timeout.InfiniteTimeSpan);
         Start();
-        return _ready.Task;
+        await _ready.Task;
     }
 
     /// <summary>Sends a request's header block on a new stream.</summary>
@@ -242,12 +245,11 @@ internal sealed class Http2ClientConnection : Http2Connection
     }
 
     /// <summary>No PINGs: gRPC servers in C and Go disconnect clients that ping idle streams. TCP detects a vanished peer.</summary>
-    private protected override bool CheckTimeouts(long now)
+    private protected override void CheckTimeouts(long now)
     {
         LeaveIfIdle(IdleTimeout, now);
         CheckStall(now);
         IsLeaving = IsLeaving || ResetsSent >= MaxResets / 2 || (Lifetime > TimeSpan.Zero && HasExpired(CreatedAt, Lifetime, now));
-        return !HasSettings && HasExpired(CreatedAt, SettingsTimeout, now);
     }
 
     /// <summary>A window of the protocol's default size is too small to set a part aside.</summary>
@@ -272,6 +274,20 @@ internal sealed class Http2ClientConnection : Http2Connection
 
     private protected override IOException WriteFailure(Http2Stream stream) =>
         new("The upstream stopped reading the request body.", stream.Failure);
+
+    private void CloseUnlessReady()
+    {
+        bool isReady;
+        lock (Sync)
+        {
+            isReady = HasSettings;
+        }
+
+        if (!isReady)
+        {
+            Close(unprocessed: false);
+        }
+    }
 
     /// <summary>
     /// Kestrel and others return connection credit only as the app reads, so unread uploads can take the whole window. Small messages then

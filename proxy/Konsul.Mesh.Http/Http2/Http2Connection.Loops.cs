@@ -246,7 +246,7 @@ public abstract partial class Http2Connection
 
     /// <param name="unprocessed">Whether the peer had closed the connection before the last flush.</param>
     /// <param name="fault">The callback's exception, if one caused the close.</param>
-    private void Close(bool unprocessed, Exception? fault = null)
+    private protected void Close(bool unprocessed, Exception? fault = null)
     {
         DeferredWork after;
         lock (Sync)

@@ -34,9 +34,8 @@ public abstract partial class Http2Connection
     private protected long HeardAt { get; private set; }
 
     /// <summary>Under the lock. Tests this end's deadlines with <see cref="HasExpired"/>.</summary>
-    /// <returns>Whether to close the connection at once.</returns>
     /// <exception cref="Http2Exception">The connection ends with a GOAWAY.</exception>
-    private protected abstract bool CheckTimeouts(long now);
+    private protected abstract void CheckTimeouts(long now);
 
     /// <summary>Tests a deadline, and has the timer fire again when it is due.</summary>
     private protected bool HasExpired(long since, TimeSpan timeout, long now)
@@ -100,8 +99,15 @@ public abstract partial class Http2Connection
             _isBusy &= !fellSilent;
             try
             {
-                var flushTimeout = Error is null ? FlushTimeout : ErrorFlushTimeout;
-                mustClose = _isFinished ? HasExpired(_finishedAt, flushTimeout, now) : CheckTimeouts(now);
+                if (_isFinished)
+                {
+                    var flushTimeout = Error is null ? FlushTimeout : ErrorFlushTimeout;
+                    mustClose = HasExpired(_finishedAt, flushTimeout, now);
+                }
+                else
+                {
+                    CheckTimeouts(now);
+                }
             }
             catch (Http2Exception e)
             {

@@ -221,7 +221,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
             IdleTimeout = IdleTimeout,
             Lifetime = Lifetime,
         };
-        await connection.BeginAsync();
+        await connection.BeginAsync(_options.TransportTime);
         return connection;
     }
 

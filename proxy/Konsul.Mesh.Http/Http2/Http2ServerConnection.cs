@@ -203,7 +203,7 @@ public sealed class Http2ServerConnection : Http2Connection
         }
     }
 
-    private protected override bool CheckTimeouts(long now)
+    private protected override void CheckTimeouts(long now)
     {
         if ((HasSettings ? BlockStartedAt : CreatedAt) is { } since && HasExpired(since, _options.HeadTimeout, now))
         {
@@ -217,7 +217,6 @@ public sealed class Http2ServerConnection : Http2Connection
 
         ResetDeclined(now);
         LeaveIfIdle(_options.IdleTimeout, now);
-        return false;
     }
 
     private protected override IOException Lost(Http2Stream stream, bool isUnsent) => new("The client's connection was closed.");

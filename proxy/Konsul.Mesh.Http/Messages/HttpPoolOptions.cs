@@ -2,7 +2,7 @@ using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Http.Messages;
 
-/// <summary>Limits and timeouts of a connection pool. The HTTP/2 pool uses only the last three.</summary>
+/// <summary>Limits and timeouts of a connection pool. The HTTP/2 pool uses only the last four.</summary>
 public sealed record HttpPoolOptions
 {
     /// <summary>Connections in use at once; further requests queue. <see cref="int.MaxValue"/> means unlimited.</summary>
@@ -20,4 +20,7 @@ public sealed record HttpPoolOptions
 
     /// <summary>Is charged for what the connections receive.</summary>
     public required BufferBudget Buffers { get; init; }
+
+    /// <summary>Limits the wait for an HTTP/2 upstream's first SETTINGS. Default: the system clock.</summary>
+    public TimeProvider TransportTime { get; init; } = TimeProvider.System;
 }

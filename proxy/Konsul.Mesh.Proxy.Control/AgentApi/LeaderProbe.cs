@@ -21,7 +21,7 @@ internal sealed class LeaderProbe(ServerPool servers, TimeProvider time)
 
     private async Task<bool> SendAsync(ServerLink link)
     {
-        using var timeout = new CancellationTokenSource(ServerLink.SilenceTimeout, time);
+        using var timeout = new CancellationTokenSource(ServerLink.SilenceTimeout, servers.TransportTime);
         try
         {
             return await link.HasLeaderAsync(timeout.Token);

@@ -54,6 +54,9 @@ internal sealed class EndpointState(
 
     public EndpointLoad Load => load;
 
+    /// <inheritdoc cref="ProxyEngineOptions.TransportTime"/>
+    public TimeProvider TransportTime => dialer.TransportTime;
+
     /// <summary>Created on first use, since most endpoints of a large mesh are never called.</summary>
     public ReachabilityMonitor Reachability =>
         _reachability ?? Interlocked.CompareExchange(ref _reachability, new(this, dialer, time, log), null) ?? _reachability;
@@ -144,7 +147,7 @@ internal sealed class EndpointState(
         {
             var fallback = HealthProbe.FallbackOf(cluster.Model.Config);
             await using var stream = await dialer.DialAsync(target, credentials, fallback, TlsRules.HealthCheck, default);
-            await ConnectReply.ReceiveAsync(stream, time);
+            await ConnectReply.ReceiveAsync(stream, TransportTime);
             load.AppReached();
         }
         catch (DialException)
@@ -266,7 +269,7 @@ internal sealed class EndpointState(
     {
         try
         {
-            await ConnectReply.ReceiveAsync(relay, time, cancellation);
+            await ConnectReply.ReceiveAsync(relay, TransportTime, cancellation);
         }
         catch (DialException)
         {

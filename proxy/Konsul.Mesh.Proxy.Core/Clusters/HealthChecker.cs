@@ -54,12 +54,12 @@ internal sealed class HealthChecker : IDisposable
             return;
         }
 
-        using var limit = new CancellationTokenSource(_check.Timeout, _time);
+        using var limit = new CancellationTokenSource(_check.Timeout, endpoint.TransportTime);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
         bool healthy;
         try
         {
-            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, _time, either.Token);
+            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, either.Token);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or OperationCanceledException or ObjectDisposedException)
         {

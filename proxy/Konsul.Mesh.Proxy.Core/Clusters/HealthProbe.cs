@@ -19,13 +19,12 @@ internal static class HealthProbe
     private static readonly byte[] Serving = [0x08, 0x01];
 
     public static async Task<bool> ProbeAsync(
-        EndpointState endpoint, Cluster cluster, ActiveHealthCheck check, PeerCredentials credentials, TimeProvider time,
-        CancellationToken cancellation)
+        EndpointState endpoint, Cluster cluster, ActiveHealthCheck check, PeerCredentials credentials, CancellationToken cancellation)
     {
         if (check.Kind == HealthCheckKind.Tcp)
         {
             await using var stream = await endpoint.DialAsync(credentials, FallbackOf(cluster), cancellation, TlsRules.HealthCheck);
-            await ConnectReply.ReceiveAsync(stream, time, cancellation);
+            await ConnectReply.ReceiveAsync(stream, endpoint.TransportTime, cancellation);
             return true;
         }
 

@@ -55,7 +55,18 @@ public sealed record ProxyEngineOptions
     public BufferBudget Buffers
     {
         get => Links.Limits.Buffers;
-        init => Links = new MuxOptions(value);
+        init => Links = new MuxOptions(value) { TransportTime = TransportTime };
+    }
+
+    /// <summary>
+    /// The clock of the deadlines that wait for a peer over the wire: dials, handshakes, keepalives and probes. Policies run on the
+    /// engine's own clock, which a test can thus move faster than a peer replies. Never compare timestamps of the two. Default: the
+    /// system clock.
+    /// </summary>
+    public TimeProvider TransportTime
+    {
+        get => Links.TransportTime;
+        init => Links = Links with { TransportTime = value };
     }
 
     /// <summary>Connections that wait in the kernel for accept. Default 4096.</summary>
@@ -259,5 +270,6 @@ public sealed record ProxyEngineOptions
         ContinueTimeout = LocalContinueTimeout,
         MaxResponseHeadBytes = MaxResponseHeadBytes,
         Buffers = Buffers,
+        TransportTime = TransportTime,
     };
 }

@@ -64,7 +64,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         for (var attempt = 1; ; attempt++)
         {
             var connectedBefore = Volatile.Read(ref _connected);
-            using var limit = new CancellationTokenSource(ConnectTimeout, time);
+            using var limit = new CancellationTokenSource(ConnectTimeout, options.TransportTime);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
             try
             {

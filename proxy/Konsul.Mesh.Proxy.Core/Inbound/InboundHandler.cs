@@ -33,7 +33,7 @@ internal sealed class InboundHandler(
     : IConnectionHandler
 {
     private readonly InboundTraffic _traffic = new(metrics);
-    private readonly RenewalServer _renewals = new(identity, options.HandshakeTimeout, time);
+    private readonly RenewalServer _renewals = new(identity, options, time);
     private readonly MuxLimits _linkLimits = options.Links.Limits with
     {
         MaxStreams = Math.Clamp(options.MaxStreamsPerConnection, MuxLimits.MinStreams, ushort.MaxValue),

@@ -40,7 +40,7 @@ internal sealed class InboundTls(
     public async Task<(TlsStream Tls, PeerCertificateValidator Validator, RoutedCluster? ExternalService, string? Sni)> HandshakeAsync(
         ListenerState listener, SocketStream client)
     {
-        using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
+        using var limit = new CancellationTokenSource(options.HandshakeTimeout, options.TransportTime);
         PeerCertificateValidator? validator = null;
         TlsStream? tls = null;
         RoutedCluster? outside = null;

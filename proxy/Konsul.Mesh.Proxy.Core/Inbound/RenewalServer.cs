@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Konsul.Mesh.Model.Identity;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
@@ -8,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 /// Moves open connections to the certificate that their peer has renewed. A renewal names each connection by a secret of its handshake, so
 /// it extends neither those of another instance of the service nor those made with a stolen key.
 /// </summary>
-internal sealed class RenewalServer(IdentityState identity, TimeSpan timeout, TimeProvider time)
+internal sealed class RenewalServer(IdentityState identity, ProxyEngineOptions options, TimeProvider time)
 {
     private readonly ConcurrentDictionary<UInt128, PeerSession> _sessions = new();
 
@@ -32,7 +33,7 @@ internal sealed class RenewalServer(IdentityState identity, TimeSpan timeout, Ti
     public async Task ServeAsync(Stream stream)
     {
         await using var owned = stream;
-        using var deadline = new CancellationTokenSource(timeout, time);
+        using var deadline = new CancellationTokenSource(options.HandshakeTimeout, options.TransportTime);
         try
         {
             var renewal = await RenewalMessage.ReadAsync(stream, deadline.Token);

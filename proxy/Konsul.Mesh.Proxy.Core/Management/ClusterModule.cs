@@ -29,10 +29,11 @@ internal sealed class ClusterModule : IDisposable
         _context = context;
         _model = model;
         _identity = identity;
-        _meshGateways = new GatewayMonitor(MeshGatewaysInUse, context.Time, context.Random, context.Log);
+        _meshGateways = new GatewayMonitor(MeshGatewaysInUse, context.Options.TransportTime, context.Random, context.Log);
         Dialer = new MeshDialer(sockets, context.Options.PeerAckTimeout, context.Time, new TlsOrigination(files), _meshGateways)
         {
             SharesTlsContexts = context.Options.SharesTlsContexts,
+            TransportTime = context.Options.TransportTime,
             Network = context.Options.Network,
             IsOwnListener = address => PeeringGuard.IsOwnListener(address, model.Listeners),
             Warn = warning => context.Log.LogWarning("{Warning}", warning),

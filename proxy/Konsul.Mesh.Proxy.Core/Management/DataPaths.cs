@@ -79,11 +79,11 @@ internal sealed class DataPaths : IDisposable
             Http, outbound, ingress, tcp, parts.Egress.Router, plaintext, parts.Relays, options, metrics.Bounds, time, log);
         InProcess = new InProcessDialer(
             CreateListener(socket: null, ListenerModel.Removed), _outbound, host => model.Current.Route(host), parts.Egress.Passthrough);
-        var connections = new ConnectionRouter(tcp, parts.Relays, options.HandshakeTimeout, time);
+        var connections = new ConnectionRouter(tcp, parts.Relays, options.HandshakeTimeout, options.TransportTime);
         var balancers = new TrustedBalancers(options, time, log);
         _ingress = new IngressHandler(
             _outbound, connections, balancers, new RefusedClientLog(time, log), identity, _tlsClients, options, time);
-        _sniPassthrough = new SniPassthroughHandler(tcp, parts.Relays, options.HandshakeTimeout, time, log);
+        _sniPassthrough = new SniPassthroughHandler(tcp, parts.Relays, options.HandshakeTimeout, options.TransportTime, log);
     }
 
     /// <summary>The connections to the local app.</summary>

@@ -139,7 +139,7 @@ internal sealed class MeshMember : IDisposable
             new ServerMonitor(Servers.Pool, discovery, State.RetryNow, _time).RunAsync(Stopping),
             _presence.RunAsync(Stopping),
             Servers.Trust.RetrySavesAsync(Stopping),
-            new StreamRebalancer(Servers.Pool, discovery, _node, _time).RunAsync(Stopping),
+            new StreamRebalancer(Servers.Pool, discovery, _node, Servers.Pool.TransportTime).RunAsync(Stopping),
         ];
         if (Servers.Login is { } login)
         {

@@ -94,7 +94,7 @@ public sealed partial class MuxConnection
         if (block is not null)
         {
             Loop = EventLoop.Current ?? Loop;
-            Volatile.Write(ref _heard, _time.GetTimestamp());
+            RecordHeard();
             lock (_lock)
             {
                 _state.Now = _time.GetElapsedTime(0, _heard);
@@ -289,6 +289,15 @@ public sealed partial class MuxConnection
         }
     }
 
+    /// <summary>Outside of tests the two clocks are one, and it is read once.</summary>
+    private void RecordHeard()
+    {
+        var now = _time.GetTimestamp();
+        var transportTime = _options.TransportTime;
+        Volatile.Write(ref _heard, now);
+        Volatile.Write(ref _silentSince, ReferenceEquals(transportTime, _time) ? now : transportTime.GetTimestamp());
+    }
+
     private void CheckTimeouts()
     {
         if (_isEnding)
@@ -298,10 +307,11 @@ public sealed partial class MuxConnection
             return;
         }
 
-        var now = _time.GetTimestamp();
+        var time = _options.TransportTime;
+        var now = time.GetTimestamp();
         if (_state.OpenStreams == 0)
         {
-            if (_state.IsCaller && _time.GetElapsedTime(_used, now) >= _options.IdleTimeout)
+            if (_state.IsCaller && time.GetElapsedTime(_used, now) >= _options.IdleTimeout)
             {
                 Leave();
             }
@@ -316,7 +326,7 @@ public sealed partial class MuxConnection
         }
 
         Flush();
-        if (_time.GetElapsedTime(Interlocked.Read(ref _heard), now) < _options.PingAfter)
+        if (time.GetElapsedTime(Interlocked.Read(ref _silentSince), now) < _options.PingAfter)
         {
             _isPingPending = false;
         }

@@ -28,9 +28,13 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     private bool _isClosed;
     private bool _isPingPending;
     private long _heard;
+
+    // These two are timestamps of the transport clock, unlike the others.
+    private long _silentSince;
     private long _used;
 
     /// <param name="stream">Owned.</param>
+    /// <param name="time">The clock of <see cref="HeardAt"/>. The link's timeouts run on <see cref="MuxOptions.TransportTime"/>.</param>
     /// <param name="accept">Called on the receiving thread for each stream that the client opens; null on the client.</param>
     public MuxConnection(Stream stream, MuxOptions options, TimeProvider time, Action<MuxStream>? accept = null)
     {
@@ -38,7 +42,8 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         ArgumentNullException.ThrowIfNull(time);
         (_stream, _options, _time, _accept) = (stream, options, time, accept);
         _state = new MuxState(isCaller: accept is null, options.Limits, options.Budget);
-        _created = _heard = _used = time.GetTimestamp();
+        _created = _heard = time.GetTimestamp();
+        _silentSince = _used = options.TransportTime.GetTimestamp();
         if (Platform.IsLinux && stream is TlsStream { Transport: LoopStream { Buffers: { } buffers } })
         {
             // The streams' windows bound what the peer sends, and are already in the budget.
@@ -91,7 +96,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     /// <summary>Carries streams; completes when the link is over. Called once.</summary>
     public async Task RunAsync()
     {
-        using var looking = _time.OnSharedTick()
+        using var looking = _options.TransportTime.OnSharedTick()
             .CreateTimer(static c => ((MuxConnection)c!).CheckTimeouts(), this, CheckInterval, CheckInterval);
         _options.Links.Add(this);
         _ = ReceiveAsync();

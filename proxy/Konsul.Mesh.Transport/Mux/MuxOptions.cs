@@ -24,4 +24,7 @@ public sealed record MuxOptions
 
     /// <summary>How long a caller keeps a link without streams. Default 90 s.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(90);
+
+    /// <summary>Measures the keepalive and <see cref="IdleTimeout"/>. Default: the system clock.</summary>
+    public TimeProvider TransportTime { get; init; } = TimeProvider.System;
 }

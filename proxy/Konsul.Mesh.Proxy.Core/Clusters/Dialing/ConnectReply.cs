@@ -26,14 +26,14 @@ internal static class ConnectReply
     /// </summary>
     /// <returns>Whether the peer confirmed that it has reached its app.</returns>
     /// <exception cref="DialException">The app was not reached.</exception>
-    public static async ValueTask<bool> ReceiveAsync(Stream stream, TimeProvider time, CancellationToken cancellation = default)
+    public static async ValueTask<bool> ReceiveAsync(Stream stream, TimeProvider transportTime, CancellationToken cancellation = default)
     {
         if (((stream as MuxStream)?.Transport ?? stream) is not PeerStream { Replies: true } peer)
         {
             return false;
         }
 
-        using var timeout = new CancellationTokenSource(peer.Target.ConnectTimeout, time);
+        using var timeout = new CancellationTokenSource(peer.Target.ConnectTimeout, transportTime);
         using var registration = cancellation.UnsafeRegister(static t => ((CancellationTokenSource)t!).Cancel(), timeout);
         byte[] reply = [Pending];
         try

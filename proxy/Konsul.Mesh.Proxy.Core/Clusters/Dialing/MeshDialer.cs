@@ -17,6 +17,7 @@ namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 /// Opens mTLS connections to peers for both HTTP and TCP, and verifies the peer's identity. DNS is resolved for each connection.
 /// </summary>
 /// <param name="ackTimeout">How long a peer may leave bytes unacknowledged.</param>
+/// <param name="time">Validates certificates.</param>
 /// <param name="outside">For services that are not in the mesh; null where there are none.</param>
 /// <param name="gateways">For endpoints behind mesh gateways; null where there are none.</param>
 internal sealed class MeshDialer(
@@ -26,6 +27,9 @@ internal sealed class MeshDialer(
     private readonly ConcurrentDictionary<PeerStream, SocketStream> _toPeerings = new();
 
     public SocketTransport Sockets => sockets;
+
+    /// <inheritdoc cref="ProxyEngineOptions.TransportTime"/>
+    public TimeProvider TransportTime { get; init; } = TimeProvider.System;
 
     public HostNetwork Network { get; init; } = new();
 
@@ -59,7 +63,8 @@ internal sealed class MeshDialer(
             return await ConnectAsync(target, credentials, protocol, preferred, sendsFirst, null, cancellation);
         }
 
-        var (started, order) = (time.GetTimestamp(), gateways!.InOrder(target.Gateways));
+        var started = TransportTime.GetTimestamp();
+        var order = gateways!.InOrder(target.Gateways);
         for (var i = 0; ; i++)
         {
             var gateway = order[i];
@@ -72,7 +77,7 @@ internal sealed class MeshDialer(
             catch (Exception e) when (e is DialException or OperationCanceledException && !cancellation.IsCancellationRequested)
             {
                 // An instance that is down fails through every gateway, and is not worth waiting for a silent one.
-                if (i + 1 == order.Count || order[i + 1].IsDown || time.GetElapsedTime(started) >= target.ConnectTimeout)
+                if (i + 1 == order.Count || order[i + 1].IsDown || TransportTime.GetElapsedTime(started) >= target.ConnectTimeout)
                 {
                     throw e as DialException ?? new DialException($"{gateway.Authority}: the mesh gateway does not respond.", e);
                 }
@@ -90,11 +95,11 @@ internal sealed class MeshDialer(
     {
         var sidecar = target with { Outside = null, IsTunneled = false };
         var tunnel = await DialAsync(sidecar, credentials, TlsRules.KonsulTcp, preferred: null, cancellation);
-        using var limit = new CancellationTokenSource(target.ConnectTimeout, time);
+        using var limit = new CancellationTokenSource(target.ConnectTimeout, TransportTime);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
         try
         {
-            await ConnectReply.ReceiveAsync(tunnel, time, either.Token);
+            await ConnectReply.ReceiveAsync(tunnel, TransportTime, either.Token);
             return target.Outside!.UsesTls() ? await outside!.SecureAsync(tunnel, sockets.Budget, target, protocol, either.Token) : tunnel;
         }
         catch (Exception e) when (e is DialException or OperationCanceledException)
@@ -110,7 +115,7 @@ internal sealed class MeshDialer(
         GatewayState? gateway, CancellationToken cancellation)
     {
         var isPlaintext = target.Outside?.UsesTls() == false;
-        using var limit = new CancellationTokenSource(target.ConnectTimeout, isPlaintext ? time.OnCurrentLoop() : time);
+        using var limit = new CancellationTokenSource(target.ConnectTimeout, isPlaintext ? TransportTime.OnCurrentLoop() : TransportTime);
         using var linked = cancellation.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation) : null;
         var either = linked ?? limit;
         SocketStream? plain = null;
@@ -218,7 +223,8 @@ internal sealed class MeshDialer(
             ? await Network.ResolveAsync(name.Host, name.Port, cancellation)
             : [(IPEndPoint)target.Address];
         return Array.FindAll(resolved, endpoint => !Network.IsLocal(endpoint.Address)) is [_, ..] remote
-            ? await HappyEyeballs.RaceAsync(remote, async (to, attempt) => await sockets.ConnectAsync(to, attempt), time, cancellation)
+            ? await HappyEyeballs.RaceAsync(
+                remote, async (to, attempt) => await sockets.ConnectAsync(to, attempt), TransportTime, cancellation)
             : throw new DialException($"{target}: {Refusal}.") { Reason = Refusal };
     }
 

@@ -55,7 +55,7 @@ internal sealed class RenewalClient(MeshDialer dialer, TimeProvider time, ILogge
         var (target, link) = (connections[0].Target, connections[0].Link);
         try
         {
-            using var timeout = new CancellationTokenSource(ReplyTimeout, time);
+            using var timeout = new CancellationTokenSource(ReplyTimeout, dialer.TransportTime);
 
             // A link carries its own announcement: behind a mesh gateway, a new connection may reach another instance.
             var stream = link?.TryOpen(MuxStream.Renewal)

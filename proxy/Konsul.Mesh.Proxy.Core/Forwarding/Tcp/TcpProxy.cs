@@ -150,7 +150,7 @@ internal sealed class TcpProxy(
                 ? await link.Dedicated.DialAsync(
                     () => endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sni: sni), HasLeft, overtakes)
                 : await link.ConnectTcpAsync(endpoint.Volume.IsLarge, HasLeft, overtakes);
-            var isConfirmed = await ConnectReply.ReceiveAsync(stream, time);
+            var isConfirmed = await ConnectReply.ReceiveAsync(stream, endpoint.TransportTime);
             traffic?.MayBeDenied = !isConfirmed;
             return stream;
         }

@@ -8,7 +8,7 @@ using Konsul.Mesh.Transport.Sockets;
 namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 
 /// <summary>Routes and relays the connections of a Gateway's TLS and TCP listeners.</summary>
-internal sealed class ConnectionRouter(TcpProxy tcp, OpenTcpConnections relays, TimeSpan handshakeTimeout, TimeProvider time)
+internal sealed class ConnectionRouter(TcpProxy tcp, OpenTcpConnections relays, TimeSpan handshakeTimeout, TimeProvider transportTime)
 {
     /// <summary>Finds a connection's host. It leaves the ClientHello in the socket, for the handshake or the backend.</summary>
     /// <returns>No service if the client does not speak TLS where it must, or no listener has its server name.</returns>
@@ -19,7 +19,7 @@ internal sealed class ConnectionRouter(TcpProxy tcp, OpenTcpConnections relays, 
             return (port.Hosts.Find(""), "");
         }
 
-        var preface = await ClientPreface.PeekAsync(client, handshakeTimeout, time);
+        var preface = await ClientPreface.PeekAsync(client, handshakeTimeout, transportTime);
         var serverName = preface.Host ?? "";
         return (preface.IsComplete && StartsTls(client) ? port.Hosts.Find(serverName) : null, serverName);
     }

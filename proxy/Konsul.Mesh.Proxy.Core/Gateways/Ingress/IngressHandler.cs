@@ -94,8 +94,8 @@ internal sealed class IngressHandler(
     private async Task<SslStream> HandshakeAsync(IngressModel ingress, bool isHttp, SocketStream client)
     {
         var choosesByKey = ingress.Listeners.Any(listener => listener.HasEcdsaAndRsa);
-        var offer = choosesByKey ? await CipherOffer.PeekAsync(client, options.HandshakeTimeout, time) : null;
-        using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
+        var offer = choosesByKey ? await CipherOffer.PeekAsync(client, options.HandshakeTimeout, options.TransportTime) : null;
+        using var limit = new CancellationTokenSource(options.HandshakeTimeout, options.TransportTime);
         IngressTlsStream? tls = null;
         try
         {

@@ -19,7 +19,7 @@ internal sealed class TrustedBalancers(ProxyEngineOptions options, TimeProvider 
     /// <exception cref="IOException">The connection does not start with a valid header.</exception>
     public async Task ReadClientAsync(SocketStream connection)
     {
-        using var limit = new CancellationTokenSource(options.HandshakeTimeout, time);
+        using var limit = new CancellationTokenSource(options.HandshakeTimeout, options.TransportTime);
         try
         {
             connection.ClientEndPoint = await ProxyProtocol.ReadAsync(connection, limit.Token);

@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Mesh;
 /// it is matched against configured clusters only. Without a reachable endpoint the connection is closed.
 /// </summary>
 internal sealed class SniPassthroughHandler(
-    TcpProxy tcp, OpenTcpConnections relays, TimeSpan handshakeTimeout, TimeProvider time, ILogger log)
+    TcpProxy tcp, OpenTcpConnections relays, TimeSpan handshakeTimeout, TimeProvider transportTime, ILogger log)
     : IConnectionHandler
 {
     public bool BeginsOnLoop => true;
@@ -66,7 +66,7 @@ internal sealed class SniPassthroughHandler(
     /// <exception cref="OperationCanceledException">The handshake timeout expired.</exception>
     private async ValueTask<(string Name, byte[] Bytes)> ReadAsync(SocketStream client)
     {
-        using var deadline = new CancellationTokenSource(handshakeTimeout, time.OnCurrentLoop());
+        using var deadline = new CancellationTokenSource(handshakeTimeout, transportTime.OnCurrentLoop());
 
         // A client that stalls keeps its buffer until the deadline, so only one that has sent a long ClientHello gets a large buffer.
         using var usual = client.Budget.Pool.Rent(BlockPool.SmallBlock);

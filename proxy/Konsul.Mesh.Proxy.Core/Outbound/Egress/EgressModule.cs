@@ -15,7 +15,7 @@ internal sealed class EgressModule
     public EgressModule(EngineContext context, DestinationHosts hosts, PlaintextClusters plaintext, RequestReporter reporter)
     {
         _hosts = hosts;
-        var direct = new OriginalDestinationProxy(context.Options.PassthroughConnectTimeout, context.Time, context.Log);
+        var direct = new OriginalDestinationProxy(context.Options.PassthroughConnectTimeout, context.Options.TransportTime, context.Log);
         Passthrough = new PassthroughTraffic(reporter, context.Metrics);
         var names = new ResolvedNames(context.Options.Network, context.Time);
         Router = new EgressRouter(direct, plaintext, Passthrough, names, context.Time, context.Log);

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.Outbound.Egress;
 
 /// <summary>Relays redirected connections whose destination is outside the mesh to that original destination.</summary>
-internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProvider time, ILogger log)
+internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProvider transportTime, ILogger log)
 {
     /// <summary>Local ports of the connections that it has opened.</summary>
     private readonly ConcurrentDictionary<int, bool> _own = new();
@@ -66,7 +66,7 @@ internal sealed class OriginalDestinationProxy(TimeSpan connectTimeout, TimeProv
         _own[port] = true;
         try
         {
-            using var limit = new CancellationTokenSource(connectTimeout, time);
+            using var limit = new CancellationTokenSource(connectTimeout, transportTime);
             await using var upstream = await BoundSocket.ConnectAsync(socket, destination, client, limit.Token);
             SocketTuning.Apply(upstream);
             await relay(upstream);

@@ -67,7 +67,7 @@ public sealed class RenewalTests
         Assert.True(handshake.Validate(this, ShortLived(seconds: 3).Leaf, null, default));
         var session = new PeerSession(handshake, connectionId: 7);
         using var own = new IdentityState(new StaticIdentitySource(_certs.Identity("api")));
-        var server = new RenewalServer(own, Eventually.DefaultTimeout, _time);
+        var server = new RenewalServer(own, Sidecar.LongTimeouts, _time);
         server.Add(session);
         using var impostor = _certs.Impostor();
         var identity = kind switch

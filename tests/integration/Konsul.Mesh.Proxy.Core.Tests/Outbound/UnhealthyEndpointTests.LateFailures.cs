@@ -107,7 +107,6 @@ public sealed partial class UnhealthyEndpointTests
     {
         var api = Own(await Sidecar.ForAppAsync(_certs, "api", FreePorts.Closed, ServiceProtocol.Http));
         await StartAsync(ServiceProtocol.Http, [api.InboundPort], lane: lane);
-        await ConfigureAsync(c => c with { ConnectTimeout = TimeSpan.FromHours(1) });
         using var client = Sidecar.Client(_port);
         client.DefaultRequestHeaders.TransferEncodingChunked = isChunked;
         Assert.EndsWith("backup", await CallAsync(), StringComparison.Ordinal);

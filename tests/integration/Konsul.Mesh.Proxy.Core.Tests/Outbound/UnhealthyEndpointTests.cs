@@ -57,7 +57,6 @@ public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
         var healthy = await InstanceAsync("api", protocol);
         var silent = Own(await Sidecar.ForAppAsync(_certs, "api", Own(await FakeApp.SayingAsync("silent")).Port, protocol));
         await StartAsync(protocol, [healthy.InboundPort, silent.InboundPort, silent.InboundPort, FreePorts.Closed]);
-        await ConfigureAsync(c => c with { ConnectTimeout = TimeSpan.FromHours(1) });
         await _web.MustApplyAsync(s => s with
         {
             Endpoints = s.Endpoints.SetItem(Api, [.. s.Endpoints[Api].Select((e, i) => e with { IsSilent = i > 0 })]),
@@ -112,8 +111,8 @@ public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
     {
         var (up, down) = (await InstanceAsync("api", protocol), Own(await Sidecar.ForAppAsync(_certs, "api", FreePorts.Closed, protocol)));
         await StartAsync(protocol, [up.InboundPort, down.InboundPort]);
-        var check = new ActiveHealthCheck { Interval = Tick, Timeout = TimeSpan.FromHours(1) };
-        await ConfigureAsync(c => c with { HealthCheck = check, ConnectTimeout = check.Timeout });
+        var check = new ActiveHealthCheck { Interval = Tick, Timeout = Eventually.DefaultTimeout };
+        await ConfigureAsync(c => c with { HealthCheck = check });
 
         await _time.AdvanceUntilAsync("the check fails", Tick, () => Endpoints[1].Health == "unhealthy");
 
@@ -129,7 +128,7 @@ public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
     public async Task Calls_WhileThePathIsFrozen_FailOverAndReturnAfterwards(ServiceProtocol protocol, bool isGateway, bool kmux, int ticks)
     {
         using var relay = new FaultyRelay((await InstanceAsync("api", protocol)).InboundPort);
-        await StartAsync(protocol, isGateway ? [relay.Port, relay.Port] : [relay.Port], kmux);
+        await StartWithManualDeadlinesAsync(protocol, isGateway ? [relay.Port, relay.Port] : [relay.Port], kmux);
         var gateways = isGateway ? $"127.0.0.1:{relay.Port}" : "";
         await _web.MustApplyAsync(s => s with
         {
@@ -168,7 +167,7 @@ public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
     public async Task Calls_CaughtByAFrozenSidecar_AllFailOverDespiteTheRetryBudget(bool kmux)
     {
         using var relay = new FaultyRelay((await InstanceAsync("api", ServiceProtocol.Http)).InboundPort);
-        await StartAsync(ServiceProtocol.Http, [relay.Port], kmux);
+        await StartWithManualDeadlinesAsync(ServiceProtocol.Http, [relay.Port], kmux);
         Assert.EndsWith("api", await CallAsync(), StringComparison.Ordinal);
         await Eventually.TrueAsync(() => Endpoints[0].Pending == 0, () => Endpoints);
         _time.Advance(Tick / 10);
@@ -192,7 +191,7 @@ public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
         TaskCompletionSource arrived = new(), released = new();
         var app = Own(await FakeApp.StartAsync(_ => arrived.TrySetResult() ? released.Task : Task.CompletedTask));
         using var relay = new FaultyRelay(Own(await Sidecar.ForAppAsync(_certs, "api", app.Port)).InboundPort);
-        await StartAsync(ServiceProtocol.Http, [relay.Port], kmux);
+        await StartWithManualDeadlinesAsync(ServiceProtocol.Http, [relay.Port], kmux);
         var poll = CallAsync("POST");
         await Eventually.TrueAsync(() => arrived.Task.IsCompleted, () => Endpoints);
 
@@ -248,17 +247,31 @@ public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
     private async Task<Sidecar> InstanceAsync(string service, ServiceProtocol protocol) =>
         Own(await Sidecar.ForAppAsync(_certs, service, Own(await FakeApp.SayingAsync(service)).Port, protocol));
 
-    private async Task StartAsync(ServiceProtocol protocol, int[] ports, bool kmux = true, Lane? lane = null)
+    /// <summary>For a frozen path. The connect timeout also sets the checks of a silent endpoint to one for each tick.</summary>
+    private async Task StartWithManualDeadlinesAsync(ServiceProtocol protocol, int[] ports, bool kmux)
+    {
+        await StartAsync(protocol, ports, kmux, transportTime: _time);
+        await ConfigureAsync(c => c with { ConnectTimeout = TimeSpan.FromSeconds(5) });
+    }
+
+    private async Task StartAsync(
+        ServiceProtocol protocol, int[] ports, bool kmux = true, Lane? lane = null, TimeProvider? transportTime = null)
     {
         var backup = await InstanceAsync("backup", protocol);
-        var options = Sidecar.LongTimeouts with { UseKmux = kmux, EventLoops = 1, ConnectionsPerPeer = 1 };
-        _web = Own(await Sidecar.StartAsync(_certs, "web", options with { FastestLane = lane ?? options.FastestLane }, time: _time));
+        var options = Sidecar.LongTimeouts with
+        {
+            UseKmux = kmux,
+            EventLoops = 1,
+            ConnectionsPerPeer = 1,
+            FastestLane = lane ?? Sidecar.LongTimeouts.FastestLane,
+            TransportTime = transportTime ?? TimeProvider.System,
+        };
+        _web = Own(await Sidecar.StartAsync(_certs, "web", options, time: _time));
         await _web.AddUpstreamAsync("backup", protocol, ("b", backup.InboundPort));
         _port = await _web.AddUpstreamAsync("api", protocol, [.. ports.Select((port, i) => ($"a{i}", port))]);
         await ConfigureAsync(c => c with
         {
             Failover = ["backup.default.dc1"],
-            ConnectTimeout = TimeSpan.FromSeconds(5),
             Balancing = new Balancing { Algorithm = BalancingAlgorithm.RoundRobin },
         });
     }

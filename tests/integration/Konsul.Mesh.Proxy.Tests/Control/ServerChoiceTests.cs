@@ -150,8 +150,7 @@ public sealed class ServerChoiceTests : IAsyncLifetime
         new ServerTrust(_certificates.Bundle, null, TimeProvider.System, NullLogger.Instance),
         null, TimeProvider.System, NullLogger.Instance);
 
-    /// <summary>Its clock stands still, so no call times out.</summary>
-    private ServerApi Api(ServerPool pool) => new(pool, "", new ManualTimeProvider())
+    private ServerApi Api(ServerPool pool) => new(pool, "", TimeProvider.System)
     {
         Discovery = new DiscoveryClient(new DiscoveryClientOptions
         {

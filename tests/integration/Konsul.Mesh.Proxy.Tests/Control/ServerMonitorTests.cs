@@ -47,7 +47,8 @@ public sealed class ServerMonitorTests : IAsyncLifetime
     [InlineData("no leader")]
     public async Task Run_ServerFails_MovesTheStreamToOneThatWorks(string fault)
     {
-        var first = await StartAsync(_servers[0].Relay, _servers[1].Relay);
+        var transportTime = fault == "silent" ? _time : TimeProvider.System;
+        var first = await StartAsync(transportTime, _servers[0].Relay, _servers[1].Relay);
 
         if (fault == "silent")
             _servers[first].Relay.Freeze();
@@ -61,7 +62,7 @@ public sealed class ServerMonitorTests : IAsyncLifetime
     public async Task Run_SilentServerBehindALoadBalancer_ReconnectsToTheSameAddress()
     {
         using var balancer = new FaultyRelay(_servers[0].Relay.Port);
-        await StartAsync(balancer);
+        await StartAsync(_time, balancer);
 
         _servers[0].Relay.Freeze();
         balancer.Target = _servers[1].Relay.Port;
@@ -73,25 +74,19 @@ public sealed class ServerMonitorTests : IAsyncLifetime
     public async Task Run_ResumedStreamGetsNoResponseWhileChecksPass_OpensAnother()
     {
         var (server, relay) = _servers[0];
-        await StartAsync(relay);
+        await StartAsync(TimeProvider.System, relay);
         server.IgnoresStreams = true;
         _pool.Reset(_pool.Link(relay.Address));
         await Eventually.TrueAsync(() => server.ClientIds.Count == 2, () => _discovery.State);
         server.IgnoresStreams = false;
 
-        // A round trip for each step, so that no check times out and has the connection replaced.
-        await Eventually.HoldsAsync("a new stream is open", async () =>
-        {
-            await _pool.Link(relay.Address).HasLeaderAsync(_stop.Token);
-            _time.Advance(TimeSpan.FromSeconds(1));
-            return _discovery.State.Connected;
-        });
+        await _time.AdvanceUntilAsync("a new stream is open", TimeSpan.FromSeconds(1), () => _discovery.State.Connected);
     }
 
     [Fact]
     public async Task Run_NoReplacementWorks_KeepsTheStreamAndShowsItAsDisconnected()
     {
-        var first = await StartAsync(_servers[0].Relay, _servers[1].Relay);
+        var first = await StartAsync(_time, _servers[0].Relay, _servers[1].Relay);
 
         _servers.ForEach(s => s.Relay.Freeze());
         await AdvanceUntilAsync("the other server was tried", () => _servers[1 - first].Relay.Connections > 0);
@@ -105,7 +100,7 @@ public sealed class ServerMonitorTests : IAsyncLifetime
     [Fact]
     public async Task Run_SilentServerSendsAgainButReceivesNothing_MovesTheStreamAndFailsItsRequests()
     {
-        var first = await StartAsync(_servers[0].Relay, _servers[1].Relay);
+        var first = await StartAsync(_time, _servers[0].Relay, _servers[1].Relay);
         var ((server, relay), other) = (_servers[first], _servers[1 - first]);
         server.OnRequest = async (context, _) =>
         {
@@ -135,7 +130,7 @@ public sealed class ServerMonitorTests : IAsyncLifetime
     public async Task Heartbeat_TimesOut_LeavesTheConnectionOpen()
     {
         var (server, relay) = _servers[0];
-        _pool = Pool(relay);
+        _pool = Pool(_time, relay);
         var (api, link) = (new ServerApi(_pool, "", _time), _pool.Link(relay.Address));
         server.OnRequest = async (context, _) =>
         {
@@ -145,7 +140,7 @@ public sealed class ServerMonitorTests : IAsyncLifetime
 
         var heartbeat = api.HeartbeatAsync("konsul-app:web", "passing", "", default, _stop.Token);
         await server.RequestAsync("PUT");
-        _time.Advance(TimeSpan.FromSeconds(15));
+        await _time.FireAsync(TimeSpan.FromSeconds(15));
 
         Assert.StartsWith("no response", (await heartbeat).Reason, StringComparison.Ordinal);
         Assert.Same(link, _pool.Link(relay.Address));
@@ -154,14 +149,17 @@ public sealed class ServerMonitorTests : IAsyncLifetime
     private Task AdvanceUntilAsync(string what, Func<bool> condition) =>
         _time.AdvanceUntilAsync(what, TimeSpan.FromMilliseconds(250), condition);
 
-    private ServerPool Pool(params FaultyRelay[] relays) => new(
+    private ServerPool Pool(TimeProvider transportTime, params FaultyRelay[] relays) => new(
         [.. relays.Select(relay => new HostPort("127.0.0.1", relay.Port))],
-        new ServerTrust(_certificates.Bundle, null, TimeProvider.System, NullLogger.Instance), null, _time, NullLogger.Instance);
+        new ServerTrust(_certificates.Bundle, null, TimeProvider.System, NullLogger.Instance), null, _time, NullLogger.Instance)
+    {
+        TransportTime = transportTime,
+    };
 
     /// <returns>The index of the server that got the stream.</returns>
-    private async Task<int> StartAsync(params FaultyRelay[] relays)
+    private async Task<int> StartAsync(TimeProvider transportTime, params FaultyRelay[] relays)
     {
-        _pool = Pool(relays);
+        _pool = Pool(transportTime, relays);
         _discovery = new DiscoveryClient(new DiscoveryClientOptions
         {
             Node = new ProxyNode(),

@@ -153,7 +153,10 @@ public sealed class ServerFailoverTests : IAsyncDisposable
         }
 
         var trust = new ServerTrust(_certificates.Bundle, null, TimeProvider.System, NullLogger.Instance);
-        _pool = new ServerPool([.. _servers.Select(s => new HostPort("127.0.0.1", s.Port))], trust, null, _time, NullLogger.Instance);
+        _pool = new ServerPool([.. _servers.Select(s => new HostPort("127.0.0.1", s.Port))], trust, null, _time, NullLogger.Instance)
+        {
+            TransportTime = _time,
+        };
         _client = new ServerClient(_pool, "n", _time);
         _heartbeats = new HeartbeatSender(_pool, _client, _time);
         var first = HeartbeatAsync();

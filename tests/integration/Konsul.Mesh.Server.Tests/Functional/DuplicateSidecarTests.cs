@@ -80,7 +80,7 @@ public sealed class DuplicateSidecarTests : IAsyncLifetime
         public Twin(ServerPool pool, int port)
         {
             var service = new ServiceOptions("api", null, 9001, null, "auto", []);
-            var api = new ServerApi(pool, "", new ManualTimeProvider());
+            var api = new ServerApi(pool, "", _clock);
             Registration = new SelfRegistration(service, "api", "127.0.0.1", port, api, _clock, NullLogger.Instance)
             {
                 OnRegistered = _ => { },

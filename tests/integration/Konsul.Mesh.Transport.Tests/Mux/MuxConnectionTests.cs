@@ -205,7 +205,7 @@ public sealed class MuxConnectionTests
         var time = new ManualTimeProvider();
         var (caller, called) = await TestLink.ConnectAsync();
         await using var deaf = called;
-        using var link = new MuxConnection(caller, new MuxOptions(new BufferBudget()), time);
+        using var link = new MuxConnection(caller, new MuxOptions(new BufferBudget()) { TransportTime = time }, TimeProvider.System);
         var over = link.RunAsync();
         var reading = link.TryOpen()!.ReadAsync(new byte[10]).AsTask();
 
@@ -221,7 +221,7 @@ public sealed class MuxConnectionTests
     public async Task Link_WithoutStreams_IsEndedByItsCaller()
     {
         var time = new ManualTimeProvider();
-        await using var link = await TestLink.StartAsync(time);
+        await using var link = await TestLink.StartAsync(new MuxOptions(new BufferBudget()) { TransportTime = time });
         var (caller, called) = await link.OpenAsync();
         await caller.DisposeAsync();
         await called.DisposeAsync();

@@ -12,10 +12,10 @@ internal sealed class TestLink : IAsyncDisposable
     private readonly Channel<MuxStream> _accepted = Channel.CreateUnbounded<MuxStream>();
     private readonly Task _running;
 
-    private TestLink(Stream caller, Stream called, TimeProvider time, MuxOptions options)
+    private TestLink(Stream caller, Stream called, MuxOptions options)
     {
-        Caller = new MuxConnection(caller, options, time) { Leaving = () => WasAsked.TrySetResult() };
-        Called = new MuxConnection(called, options, time, s => _accepted.Writer.TryWrite(s));
+        Caller = new MuxConnection(caller, options, TimeProvider.System) { Leaving = () => WasAsked.TrySetResult() };
+        Called = new MuxConnection(called, options, TimeProvider.System, s => _accepted.Writer.TryWrite(s));
         CallerOver = Caller.RunAsync();
         CalledOver = Called.RunAsync();
         _running = Task.WhenAll(CallerOver, CalledOver);
@@ -32,10 +32,10 @@ internal sealed class TestLink : IAsyncDisposable
     /// <summary>Whether the caller was asked to open no more.</summary>
     public TaskCompletionSource WasAsked { get; } = new();
 
-    public static async Task<TestLink> StartAsync(TimeProvider? time = null, MuxOptions? options = null)
+    public static async Task<TestLink> StartAsync(MuxOptions? options = null)
     {
         var (caller, called) = await ConnectAsync();
-        return new TestLink(caller, called, time ?? TimeProvider.System, options ?? new MuxOptions(new BufferBudget()));
+        return new TestLink(caller, called, options ?? new MuxOptions(new BufferBudget()));
     }
 
     public static async Task<(Stream Caller, Stream Called)> ConnectAsync()

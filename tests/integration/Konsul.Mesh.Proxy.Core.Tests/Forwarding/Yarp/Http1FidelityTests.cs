@@ -204,13 +204,11 @@ public sealed class Http1FidelityTests : IDisposable
             return;
         }
 
-        // Each step needs a request on the link, whose keepalive runs on the same clock.
-        for (var seconds = 0; seconds < 330; seconds += 10)
-        {
-            time.Advance(TimeSpan.FromSeconds(10));
-            using var other = await pair.ConnectAsync();
-            await other.RequestAsync("GET / HTTP/1.1\r\nHost: first\r\n\r\n");
-        }
+        time.Advance(TimeSpan.FromSeconds(330));
+
+        // Due timers run on the event loops, which this request gives a turn.
+        using var other = await pair.ConnectAsync();
+        await other.RequestAsync("GET / HTTP/1.1\r\nHost: first\r\n\r\n");
 
         await (await opened.Task).WriteAsync("2\r\nok\r\n");
         Assert.Equal("2\r\n", await reading);

@@ -191,12 +191,12 @@ public sealed partial class Http2ConnectionPoolTests
             begun.TrySetResult();
             await c.ReadAsync(1000);
         });
-        using var client = Http2App.ClientOf(app.Port, time: time);
+        using var client = Http2App.ClientOf(app.Port, Sidecar.LongTimeouts with { TransportTime = time });
         using var post = new HttpRequestMessage(HttpMethod.Post, "http://app/") { Content = new StringContent("body") };
         var request = client.SendAsync(post, default);
         await begun.Task.WaitAsync(Limit);
 
-        time.Advance(TimeSpan.FromSeconds(21));
+        await time.FireAsync(TimeSpan.FromSeconds(20));
 
         await Assert.ThrowsAsync<HttpRequestException>(() => request);
     }
