@@ -2,8 +2,8 @@
 # Builds the programs without analyzers and writes launchers for them to artifacts/programs.
 # They run on the SDK's runtime; eng/build/dist.sh publishes standalone programs.
 #   eng/build/programs.sh [SOLUTION]   builds a solution or solution filter and writes launchers for its programs
-#   NO_BUILD=1                only writes the launchers, for an existing Release build
-#   ANALYZERS=true            runs the analyzers, so that a later make build reuses the output
+#   NO_BUILD=1                         only writes the launchers, for an existing Release build
+#   ANALYZERS=true                     runs the analyzers, so that a later make build reuses the output
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 command -v dotnet >/dev/null || { echo "build: dotnet is not on PATH; install the .NET 10 SDK" >&2; exit 69; }

@@ -2,9 +2,9 @@
 # make test-cgroup2: slow readers at the chart's memory limits on cgroup v2, which counts socket buffers against a limit.
 # Boots Debian's kernel in a virtual machine without swap or a network device. NO_BUILD=1 uses the programs and the benchmark as they are.
 #   eng/suites/cgroup2.sh [CASE...]   runs only the named cases, such as http-uploads-300 (bench/README.md)
-#   KONSUL_BIN=folder               tests programs that were built elsewhere
-#   TRANSFER_MIB=4                  the size of each transfer
-#   MINUTES=120                     stops the machine after this time
+#   KONSUL_BIN=folder                 tests programs that were built elsewhere
+#   TRANSFER_MIB=4                    the size of each transfer
+#   MINUTES=120                       stops the machine after this time
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=eng/suites/checks.sh

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # make test-images: starts the images under Podman, read-only and as their own user, and runs the Compose file with them. Needs root.
 #   eng/suites/images.sh [CHECK...]   runs only the named checks
-#   NO_BUILD=1                      uses the archives as they are
-#   KONSUL_IMAGES                   the folder with the OCI archives (default: dist/images)
-#   ARCH=amd64|arm64                the images to test; qemu-user runs those of the other architecture
+#   NO_BUILD=1                        uses the archives as they are
+#   KONSUL_IMAGES                     the folder with the OCI archives (default: dist/images)
+#   ARCH=amd64|arm64                  the images to test; qemu-user runs those of the other architecture
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
 PATH=$PATH:/usr/sbin

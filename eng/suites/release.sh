@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # make test-release: copies the files of make release out of the checkout, and uses them as a user would. Needs root.
 #   eng/suites/release.sh [CHECK...]   runs only the named checks
-#   ARCH                             the architectures to build and expect (default: this machine's)
-#   NO_BUILD=1                       uses dist/release and the Release build as they are
+#   ARCH                               the architectures to build and expect (default: this machine's)
+#   NO_BUILD=1                         uses dist/release and the Release build as they are
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
 PATH=$PATH:/usr/sbin

@@ -2,7 +2,7 @@
 # make test-systemd: the shipped units under this machine's systemd, with their sandbox. It is the first process of a virtual machine,
 # so nothing on the host changes.
 #   eng/suites/systemd.sh [CHECK...]   runs the installation and then only these checks of eng/suites/systemd/checks.sh
-#   NO_BUILD=1                       uses dist/bin as it is
+#   NO_BUILD=1                         uses dist/bin as it is
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=eng/suites/checks.sh

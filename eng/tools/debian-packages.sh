@@ -51,10 +51,10 @@ unpack_packages() (
   mkdir unpacked
   # shellcheck disable=SC2086 # one word for each suite
   fetch_package_lists $2 || exit
-  names=$("${@:3}") || exit
-  echo "downloading into $target: $(xargs <<<"$names")"
+  wanted=$("${@:3}") || exit
+  echo "downloading into $target: $(xargs <<<"$wanted")"
   # shellcheck disable=SC2086 # one word for each package
-  other_apt apt-get download $names || exit
+  other_apt apt-get download $wanted || exit
   for package in ./*.deb; do dpkg-deb --extract "$package" unpacked || exit; done
   mv unpacked "$target"
 )
