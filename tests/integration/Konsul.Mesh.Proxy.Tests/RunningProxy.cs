@@ -51,6 +51,19 @@ internal sealed class RunningProxy : IAsyncDisposable
 
     public async Task<JsonNode> AdminJsonAsync(string path) => JsonNode.Parse(await (await AdminAsync(path)).Content.ReadAsStringAsync())!;
 
+    /// <summary>The metrics page, once it has this text. A request is counted after its response.</summary>
+    public async Task<string> MetricsWithAsync(string text)
+    {
+        var page = "";
+        await Eventually.HoldsAsync($"the metrics have {text}", async () =>
+        {
+            using var response = await AdminAsync("/metrics");
+            page = await response.Content.ReadAsStringAsync();
+            return page.Contains(text, StringComparison.Ordinal) ? null : page;
+        });
+        return page;
+    }
+
     public Uri Agent(string rawTarget) => new(
         $"http://127.0.0.1:{Port("agent")}{rawTarget}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
 

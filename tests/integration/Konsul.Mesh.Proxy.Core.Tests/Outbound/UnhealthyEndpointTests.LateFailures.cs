@@ -116,7 +116,7 @@ public sealed partial class UnhealthyEndpointTests
             Assert.Equal("backup", await UploadAsync());
         }
 
-        Assert.InRange(Enum.GetValues<Lane>().Sum(api.RequestsIn), 0, 1);
+        await api.EndedAsync(1);
         var app = Own(await FakeApp.SayingAsync("api"));
         await api.MustApplyAsync(s => s with { Inbound = s.Inbound! with { LocalPort = app.Port } });
         await Eventually.HoldsAsync("the instance returns", async () => await UploadAsync() == "api");

@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Management;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
+using Konsul.Mesh.Proxy.Core.Tests.Traffic;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Network;
@@ -84,7 +85,8 @@ public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
         await ConfigureAsync(c => c with { Failover = [] });
 
         Assert.Equal("", await CallAsync());
-        Assert.Equal(1, _web.Engine.CollectTraffic().Edges.Sum(e => e.Value.Errors));
+        var (_, edge) = await _web.EdgeAsync(stats => stats.Errors > 0);
+        Assert.Equal(1, edge.Errors);
     }
 
     [Theory]

@@ -111,8 +111,7 @@ public sealed class TracerTests : IDisposable
             await OpenAsync(gateway, billing.Port);
             using var client = Sidecar.Client(await web.AddUpstreamAsync("billing", ServiceProtocol.Http, ("g", gateway.InboundPort)));
             forwarded = await client.GetStringAsync("/");
-            await Eventually.TrueAsync(
-                () => new[] { web, gateway }.All(s => Enum.GetValues<Lane>().Sum(s.RequestsIn) == 1), () => "the request is not counted");
+            await Task.WhenAll(web.EndedAsync(1), gateway.EndedAsync(1));
         }
 
         await Eventually.TrueAsync(() => collector.Count == 3, () => $"{collector.Count} spans were flushed");

@@ -366,7 +366,7 @@ public sealed class TrafficReportTests : IAsyncDisposable
             await client.GetStringAsync("/");
         }
 
-        await Eventually.TrueAsync(() => _api.RequestsIn(Lane.Fast) + _api.RequestsIn(Lane.Pipeline) == kept + 3, () => "not finished");
+        await _api.EndedAsync(kept + 3);
         Assert.Equal(kept, Enumerable.Range(0, kept + 3).Count(i => _api.Engine.Taps.Records.TryRead(out _)));
         time.Advance(TimeSpan.FromSeconds(1));
         await client.GetStringAsync("/");

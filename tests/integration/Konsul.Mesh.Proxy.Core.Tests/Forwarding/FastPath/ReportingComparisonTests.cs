@@ -85,6 +85,7 @@ public sealed class ReportingComparisonTests
 
         await LogsAsync(run, run.Pair.Web, "0 0 INT", "0 2 -");
         await LogsAsync(run, run.Pair.Api, "0 0 INT", "0 2 -");
+        await run.Pair.Web.EndedAsync(3);
         Assert.Single(run.Pair.Web.MetricLines("konsul_mesh_requests_total"), l => l.Contains("response_flags=\"INT\""));
     });
 

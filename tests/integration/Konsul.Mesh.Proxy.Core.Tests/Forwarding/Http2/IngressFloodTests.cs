@@ -95,6 +95,6 @@ public sealed class IngressFloodTests
         }
 
         await Eventually.TrueAsync(() => pair.Web.Engine.DescribeListeners().All(l => l.OpenConnections == 0), () => "one is still open");
-        Assert.Equal(0, pair.Web.Engine.Describe().Clusters.Single().Endpoints[0].Pending);
+        await Eventually.TrueAsync(() => pair.Web.Engine.Describe().Clusters.Single().Endpoints[0].Pending == 0, () => "one is pending");
     }
 }

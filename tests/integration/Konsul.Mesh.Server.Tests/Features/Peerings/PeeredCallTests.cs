@@ -98,9 +98,7 @@ public sealed class PeeredCallTests(PeeredServices services) : IClassFixture<Pee
     {
         await services.MakeCallsSucceedAsync();
 
-        using var metrics = await services.ApiSidecar.AdminAsync("/metrics");
-
-        Assert.Contains("source_service=\"web@west\"", await metrics.Content.ReadAsStringAsync());
+        await services.ApiSidecar.MetricsWithAsync("source_service=\"web@west\"");
     }
 
     [Fact]

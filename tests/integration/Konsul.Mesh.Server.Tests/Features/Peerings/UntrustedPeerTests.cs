@@ -55,8 +55,7 @@ public sealed class UntrustedPeerTests : IAsyncLifetime
 
         for (var i = 0; i < 101; i++)
             Assert.True(await IsServedAsync(api, sni, _peer, _peer.Certs.Id($"caller{i}")));
-        var metrics = await (await api.AdminAsync("/metrics")).Content.ReadAsStringAsync();
-        Assert.Contains("other@west", metrics);
+        var metrics = await api.MetricsWithAsync("other@west");
         Assert.DoesNotContain("caller100", metrics);
     }
 

@@ -189,7 +189,7 @@ internal sealed class LaneRun : IAsyncDisposable
         return _setup.AllowsFallbacks ? [] : problems.OfType<string>();
     }
 
-    /// <summary>Moves clocks forward. Another request follows, so that no keepalive ping has to beat the next step.</summary>
+    /// <summary>Moves clocks forward. Another request follows, which gives the event loops a turn to run their due timers.</summary>
     public async Task PassAsync(TimeSpan time, params ManualTimeProvider[] clocks)
     {
         Array.ForEach(clocks, clock => clock.Advance(time));
@@ -228,12 +228,10 @@ internal sealed class LaneRun : IAsyncDisposable
         await Pair.LimitAsync(new RateLimitRule { Name = "all", Limit = int.MaxValue, Window = TimeSpan.FromDays(1), Mode = "local" });
         Reconnect(_setup.IsIngress ? await web.AddIngressAsync(usesTls: true) : Pair.Port, _setup.IsIngress ? "x" : null);
         await ForwardAsync("GET /first");
-        await Eventually.TrueAsync(
-            () => Counted(web) == 1 && Counted(api) == (_setup.PlaysPeer ? 0 : 1), () => "the request is not counted");
+        await web.EndedAsync(1);
+        await api.EndedAsync(_setup.PlaysPeer ? 0 : 1);
         _allowedFallbacks = (web.RequestsIn(Lane.Pipeline), api.RequestsIn(Lane.Pipeline));
         Reconnect();
-
-        static long Counted(Sidecar sidecar) => Enum.GetValues<Lane>().Sum(sidecar.RequestsIn);
 
         async Task<Sidecar> StartAsync(string service, Lane lane, TimeProvider time)
         {
