@@ -74,9 +74,12 @@ public sealed class ManualTimeProvider : TimeProvider
         AdvanceTo(GetUtcNow() + by);
     }
 
-    /// <summary>Waits until a timer of this length is armed, and advances to it. Timers that are due before it fire too.</summary>
-    /// <param name="length">What the timer was last set to, or its period once it has fired. Of several, the next counts.</param>
-    /// <param name="count">Waits for this many such timers, and fires them all.</param>
+    /// <summary>
+    /// Waits until a timer of this length is armed, and advances to it, or to the last of several. Timers that are due before it fire too.
+    /// Any timer of that length ends the wait, so give the intended one a length that no sweep or poll has.
+    /// </summary>
+    /// <param name="length">What the timer was last set to, or its period once it has fired.</param>
+    /// <param name="count">How many such timers to wait for.</param>
     /// <param name="timeout">In real time; by default <see cref="Eventually.DefaultTimeout"/>.</param>
     /// <exception cref="TimeoutException">No such timer was armed; the message lists the others.</exception>
     public async Task FireAsync(TimeSpan length, int count = 1, TimeSpan? timeout = null)
@@ -86,7 +89,7 @@ public sealed class ManualTimeProvider : TimeProvider
     }
 
     /// <summary>Waits as <see cref="FireAsync"/> does, but leaves the clock where it is.</summary>
-    /// <returns>When the timer is due.</returns>
+    /// <returns>When the last of them is due.</returns>
     public async Task<DateTimeOffset> ArmedAsync(TimeSpan length, int count = 1, TimeSpan? timeout = null)
     {
         DateTimeOffset? due = null;
@@ -98,9 +101,9 @@ public sealed class ManualTimeProvider : TimeProvider
         {
             lock (_lock)
             {
-                var matching = _timers.Where(t => t.Due is not null && t.Length == length);
-                due = matching.Select(t => t.Due).Order().ElementAtOrDefault(count - 1);
-                return due is null ? DescribeArmed() : null;
+                var matching = _timers.Where(t => t.Due is not null && t.Length == length).ToList();
+                due = matching.Max(t => t.Due);
+                return matching.Count < count ? DescribeArmed() : null;
             }
         }
     }

@@ -24,17 +24,18 @@ public sealed class ManualTimeProviderTests
     }
 
     [Fact]
-    public async Task Fire_TimersArmedEarlier_AdvancesOnlyToTheFirstOfThatLength()
+    public async Task Fire_TimersArmedEarlier_AdvancesExactlyToTheLastOfThatLength()
     {
         using var first = Arm("first", 5 * Second);
         _time.Advance(2 * Second);
         using var second = Arm("second", 5 * Second);
+        _time.Advance(Second);
         using var shorter = Arm("shorter", Second);
 
         await _time.FireAsync(5 * Second);
 
-        Assert.Equal(["shorter", "first"], _fired);
-        Assert.Equal(5 * Second, Elapsed);
+        Assert.Equal(["shorter", "first", "second"], _fired);
+        Assert.Equal(7 * Second, Elapsed);
     }
 
     [Fact]

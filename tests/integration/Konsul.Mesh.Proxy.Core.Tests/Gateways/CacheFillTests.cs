@@ -133,7 +133,9 @@ public class CacheFillTests : IAsyncLifetime
     {
         await DisconnectAsync("/held");
 
-        await _time.AdvanceUntilAsync("the origin's call ends", DeferredAbort.Grace, () => Volatile.Read(ref _canceled) == 1);
+        await _time.FireAsync(DeferredAbort.Grace);
+
+        await Eventually.TrueAsync(() => Volatile.Read(ref _canceled) == 1, () => "the origin's call goes on");
     }
 
     [Fact]

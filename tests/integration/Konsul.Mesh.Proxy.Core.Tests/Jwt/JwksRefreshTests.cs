@@ -71,7 +71,9 @@ public sealed class JwksRefreshTests : IDisposable
 
         published = Jwks("new");
         Assert.All(Enumerable.Range(0, 50), _ => Assert.False(Accepts("new")));
-        await AdvanceAsync(JwksSource.MinRefreshInterval - TimeSpan.FromMilliseconds(1));
+        await _time.ArmedAsync(JwksSource.MinRefreshInterval);
+        _time.Advance(JwksSource.MinRefreshInterval - TimeSpan.FromMilliseconds(1));
+        await _time.ArmedAsync(JwksSource.MinRefreshInterval);
         Assert.Equal(1, fetches);
 
         var before = _provider!.Source.Keys;
@@ -80,8 +82,11 @@ public sealed class JwksRefreshTests : IDisposable
         Assert.True(Accepts("new"));
 
         // Known keys cause no fetch before the cache duration ends.
-        await AdvanceAsync(JwksSource.MinRefreshInterval);
-        await AdvanceAsync(TimeSpan.FromMinutes(4));
+        var restOfCacheDuration = TimeSpan.FromMinutes(5) - JwksSource.MinRefreshInterval;
+        await _time.FireAsync(JwksSource.MinRefreshInterval);
+        await _time.ArmedAsync(restOfCacheDuration);
+        _time.Advance(TimeSpan.FromMinutes(4));
+        await _time.ArmedAsync(restOfCacheDuration);
         Assert.Equal(2, fetches);
     }
 
@@ -95,12 +100,12 @@ public sealed class JwksRefreshTests : IDisposable
         new JwtProvider { Name = "idp", CacheConfig = new() { Size = 10 } },
         new JwksSource("idp", keys, _time, new MeshMetrics(new MetricRegistry(_time)).Tokens, NullLogger.Instance));
 
-    /// <summary>Moves the clock while the source is waiting, and returns when it waits again.</summary>
+    /// <summary>Moves the clock while the source waits to read its file, and returns when it waits again.</summary>
     private async Task AdvanceAsync(TimeSpan by)
     {
-        await Eventually.TrueAsync(() => _time.ArmedTimers == 1, () => $"{_time.ArmedTimers} timers");
-        _time.Advance(by);
-        await Eventually.TrueAsync(() => _time.ArmedTimers == 1, () => $"{_time.ArmedTimers} timers");
+        await _time.ArmedAsync(JwksSource.FilePollInterval);
+        _time.Jump(by);
+        await _time.ArmedAsync(JwksSource.FilePollInterval);
     }
 
     private bool Accepts(string keyId) => _provider!.Validate(Token(keyId), _time.GetUtcNow()).Token is not null;

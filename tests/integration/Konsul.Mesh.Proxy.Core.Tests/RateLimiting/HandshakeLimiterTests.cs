@@ -24,7 +24,7 @@ public sealed class HandshakeLimiterTests
 
         var next = RunAsync(limiter, Hoarder, default);
         Assert.False(next.IsCompleted);
-        _time.Advance(TimeSpan.FromSeconds(0.5));
+        await _time.FireAsync(TimeSpan.FromSeconds(0.5));
         await next.WaitAsync(Eventually.DefaultTimeout);
     }
 

@@ -135,11 +135,9 @@ public sealed class RequestLimitTests : IAsyncLifetime
         await LimitAsync(new RateLimitRule { Name = "slow", Limit = 50, Window = TimeSpan.FromSeconds(1), Burst = 1, OnLimit = "delay", MaxDelay = TimeSpan.FromSeconds(30) });
 
         Assert.Equal([200], await StatusesAsync(1, "/"));
-        var timers = _time.CreatedTimers;
 
         var next = StatusesAsync(1, "/");
-        await Eventually.HoldsAsync("it waits", () => Task.FromResult(_time.CreatedTimers > timers));
-        await _time.AdvanceUntilAsync("its turn comes", TimeSpan.FromMilliseconds(20), () => next.IsCompleted);
+        await _time.FireAsync(TimeSpan.FromMilliseconds(20));
 
         Assert.Equal([200], await next);
         Assert.Equal(1, _api.Metrics.RateLimits.For("api", "slow").Delayed.Value);

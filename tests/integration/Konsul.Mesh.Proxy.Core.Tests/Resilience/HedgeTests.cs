@@ -178,7 +178,8 @@ public sealed class HedgeTests : IAsyncDisposable
     {
         await Eventually.HoldsAsync("the first requests arrive", () => Task.FromResult(Volatile.Read(ref _requests) == first));
         var retries = _web.Metrics.Retries;
-        await _time.AdvanceUntilAsync("the delay is over for all", Soon, () => retries.Hedged(Api).Value + retries.Refused(Api).Value == first);
+        await _time.FireAsync(Soon, count: first);
+        await Eventually.TrueAsync(() => retries.Hedged(Api).Value + retries.Refused(Api).Value == first, () => "not all are decided");
         Assert.Equal(hedged, retries.Hedged(Api).Value);
     }
 

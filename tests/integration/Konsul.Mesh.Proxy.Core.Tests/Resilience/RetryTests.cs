@@ -225,7 +225,7 @@ public sealed class RetryTests
 
         var answer = mesh.Client.GetStringAsync("/");
         await mesh.WaitForBusyInstanceAsync();
-        time.Advance(limit);
+        await time.FireAsync(limit);
         await time.AdvanceUntilAsync("the pause before the other attempt is over", TimeSpan.FromMilliseconds(5), () => answer.IsCompleted);
 
         Assert.Equal("ok", await answer);

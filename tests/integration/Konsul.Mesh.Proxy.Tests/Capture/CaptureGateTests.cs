@@ -22,7 +22,7 @@ public sealed class CaptureGateTests
         Assert.False(waiting.IsCompleted);
 
         _isCaptured = true;
-        _time.Advance(CaptureGate.Interval);
+        await _time.FireAsync(CaptureGate.Interval);
 
         await waiting.WaitAsync(Eventually.DefaultTimeout, TestContext.Current.CancellationToken);
     }
@@ -34,7 +34,7 @@ public sealed class CaptureGateTests
         var waiting = WaitAsync(byHook: true, TestContext.Current.CancellationToken);
 
         _isHookRunning = false;
-        _time.Advance(CaptureGate.Interval);
+        await _time.FireAsync(CaptureGate.Interval);
 
         await AssertFailsAsync(waiting);
     }
@@ -81,8 +81,8 @@ public sealed class CaptureGateTests
     {
         for (var passed = TimeSpan.Zero; passed < span; passed += CaptureGate.Interval)
         {
-            _time.Advance(CaptureGate.Interval);
-            await Eventually.HoldsAsync("the gate waits again", () => Task.FromResult(_time.ArmedTimers == 1));
+            await _time.FireAsync(CaptureGate.Interval);
+            await _time.ArmedAsync(CaptureGate.Interval);
         }
     }
 }

@@ -55,7 +55,7 @@ public sealed class ServerTrustTests : IDisposable
         if (exits)
             await stop.CancelAsync();
         else
-            time.Advance(TimeSpan.FromSeconds(5));
+            await time.FireAsync(TimeSpan.FromSeconds(5));
 
         await Eventually.TrueAsync(() => retrying.IsCompleted || Open(null).Pinned is not null, () => "not saved");
         Assert.NotNull(Open(null).Pinned);

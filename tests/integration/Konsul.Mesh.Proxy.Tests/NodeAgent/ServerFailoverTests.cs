@@ -60,7 +60,7 @@ public sealed class ServerFailoverTests : IAsyncDisposable
         await NextAsync();
         await NextAsync();
 
-        _time.Advance(HeartbeatSender.HedgeDelay);
+        await _time.FireAsync(HeartbeatSender.HedgeDelay);
         (await NextAsync()).Respond();
         var resumed = await NextAsync();
         resumed.Respond("changed");
@@ -76,7 +76,7 @@ public sealed class ServerFailoverTests : IAsyncDisposable
         var query = QueryAsync("consistent&index=7");
         await NextAsync();
 
-        _time.Advance(LeaderProbe.Interval);
+        await _time.FireAsync(LeaderProbe.Interval);
         (await NextAsync()).Respond("\"\"");
         var resumed = await NextAsync();
         resumed.Respond(new string('x', 500_000)); // Beyond the flow-control window, so the body is streamed.
@@ -90,7 +90,7 @@ public sealed class ServerFailoverTests : IAsyncDisposable
         await StartAsync(1);
         var (query, link) = (QueryAsync("consistent&index=7"), _pool.Link(_pool.Preferred));
         await NextAsync();
-        _time.Advance(LeaderProbe.Interval);
+        await _time.FireAsync(LeaderProbe.Interval);
         (await NextAsync()).Respond("\"\"");
         await NextAsync();
 

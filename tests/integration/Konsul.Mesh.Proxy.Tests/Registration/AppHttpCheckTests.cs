@@ -41,7 +41,7 @@ public sealed class AppHttpCheckTests
         response = new TaskCompletionSource().Task;
         time.Advance(interval);
         Assert.Null(await CheckAsync());
-        time.Advance(interval / 2);
+        await time.FireAsync(interval / 2);
 
         await Eventually.HoldsAsync("the check fails", async () => await CheckAsync() == "GET /: timed out after 5 s");
 

@@ -7,6 +7,7 @@ namespace Konsul.Mesh.Proxy.Tests.Registration;
 
 public sealed class AppProbeTests : IDisposable
 {
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
     private readonly ManualTimeProvider _time = new();
     private readonly Socket _app = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private readonly List<Socket> _waiting = [];
@@ -26,8 +27,8 @@ public sealed class AppProbeTests : IDisposable
         await FillAsync();
 
         var check = AppProbe.CheckAsync(Port, _time, TestContext.Current.CancellationToken);
-        _time.Advance(TimeSpan.FromSeconds(1));
-        await Eventually.HoldsAsync("it is asked again", () => Task.FromResult(_time.CreatedTimers == 2));
+        await _time.FireAsync(ConnectTimeout);
+        await _time.ArmedAsync(ConnectTimeout);
         foreach (var _ in _waiting)
         {
             (await _app.AcceptAsync()).Dispose();
@@ -42,7 +43,8 @@ public sealed class AppProbeTests : IDisposable
         await FillAsync();
 
         var check = AppProbe.CheckAsync(Port, _time, TestContext.Current.CancellationToken);
-        await _time.AdvanceUntilAsync("it is given up", TimeSpan.FromSeconds(1), () => check.IsCompleted);
+        await _time.FireAsync(ConnectTimeout);
+        await _time.FireAsync(ConnectTimeout);
 
         Assert.Equal($"127.0.0.1:{Port}: two connection attempts timed out after 1 s", await check);
     }

@@ -111,7 +111,7 @@ public sealed class CallTests
         var call = one.Transport.CallAsync(2, 1, default, TimeSpan.FromSeconds(3));
         await started.Task.WaitAsync(WaitTimeout);
 
-        ours.Advance(TimeSpan.FromSeconds(3));
+        await ours.FireAsync(TimeSpan.FromSeconds(3));
         var error = await Assert.ThrowsAsync<PeerCallException>(() => call);
         theirs.Advance(TimeSpan.FromSeconds(3));
         await stopped.Task.WaitAsync(WaitTimeout);

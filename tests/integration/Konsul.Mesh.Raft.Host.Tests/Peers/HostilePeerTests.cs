@@ -184,7 +184,7 @@ public sealed class HostilePeerTests
         await slow.SendAsync(new byte[] { 22 });
         await target.HoldsAsync("the handshake has begun", n => n.Transport.Handshakes == 1);
 
-        time.Advance(PeerNode.WaitTimeout);
+        await time.FireAsync(PeerNode.WaitTimeout);
 
         await EndAsync(slow);
         await target.HoldsAsync("its place is free", n => n.Transport.Handshakes == 0);
@@ -199,7 +199,7 @@ public sealed class HostilePeerTests
         await slow.SendBytesAsync([1, 2, 3]);
         await target.HoldsAsync("the handshake has begun", n => n.Transport.Handshakes == 1);
 
-        time.Advance(PeerNode.WaitTimeout);
+        await time.FireAsync(PeerNode.WaitTimeout);
 
         Assert.Null(await slow.ReadAsync());
     }

@@ -10,6 +10,8 @@ namespace Konsul.Mesh.Transport.Tests.Connections;
 
 public sealed class StreamConnectionTests
 {
+    private static readonly TimeSpan LingerInterval = TimeSpan.FromSeconds(1);
+
     public static TheoryData<string> Kinds => SocketTransportTests.Kinds;
 
     [Theory]
@@ -23,7 +25,7 @@ public sealed class StreamConnectionTests
         await pair.Peer.SendAsync("late"u8.ToArray());
 
         var closing = connection.DisposeAsync().AsTask();
-        await Eventually.HoldsAsync("it waits for the peer, or has closed", () => Task.FromResult(time.ArmedTimers > 0 || closing.IsCompleted));
+        await time.ArmedAsync(LingerInterval);
 
         Assert.False(closing.IsCompleted);
         await pair.Peer.SendAsync("later"u8.ToArray());
@@ -41,8 +43,7 @@ public sealed class StreamConnectionTests
         var connection = new StreamConnection(pair.Own, pair.Own, "1", shared: true, time);
 
         var closing = connection.DisposeAsync().AsTask();
-        await Eventually.HoldsAsync("it waits for the peer", () => Task.FromResult(time.ArmedTimers > 0));
-        time.Advance(TimeSpan.FromSeconds(1));
+        await time.FireAsync(LingerInterval);
 
         await closing;
     }

@@ -71,10 +71,11 @@ public sealed class FastPathTerminationTests
     public async Task RequestTimeoutOfARoute_Is504(Lane lane)
     {
         await using var pair = await StartAsync(Options(lane), _time);
-        await pair.RouteAsync(new RouteRule { Shares = [All with { RequestTimeout = Second }] });
+        var timeout = 7 * Second;
+        await pair.RouteAsync(new RouteRule { Shares = [All with { RequestTimeout = timeout }] });
         var (client, _) = await BeginAsync(pair);
 
-        _time.Advance(Second);
+        await _time.FireAsync(timeout);
 
         var answer = await client.ReadAsync();
         Assert.Equal((504, "UT"), (answer!.Status, answer["x-konsul-response-flags"]));
@@ -99,7 +100,7 @@ public sealed class FastPathTerminationTests
         await pair.RouteAsync(new RouteRule { Shares = [All], Retry = new RetryPolicy { NumRetries = 1, On = ["5xx"], PerTryTimeout = 10 * Second } });
         var (client, _) = await BeginAsync(pair);
 
-        _time.Advance(10 * Second);
+        await _time.FireAsync(10 * Second);
         await _time.AdvanceUntilAsync("the app is asked again", Second / 100, () => _asked.Reader.Count > 0);
         await (await _asked.Reader.ReadAsync()).WriteAsync(Ok);
 
@@ -210,7 +211,7 @@ public sealed class FastPathTerminationTests
 
         using var late = await bounded.ConnectAsync();
         Assert.Null(await late.ReadAsync());
-        Assert.Equal(1, web.Metrics.Bounds.Memory.Value);
+        await Eventually.TrueAsync(() => web.Metrics.Bounds.Memory.Value == 1, () => web.Metrics.Bounds.Memory.Value);
         await app.WriteAsync(Ok);
         Assert.Equal(200, (await client.ReadAsync())!.Status);
     }

@@ -149,7 +149,8 @@ public class GrpcComparisonTests
     public Task RequestTimeout_EndsTheCallWithDeadlineExceeded(bool hasResponded) =>
         LaneComparison.RunAsync(Grpc with { SourceAborts = true }, async run =>
         {
-            await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All with { RequestTimeout = Second }] });
+            var timeout = 7 * Second;
+            await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All with { RequestTimeout = timeout }] });
             var client = await run.SendAsync(Call, "ping");
             var app = await run.AcceptAsync(client);
             await app.CompleteAsync("ping");
@@ -159,7 +160,7 @@ public class GrpcComparisonTests
                 await client.ReceiveAsync("pong");
             }
 
-            run.WebTime.Advance(Second);
+            await run.WebTime.FireAsync(timeout);
 
             await client.EndAsync();
             await app.FailureAsync();
@@ -205,10 +206,7 @@ public class GrpcComparisonTests
         {
             var (client, app) = await OpenAsync(run);
 
-            for (var i = 0; i < 14; i++)
-            {
-                await run.PassAsync(5 * Second, run.WebTime, run.ApiTime);
-            }
+            await run.PassAsync(70 * Second, run.WebTime, run.ApiTime);
 
             await FinishAsync(client, app);
         });

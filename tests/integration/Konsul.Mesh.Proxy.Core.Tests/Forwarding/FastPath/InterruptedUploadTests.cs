@@ -211,11 +211,12 @@ public sealed class InterruptedUploadTests
     public Task RequestTimeout_DuringAnUpload(int version, int appVersion) =>
         CompareAsync(new(version, appVersion), usesRealTime: false, async run =>
         {
-            await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All with { RequestTimeout = TimeSpan.FromSeconds(1) }] });
+            var timeout = TimeSpan.FromSeconds(7);
+            await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All with { RequestTimeout = timeout }] });
             foreach (var (framing, sent) in Framings.SelectMany(f => new[] { (f, 1000), (f, Beyond) }))
             {
                 var (client, app) = await BeginAsync(run, $"POST /{framing}", sent);
-                run.WebTime.Advance(TimeSpan.FromSeconds(1));
+                await run.WebTime.FireAsync(timeout);
                 Assert.Equal(504, (await client.HeadAsync()).Status);
                 Assert.False(await app.EndAsync());
                 await FinishAsync(run, client, sent);

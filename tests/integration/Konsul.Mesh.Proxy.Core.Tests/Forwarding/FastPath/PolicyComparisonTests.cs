@@ -209,12 +209,7 @@ public sealed class PolicyComparisonTests
             Assert.Equal(401, await run.StatusAsync($"GET / | authorization: Bearer {good} | authorization: Bearer {shortLived}"));
 
             // A cached verification ends with its token, and with its key.
-            for (var i = 0; i < 70; i++)
-            {
-                run.ApiTime.Advance(TimeSpan.FromSeconds(5));
-                await run.StatusAsync("GET /public");
-            }
-
+            run.ApiTime.Advance(TimeSpan.FromSeconds(350));
             Assert.Equal(401, await run.StatusAsync(cases[3].Request));
             await RequireTokenAsync(run, otherKeys);
             Assert.Equal((401, 200), (await run.StatusAsync(cases[0].Request), await run.StatusAsync(cases[6].Request)));

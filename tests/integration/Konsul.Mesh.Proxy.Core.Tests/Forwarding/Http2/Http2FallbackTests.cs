@@ -139,7 +139,7 @@ public class Http2FallbackTests
     [MemberData(nameof(Servers))]
     public async Task RequestTimeout_WhileTheClientsWindowIsClosed_ResetsTheStream(Lane lane)
     {
-        var (time, timeout) = (new ManualTimeProvider(DateTimeOffset.UtcNow), TimeSpan.FromSeconds(1));
+        var (time, timeout) = (new ManualTimeProvider(DateTimeOffset.UtcNow), TimeSpan.FromSeconds(7));
         await using var pair = await StartAsync(lane, time: time);
         await pair.RouteAsync(Http2Pair.Forward with { Shares = [Http2Pair.Forward.Shares[0] with { RequestTimeout = timeout }] });
         using var client = await pair.ConnectAsync(0, 4, 0, 0, 0, 0);
@@ -148,7 +148,7 @@ public class Http2FallbackTests
         await app.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhe");
         await client.ReadAsync(Headers);
 
-        time.Advance(timeout);
+        await time.FireAsync(timeout);
 
         Assert.Equal([0, 0, 0, 2], (await client.ReadAsync(Reset)).Payload);
     }

@@ -104,7 +104,8 @@ public sealed partial class Http1ConnectionPoolTests
         for (var connections = 1; connections <= 2; connections++)
         {
             await GetAsync(client);
-            await Eventually.TrueAsync(() => time.ArmedTimers == 1, () => $"{time.ArmedTimers} timers");
+            await time.ArmedAsync(TimeSpan.FromSeconds(1));
+            Assert.Equal(1, time.ArmedTimers);
             time.Advance(TimeSpan.FromHours(1));
             Assert.Equal((connections, 0), (app.Connections, time.ArmedTimers));
         }

@@ -2,7 +2,6 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Keys;
-using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Features.Keys;
@@ -58,9 +57,9 @@ public sealed class KeyCommandTests
         var time = new ManualTimeProvider();
         var loading = new KeyCommand(Settings("--ca-kek-command", "sleep 120"), time).LoadAsync(default);
 
-        var failure = await TestServer.WhileTimePassesAsync(
-            time, TimeSpan.FromSeconds(30), Assert.ThrowsAsync<StartupException>(() => loading));
+        await time.FireAsync(TimeSpan.FromSeconds(30));
 
+        var failure = await Assert.ThrowsAsync<StartupException>(() => loading);
         Assert.Equal("--ca-kek-command (sleep) timed out after 30s", failure.Message);
     }
 

@@ -70,7 +70,7 @@ public sealed class OverloadTests
         var read = server.GetAsync("/v1/kv/a");
         await Eventually.TrueAsync(() => _turns.Count == 1, () => "the read does not wait");
 
-        _time.Advance(LoadShedder.MaxReadWait);
+        await _time.FireAsync(LoadShedder.MaxReadWait);
 
         var refusal = await read;
         Assert.Equal((HttpStatusCode.TooManyRequests, "1"), (refusal.Status, refusal.Headers["Retry-After"]));

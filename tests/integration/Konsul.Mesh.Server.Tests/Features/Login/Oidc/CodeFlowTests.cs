@@ -241,7 +241,7 @@ public sealed class CodeFlowTests(OidcServer server) : OidcTest(server)
 
         AssertError(await CallbackAsync(response), 429, "login requests in progress");
 
-        Server.Time.Advance(TimeSpan.FromSeconds(8));
+        await Server.Time.FireAsync(TimeSpan.FromSeconds(8), held.Count);
         Assert.All(await Task.WhenAll(held), reply => AssertError(reply, 503, "did not respond within 8s"));
         Provider.Faults.Clear();
         AssertOk(await CallbackAsync(response));
