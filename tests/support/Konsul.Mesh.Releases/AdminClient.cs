@@ -6,8 +6,8 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Releases;
 
-/// <summary>Calls the HTTP API of one server or agent with the management token.</summary>
-public sealed class AdminClient(Uri address, Action throwIfEnded) : IDisposable
+/// <summary>Calls the HTTP API of one server or agent with the management token, or another one.</summary>
+public sealed class AdminClient(Uri address, Action throwIfEnded, string token = AdminClient.ManagementToken) : IDisposable
 {
     public const string ManagementToken = "5b0f6c1e-3d7a-4c58-9a21-7e4f0b8d2c63";
 
@@ -19,8 +19,10 @@ public sealed class AdminClient(Uri address, Action throwIfEnded) : IDisposable
     public HttpClient Http { get; } = new()
     {
         BaseAddress = address,
-        DefaultRequestHeaders = { { "X-Consul-Token", ManagementToken } },
+        DefaultRequestHeaders = { { "X-Consul-Token", token } },
     };
+
+    public AdminClient WithToken(string secret) => new(Http.BaseAddress!, throwIfEnded, secret);
 
     public Task<string> GetAsync(string path) => SendAsync(HttpMethod.Get, path);
 

@@ -19,8 +19,11 @@ public sealed record PreviousRelease(string Commit)
     /// <summary>0.3.0.</summary>
     public const string Fourth = "c2c15a61";
 
+    /// <summary>0.4.0.</summary>
+    public const string Fifth = "b23dd919";
+
     /// <summary>The commits, oldest first.</summary>
-    public static ImmutableArray<string> All { get; } = [First, Second, Third, Fourth];
+    public static ImmutableArray<string> All { get; } = [First, Second, Third, Fourth, Fifth];
 
     public static IReadOnlyList<string> ServerOptions { get; } =
         ["--acl-enabled", "--initial-management-token", AdminClient.ManagementToken, "--ca-publish-wait", "3s"];

@@ -18,6 +18,9 @@ public sealed partial class SampleState(string commit)
     /// <summary>By set.</summary>
     public Dictionary<string, SetCredentials> Credentials { get; init; } = [];
 
+    /// <summary>One for each set, if the release has single sign-on.</summary>
+    public List<SampleSignOn> SignOns { get; init; } = [];
+
     public List<string> Paths { get; init; } =
     [
         "/v1/acl/auth-methods", "/v1/acl/binding-rules", "/v1/acl/policies", "/v1/acl/roles", "/v1/connect/ca/configuration",
@@ -50,6 +53,12 @@ public sealed partial class SampleState(string commit)
             await WriteThirdReleaseAsync(api, set);
         if (Release.IsAtLeast(PreviousRelease.Fourth))
             Paths.AddRange(await new FourthReleaseSamples(api, set).WriteAsync());
+        if (Release.IsAtLeast(PreviousRelease.Fifth))
+        {
+            var samples = new FifthReleaseSamples(api, set);
+            SignOns.Add(await samples.WriteAsync());
+            Paths.AddRange(samples.Paths);
+        }
 
         await api.PutAsync($"/v1/event/fire/{set}", "payload");
         await api.PutAsync("/v1/operator/autopilot/configuration", $$"""{"MaxTrailingLogs": {{300 + Credentials.Count}}}""");
@@ -108,6 +117,11 @@ public sealed partial class SampleState(string commit)
             Assert.Contains($"{set}-node", await api.GetAsync($"/v1/query/{set}/execute"), StringComparison.Ordinal);
             if (appRole is not null)
                 await AssertAppRoleReadsSecretsAsync(api, set, appRole);
+        }
+
+        foreach (var signOn in SignOns)
+        {
+            await signOn.AssertRememberedAsync(api);
         }
 
         var roots = JsonNode.Parse(await api.GetAsync("/v1/connect/ca/roots"))!["Roots"]!.AsArray();

@@ -14,6 +14,8 @@ public sealed class AgentUpgradeTests
     [InlineData(PreviousRelease.Third, "current")]
     [InlineData(PreviousRelease.Fourth, "previous")]
     [InlineData(PreviousRelease.Fourth, "current")]
+    [InlineData(PreviousRelease.Fifth, "previous")]
+    [InlineData(PreviousRelease.Fifth, "current")]
     public async Task Agent_UpgradedWhileOffline_KeepsItsNodeAndDrainsItsQueue(string commit, string server)
     {
         var release = new PreviousRelease(commit);

@@ -18,6 +18,8 @@ public sealed class GatewayUpgradeTests : IDisposable
     [Theory]
     [InlineData(PreviousRelease.Fourth, "previous")]
     [InlineData(PreviousRelease.Fourth, "current")]
+    [InlineData(PreviousRelease.Fifth, "previous")]
+    [InlineData(PreviousRelease.Fifth, "current")]
     public async Task Policies_InTheCacheOfThePreviousRelease_HoldWithoutAServer(string commit, string server)
     {
         var release = new PreviousRelease(commit);

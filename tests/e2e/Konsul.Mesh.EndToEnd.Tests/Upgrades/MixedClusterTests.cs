@@ -86,6 +86,7 @@ public abstract partial class MixedClusterTests(LogEngine engine)
             PreviousRelease.Third,
         "ca_issuer" or "config_sets" or "edge" or "history_budgets" or "large_values" or "re2_patterns" or "rollout_outcomes" =>
             PreviousRelease.Fourth,
+        "basic_auth" or "mysql_credentials" or "oidc_login" or "report_pacing" => PreviousRelease.Fifth,
         _ => null,
     };
 

@@ -10,6 +10,8 @@ public sealed class PeeringUpgradeTests
     [InlineData(PreviousRelease.Third, "acceptor dialer")]
     [InlineData(PreviousRelease.Fourth, "dialer acceptor")]
     [InlineData(PreviousRelease.Fourth, "acceptor dialer")]
+    [InlineData(PreviousRelease.Fifth, "dialer acceptor")]
+    [InlineData(PreviousRelease.Fifth, "acceptor dialer")]
     public async Task RollingUpgrade_FromThePreviousRelease_ServicesCrossBothWaysAfterEachStep(string commit, string order)
     {
         var release = new PreviousRelease(commit);

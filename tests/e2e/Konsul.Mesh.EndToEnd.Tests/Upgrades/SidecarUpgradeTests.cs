@@ -15,6 +15,8 @@ public sealed partial class SidecarUpgradeTests
     [InlineData(PreviousRelease.Third, "current")]
     [InlineData(PreviousRelease.Fourth, "previous")]
     [InlineData(PreviousRelease.Fourth, "current")]
+    [InlineData(PreviousRelease.Fifth, "previous")]
+    [InlineData(PreviousRelease.Fifth, "current")]
     public async Task OldAndNewSidecars_CallEachOtherAndExposeTheSameMetrics(string commit, string server)
     {
         var release = new PreviousRelease(commit);
@@ -51,7 +53,7 @@ public sealed partial class SidecarUpgradeTests
     /// <summary>The oldest and the newest release. RecordedProxyTests opens the cache of each.</summary>
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task Cache_OfThePreviousRelease_ServesWithoutAServer(string commit)
     {
         var release = new PreviousRelease(commit);

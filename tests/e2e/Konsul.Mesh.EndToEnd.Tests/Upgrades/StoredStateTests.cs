@@ -16,6 +16,7 @@ public sealed class StoredStateTests
     [InlineData(PreviousRelease.Second, LogEngine.Etcd)]
     [InlineData(PreviousRelease.Third, LogEngine.Etcd)]
     [InlineData(PreviousRelease.Fourth, LogEngine.Etcd)]
+    [InlineData(PreviousRelease.Fifth, LogEngine.Etcd)]
     public async Task DataDirectory_WithSnapshotAndLogTail_OpensWhole(string commit, LogEngine engine)
     {
         var release = new PreviousRelease(commit);
@@ -44,7 +45,7 @@ public sealed class StoredStateTests
 
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task EtcdLog_ReadByAServerWithoutLocalData_OpensWhole(string commit)
     {
         var release = new PreviousRelease(commit);
@@ -63,7 +64,7 @@ public sealed class StoredStateTests
 
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task SnapshotArchive_RestoredIntoANewCluster_OpensWhole(string commit)
     {
         var release = new PreviousRelease(commit);
@@ -89,6 +90,7 @@ public sealed class StoredStateTests
     /// <summary>No API shows the stored token, so only a renewal proves that it was kept.</summary>
     [Theory]
     [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task VaultIssuer_ConfiguredInThePreviousRelease_StillRenews(string commit)
     {
         Assert.SkipUnless(VaultProcess.IsInstalled, "vault is not installed");

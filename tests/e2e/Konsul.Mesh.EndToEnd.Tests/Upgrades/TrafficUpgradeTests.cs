@@ -25,6 +25,7 @@ public sealed class TrafficUpgradeTests : IAsyncDisposable
     [InlineData(PreviousRelease.Second)]
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task Calls_ThatAReleaseAnswered_GetTheSameAnswerNow(string commit)
     {
         var release = new PreviousRelease(commit);

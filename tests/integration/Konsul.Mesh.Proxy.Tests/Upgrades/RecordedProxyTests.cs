@@ -33,6 +33,7 @@ public sealed partial class RecordedProxyTests
     [Theory]
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task TransparentCache_WithoutAServer_ServesItsDirectoryAndExternalCheck(string commit)
     {
         using var recording = new Recording(commit, "transparent");
@@ -46,6 +47,7 @@ public sealed partial class RecordedProxyTests
     [InlineData(PreviousRelease.Second)]
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task AgentDirectory_WithoutAServer_ServesCatalogCacheAndQueue(string commit)
     {
         using var recording = new Recording(commit, "agent");
@@ -61,6 +63,7 @@ public sealed partial class RecordedProxyTests
     [Theory]
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task AgentDirectory_OpenedAfterTheTtl_FailsTheCheck(string commit)
     {
         using var recording = new Recording(commit, "agent", age: TimeSpan.FromHours(2));
@@ -72,6 +75,37 @@ public sealed partial class RecordedProxyTests
         await Eventually.HoldsAsync("the TTL has expired", async () =>
             (await agent.GetAsync("/v1/agent/checks")).Contains("no report for 1h", StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData(PreviousRelease.Fifth)]
+    public async Task AgentJournal_OfAKilledAgent_IsReplayed(string commit)
+    {
+        using var recording = new Recording(commit, "journal");
+        SampleJournal.AssertSnapshotLacksTheChanges(recording.PathOf("cache"));
+        var port = FreePorts.Next();
+
+        await using var program = StartAgent(recording, port);
+        using var agent = await SampleAgent.ConnectAsync(port, program.ThrowIfEnded);
+
+        var services = await SampleJournal.DumpAsync(agent);
+        ApiDump.AssertContains(recording.Manifest.Dump, services);
+        Assert.Contains($"/v1/agent/services .{SampleJournal.Registered}.Port = 83", services);
+        Assert.DoesNotContain(services, line => line.Contains($" .{SampleJournal.Deregistered}.", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(PreviousRelease.Fifth)]
+    public void SidecarCache_WithANamedRevision_HasTheName(string commit)
+    {
+        using var recording = new Recording(commit, "sidecar");
+
+        var revisions = CacheOf(commit, recording.PathOf("cache")).Read().Revisions;
+
+        Assert.Equal([RecordedSidecar.Revision], revisions);
+    }
+
+    private static SnapshotCache CacheOf(string commit, string directory) =>
+        new(directory, new ProxyNode { ProxyId = $"{RecordedSidecar.Service}-sidecar-proxy", Node = RecordedSidecar.NodeOf(commit) });
 
     private InProcessProgram StartAgent(Recording recording, int port)
     {
@@ -116,9 +150,9 @@ public sealed partial class RecordedProxyTests
     /// <returns>The new ports by the recorded ones.</returns>
     private static Dictionary<uint, uint> MovePorts(string commit, string directory, uint app, uint inbound, uint upstream)
     {
-        var node = new ProxyNode { ProxyId = $"{RecordedSidecar.Service}-sidecar-proxy", Node = RecordedSidecar.NodeOf(commit) };
-        var cache = new SnapshotCache(directory, node);
-        var (types, problem, services) = cache.Read();
+        var cache = CacheOf(commit, directory);
+        var recorded = cache.Read();
+        var (types, problem, services) = recorded;
         Assert.True(types is not null, problem);
         Dictionary<uint, uint> moved = [];
         foreach (var resource in types.Where(type => type.Type == ResourceType.Listener).SelectMany(type => type.Resources))
@@ -140,7 +174,7 @@ public sealed partial class RecordedProxyTests
             resource.Body = endpoints.ToByteString();
         }
 
-        Assert.Null(cache.Write(types, needsDirectory: services is not null));
+        Assert.Null(cache.Write(types, needsDirectory: services is not null, recorded.Revisions));
         return moved;
     }
 

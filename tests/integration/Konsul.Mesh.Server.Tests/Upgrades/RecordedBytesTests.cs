@@ -3,9 +3,11 @@ using System.IO.Compression;
 using System.Text;
 using Konsul.Mesh.Etcd.Batches;
 using Konsul.Mesh.Formats;
+using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Releases;
 using Konsul.Mesh.Releases.Recordings;
+using Konsul.Mesh.Server.Features.Database;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Federation;
 
@@ -45,6 +47,20 @@ public sealed class RecordedBytesTests
     }
 
     [Fact]
+    public void Snapshot_OfTheFifthRelease_HasItsFeaturesAndIsWrittenAgainUnchanged()
+    {
+        var view = RestoreAndAssertWrittenAgain(PreviousRelease.Fifth);
+
+        HashSet<string?> introduced = [ServerFeatures.BasicAuth, ServerFeatures.OidcLogin];
+        Assert.Superset(introduced, FeaturesOf(view));
+        Assert.Contains(view.Acl.AuthMethods, method => method is { Id: "archive-sso", Type: AclAuthMethod.OidcType });
+        Assert.Contains(view.History.All, revision => revision.Stamp.Username == SampleProvider.Username);
+        Assert.Contains(view.Rollouts.All, rollout => rollout.Stamp.Username == SampleProvider.Username);
+        Assert.NotNull(DatabaseStore.Connections.Read(view, "archive-mysql"));
+        Assert.StartsWith("DROP USER", Assert.Single(DatabaseStore.Roles.Read(view, "archive-mysql")!.Statements!.Revocation));
+    }
+
+    [Fact]
     public void Log_OfTheThirdRelease_HasItsCommandsAndIsEncodedAgainUnchanged()
     {
         var commands = DecodeAndAssertEncodedAgain(PreviousRelease.Third);
@@ -66,6 +82,19 @@ public sealed class RecordedBytesTests
         [
             "apply_config_set v4", "set_config_entry v4", "delete_config_entry v4", "upsert_intention v4", "delete_intention v4",
             "set_rollout v4",
+        ];
+        Assert.Superset(introduced, commands);
+    }
+
+    [Fact]
+    public void Log_OfTheFifthRelease_HasItsCommandsAndIsEncodedAgainUnchanged()
+    {
+        var commands = DecodeAndAssertEncodedAgain(PreviousRelease.Fifth);
+
+        HashSet<string> introduced =
+        [
+            "apply_config_set v5", "set_config_entry v5", "delete_config_entry v5", "upsert_intention v5", "delete_intention v5",
+            "set_rollout v5",
         ];
         Assert.Superset(introduced, commands);
     }

@@ -61,6 +61,7 @@ public sealed class RecordedServerTests
     [Theory]
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task ScheduledSnapshot_OfTheRelease_CountsTowardTheRetention(string commit)
     {
         using var recording = new Recording(commit, "raft");
@@ -74,6 +75,7 @@ public sealed class RecordedServerTests
     /// <summary>The recorded Vault is gone, as in an outage. The intermediate that it signed must stay in use.</summary>
     [Theory]
     [InlineData(PreviousRelease.Fourth)]
+    [InlineData(PreviousRelease.Fifth)]
     public async Task DataDirectory_WithAnIssuerAndALargeValue_OpensWhole(string commit)
     {
         using var recording = new Recording(commit, "issuer");
@@ -89,6 +91,18 @@ public sealed class RecordedServerTests
             Assert.Equal($"CN={SampleIssuer.RootName}", intermediate.Issuer);
             Assert.Equal(intermediate.Subject, leaf.Issuer);
         });
+    }
+
+    /// <summary>The recorded database is gone. StoredCredentialsTests revokes such a lease in one that runs.</summary>
+    [Theory]
+    [InlineData(PreviousRelease.Fifth)]
+    public async Task DataDirectory_WithAMySqlLease_OpensWhole(string commit)
+    {
+        using var recording = new Recording(commit, "lease");
+        var dump = recording.Manifest.Dump;
+        Assert.Contains(dump, line => line.StartsWith("/v1/sys/leases/lookup .data.username = \"konsul-orders-", StringComparison.Ordinal));
+
+        await WithServerAsync(recording, [], async api => ApiDump.AssertContains(dump, await SampleMySql.DumpAsync(api)));
     }
 
     private static Task AssertOpensAsync(Recording recording, string[] moreOptions, Func<AdminClient, Task>? onReady = null) =>

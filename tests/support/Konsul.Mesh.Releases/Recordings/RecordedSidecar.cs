@@ -8,6 +8,9 @@ public static class RecordedSidecar
 {
     public const string Service = "web";
 
+    /// <summary>Names the revision of the service's resolver. From the fifth release on, the cache holds it.</summary>
+    public const string Revision = "sample-revision";
+
     /// <summary>Keeps the host name out of a recording. The first release refuses --node and uses the node of its server.</summary>
     public static string NodeOf(string commit) => commit == PreviousRelease.First ? "" : "node-0";
 

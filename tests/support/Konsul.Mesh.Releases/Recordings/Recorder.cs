@@ -22,6 +22,13 @@ internal sealed class Recorder(PreviousRelease release, string destination)
             await RecordAsync("transparent", LogEngine.Raft, WriteTransparentCacheAsync);
         if (release.IsAtLeast(PreviousRelease.Fourth))
             await RecordAsync("issuer", LogEngine.Raft, WriteIssuerAndLargeValueAsync, moreOptions: SampleLargeValue.ServerOptions);
+        if (release.IsAtLeast(PreviousRelease.Fifth))
+        {
+            await RecordAsync("journal", LogEngine.Raft, WriteAgentJournalAsync);
+            await RecordAsync("gateway", LogEngine.Raft, WriteGatewayCacheAsync);
+            await RecordAsync("lease", LogEngine.Raft, WriteLeaseAsync);
+            await RecordAsync("login", LogEngine.Raft, WriteSavedLoginsAsync);
+        }
     }
 
     /// <summary>Kills the server, and returns what the sidecar must show after a restart from its cache.</summary>
@@ -114,7 +121,9 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         var (cache, upstreamPort, calls) = (output.File("cache"), FreePorts.Next(), SampleSidecar.Calls(jwt));
         await SampleSidecar.SetProtocolAsync(api, "http");
         await SampleSidecar.WritePoliciesAsync(api, jwt, Service, caller: Service);
-        await api.PutAsync("/v1/config", $$"""{"Kind": "service-resolver", "Name": "{{Service}}", "ConnectTimeout": "2m"}""");
+        await api.PutAsync($"/v1/config?revision-name={RecordedSidecar.Revision}", $$"""
+            {"Kind": "service-resolver", "Name": "{{Service}}", "ConnectTimeout": "2m"}
+            """);
         await using var app = await FakeApp.SayingAsync(Service);
         var options = RecordedSidecar.Options(release.Commit, cache, app.Port, FreePorts.Next(), upstreamPort);
         await using var sidecar = await SidecarProcess.StartFromAsync(
@@ -154,4 +163,27 @@ internal sealed class Recorder(PreviousRelease release, string destination)
 
     private async Task<RecordingManifest> WriteAgentDirectoryAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
         new(await SampleAgent.WriteAsync(release, cluster, output.File("cache")));
+
+    private async Task<RecordingManifest> WriteAgentJournalAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
+        new(await SampleJournal.WriteAsync(release, cluster, output.File("cache")));
+
+    private async Task<RecordingManifest> WriteGatewayCacheAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    {
+        await RecordedGateway.WriteAsync(release, cluster, api, output);
+        return new([]);
+    }
+
+    /// <summary>Apart from the sample state, because a lease needs a database.</summary>
+    private static async Task<RecordingManifest> WriteLeaseAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    {
+        await using var database = await MariaDbProcess.CreateAsync();
+        await SampleMySql.ConnectAsync(api, database);
+        await SampleMySql.IssueAsync(api);
+        var dump = await SampleMySql.DumpAsync(api);
+        await KillAndSaveDataAsync(cluster, output);
+        return new(dump);
+    }
+
+    private static async Task<RecordingManifest> WriteSavedLoginsAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
+        new([]) { Logins = await RecordedLogin.WriteAsync(api, output.File(RecordedLogin.StateFolder)) };
 }

@@ -13,4 +13,7 @@ public sealed record RecordingManifest(HashSet<string> Dump)
 
     /// <summary>Only for a sidecar: see <see cref="SampleSidecar.Calls"/>.</summary>
     public KeyValuePair<string, HttpStatusCode>[] Calls { get; init; } = [];
+
+    /// <summary>Only for konsulctl.</summary>
+    public RecordedLogin[] Logins { get; init; } = [];
 }
