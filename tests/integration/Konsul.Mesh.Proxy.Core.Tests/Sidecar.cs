@@ -11,14 +11,18 @@ using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 using Konsul.Mesh.Transport.Buffers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Proxy.Core.Tests;
 
-/// <summary>An engine with an identity and a snapshot that grows by small steps, as a control plane would make it. With KONSUL_KMUX=false in the environment
-/// tests that do not choose have HTTP/2 between their sidecars, with KONSUL_EVENT_LOOPS=0 the thread pool carries the connections, with
-/// KONSUL_FASTEST_LANE=pipeline no request takes the fast path.</summary>
+/// <summary>An engine with an identity and a snapshot that grows by small steps, as a control plane would make it.</summary>
+/// <remarks>
+/// It has the memory limit and the event loops of the chart's sidecar. For the tests that do not choose, variables select another mode:
+/// PROXY_LIMITS=none removes the limit, KONSUL_CONSTRAINED=1 forces small copies, KONSUL_KMUX=false puts HTTP/2 between the sidecars,
+/// KONSUL_EVENT_LOOPS=0 lets the thread pool carry the connections, and KONSUL_FASTEST_LANE=pipeline keeps requests off the fast path.
+/// </remarks>
 internal sealed class Sidecar : IAsyncDisposable
 {
     private static readonly bool UsesKmux = Environment.GetEnvironmentVariable("KONSUL_KMUX") != "false";
@@ -27,13 +31,18 @@ internal sealed class Sidecar : IAsyncDisposable
     public static readonly string HopProtocol = UsesKmux ? "HTTP/1.1" : "HTTP/2";
 
     private static readonly int Loops =
-        int.TryParse(Environment.GetEnvironmentVariable("KONSUL_EVENT_LOOPS"), CultureInfo.InvariantCulture, out var loops) ? loops : Environment.ProcessorCount;
+        int.TryParse(Environment.GetEnvironmentVariable("KONSUL_EVENT_LOOPS"), CultureInfo.InvariantCulture, out var loops)
+            ? loops
+            : ProxyLimits.SidecarEventLoops;
+
+    private static readonly bool IsConstrained = Environment.GetEnvironmentVariable("KONSUL_CONSTRAINED") is not null;
 
     /// <summary>A timeout that no test should reach.</summary>
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(5);
 
     private readonly CertFactory _certs;
     private readonly MetricRegistry _registry = new(TimeProvider.System);
+    private readonly EngineMemory? _memory;
     private ProxySnapshot _snapshot;
 
     private Sidecar(CertFactory certs, string service, ProxyEngineOptions? options, IExternalServiceIdentities? outside, TimeProvider? time)
@@ -43,6 +52,12 @@ internal sealed class Sidecar : IAsyncDisposable
         Identity = new StaticIdentitySource(certs.Identity(service));
         Metrics = new MeshMetrics(_registry);
         options ??= LongTimeouts;
+        if (options.Buffers == LongTimeouts.Buffers)
+        {
+            _memory = IsConstrained ? null : new EngineMemory("sidecar");
+            options = options with { Buffers = _memory?.Budget ?? ConstrainedBudget() };
+        }
+
         options = options with { StartSpanExporter = Otlp.SpanExporter.Start };
         if (time is ManualTimeProvider)
         {
@@ -55,6 +70,7 @@ internal sealed class Sidecar : IAsyncDisposable
     }
 
     /// <summary>The defaults, with timeouts long enough for a busy machine. Tests of a timeout set their own.</summary>
+    /// <remarks>Each sidecar replaces their budget with one of its own. A test that needs a certain one sets Buffers.</remarks>
     public static ProxyEngineOptions LongTimeouts { get; } = new()
     {
         DetectionTimeout = Long,
@@ -63,9 +79,11 @@ internal sealed class Sidecar : IAsyncDisposable
         LocalConnectTimeout = Long,
         LocalIdleTimeout = Long,
         UseKmux = UsesKmux,
-        Buffers = Environment.GetEnvironmentVariable("KONSUL_CONSTRAINED") is null ? new BufferBudget() : ConstrainedBudget(),
         FastestLane = Enum.Parse<Lane>(Environment.GetEnvironmentVariable("KONSUL_FASTEST_LANE") ?? nameof(Lane.Fast), ignoreCase: true),
     };
+
+    /// <summary><see cref="LongTimeouts"/> without a memory limit, in every mode.</summary>
+    public static ProxyEngineOptions Unlimited => LongTimeouts with { Buffers = new BufferBudget() };
 
     public string Service { get; }
 
@@ -206,6 +224,7 @@ internal sealed class Sidecar : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Engine.DisposeAsync();
+        await (_memory?.DisposeAsync() ?? ValueTask.CompletedTask);
         _registry.Dispose();
     }
 

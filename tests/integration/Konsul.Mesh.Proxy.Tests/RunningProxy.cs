@@ -1,18 +1,20 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Proxy.Core.Tests;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Tests;
 
-/// <summary>konsul-proxy in this process, from its arguments to its exit code.</summary>
+/// <summary>konsul-proxy in this process, from its arguments to its exit code, under the chart's memory limit for its kind.</summary>
 internal sealed class RunningProxy : IAsyncDisposable
 {
     private readonly MemoryStream _error = new();
     private readonly MemoryStream _out = new();
     private readonly string _portsFile = Path.GetTempFileName();
     private readonly HttpClient _http = new();
+    private readonly EngineMemory _memory;
 
     private RunningProxy(string[] arguments)
     {
@@ -20,7 +22,8 @@ internal sealed class RunningProxy : IAsyncDisposable
         var environment = new ProcessEnvironment(
             [.. arguments, "--ports-file", _portsFile], new Dictionary<string, string> { ["KONSUL_DRAIN_TIMEOUT"] = "6s" },
             Stream.Synchronized(_out), Stream.Synchronized(_error));
-        Exit = ProxyProgram.RunAsync(environment, new BufferBudget(), new HostOwnedMemory());
+        _memory = new EngineMemory(arguments);
+        Exit = ProxyProgram.RunAsync(environment, _memory.Budget, new HostOwnedMemory());
     }
 
     public Task<int> Exit { get; }
@@ -96,6 +99,7 @@ internal sealed class RunningProxy : IAsyncDisposable
             await StopAsync();
         }
 
+        await _memory.DisposeAsync();
         _http.Dispose();
         File.Delete(_portsFile);
     }

@@ -29,8 +29,9 @@ internal sealed class EmulatedMesh : IAsyncDisposable
 
     public static Dictionary<string, string> Emulating(string system) => new() { [Platform.EmulationVariable] = system };
 
+    /// <summary>These systems have neither cgroups nor event loops, so a proxy gets no limits.</summary>
     public static ProgramProcess Start(string system, string program, params string[] arguments) =>
-        ProgramProcess.Start(Path.GetFileName(program), program, arguments, Emulating(system));
+        ProgramProcess.Start(Path.GetFileName(program), program, arguments, Emulating(system), limits: ProxyLimits.None);
 
     /// <summary>Every start has the same data directory and ports.</summary>
     public async Task<ProgramProcess> StartServerAsync(string system, params string[] options)

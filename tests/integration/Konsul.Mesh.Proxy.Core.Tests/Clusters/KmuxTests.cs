@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Clusters;
 public sealed class KmuxTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
-    private static readonly ProxyEngineOptions Kmux = new() { UseKmux = true };
+    private static readonly ProxyEngineOptions Kmux = Sidecar.LongTimeouts with { UseKmux = true };
     private readonly CertFactory _certs = new();
 
     /// <summary>A fleet is upgraded one by one, in any order.</summary>

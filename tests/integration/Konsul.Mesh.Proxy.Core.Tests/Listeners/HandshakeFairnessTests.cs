@@ -19,7 +19,7 @@ public sealed class HandshakeFairnessTests : LimitedEngineTestBase
     [InlineData(true, 100, Bystander)]
     public async Task Ingress_WithUnfinishedHandshakes_ServesAnotherClient(bool isLimited, int helloPercent, string source)
     {
-        var (gateway, _) = await StartCallerAsync(isLimited ? Limited : Sidecar.LongTimeouts);
+        var (gateway, _) = await StartCallerAsync(isLimited ? Limited : Sidecar.Unlimited);
         var port = await gateway.AddIngressAsync(usesTls: true);
         Clients.Add(await UnfinishedHandshakes.OpenAsync(Hoarder, port, 520, helloPercent));
 
@@ -29,13 +29,18 @@ public sealed class HandshakeFairnessTests : LimitedEngineTestBase
         Assert.Equal(200, (await new MessageStream(tls).RequestAsync(Small))?.Status);
     }
 
+    /// <summary>Under a memory limit the handshakes of one address have one share, so a peer is served only from another address.</summary>
     [Theory]
-    [InlineData(50)]
-    [InlineData(100)]
-    public async Task Sidecar_WithUnfinishedHandshakes_ServesAPeer(int helloPercent)
+    [InlineData(false, 50, "127.0.0.1")]
+    [InlineData(false, 100, "127.0.0.1")]
+    [InlineData(true, 50, Hoarder)]
+    [InlineData(true, 100, Hoarder)]
+    public async Task Sidecar_WithUnfinishedHandshakes_ServesAPeer(bool isLimited, int helloPercent, string hoarder)
     {
-        var (_, port) = await StartCallerAsync(Sidecar.LongTimeouts);
-        Clients.Add(await UnfinishedHandshakes.OpenAsync("127.0.0.1", Api.InboundPort, 520, helloPercent));
+        var api = Keep(await Sidecar.ForAppAsync(Certs, "api", AppPort, options: isLimited ? Limited : Sidecar.Unlimited));
+        var web = Keep(await Sidecar.StartAsync(Certs, "web"));
+        var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
+        Clients.Add(await UnfinishedHandshakes.OpenAsync(hoarder, api.InboundPort, 520, helloPercent));
 
         using var client = await MessageStream.ConnectAsync(port);
 
@@ -61,7 +66,7 @@ public sealed class HandshakeFairnessTests : LimitedEngineTestBase
     [InlineData(true)]
     public async Task LoadBalancer_ThatStallsInItsHeaders_DelaysNoOtherConnection(bool isLimited)
     {
-        var options = (isLimited ? Limited : Sidecar.LongTimeouts) with { ProxyProtocolFrom = [IPNetwork.Parse("127.0.0.0/8")] };
+        var options = (isLimited ? Limited : Sidecar.Unlimited) with { ProxyProtocolFrom = [IPNetwork.Parse("127.0.0.0/8")] };
         var (gateway, _) = await StartCallerAsync(options);
         var port = await gateway.AddIngressAsync(usesTls: false);
         await SendAsync(port, Crowd, "PROXY TCP4 192.0.2.1 ");

@@ -36,6 +36,7 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
 {
     private static readonly DiscoveryOptions Options = new() { Datacenter = "dc1", NodeName = "server", DefaultAllow = true };
 
+    private readonly EngineMemories _memories = new();
     private readonly Credentials _credentials = new();
     private readonly StateStore _store = new();
     private readonly ResourceCache _cache = new();
@@ -102,6 +103,7 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
             metrics.Dispose();
         }
 
+        await _memories.DisposeAsync();
         Hosts.Dispose();
         _credentials.Dispose();
     }
@@ -153,8 +155,9 @@ internal sealed class EgressMesh : IExternalServiceIdentities, IAsyncDisposable
                 },
             };
             Apply(new Register { Node = new Node { Name = instance.Node, Address = OutsideHosts.Local }, Services = [instance] });
+            var buffers = _memories.Add(service == "egress" ? "gateway" : "sidecar");
             var engine = new ProxyEngine(
-                new ProxyEngineOptions { EventLoops = 1, Network = network, ReportTraffic = true },
+                new ProxyEngineOptions { EventLoops = 1, Network = network, ReportTraffic = true, Buffers = buffers },
                 new StaticIdentitySource(_credentials.Identity("dc1", service)), NullLoggerFactory.Instance, new MeshMetrics(metrics),
                 outside: this);
             Proxies[service] = (engine, metrics, port);

@@ -2,6 +2,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Settings.Tests.Vocabulary;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
@@ -25,6 +26,7 @@ internal sealed partial class TestMesh
     {
         var metrics = new MetricRegistry(TimeProvider.System);
         var identity = new StaticIdentitySource(apps.Credentials.Identity("dc1", "web"));
+        options = options with { Buffers = _memories.Add(cell.HasFlag(Cell.Ingress) ? "gateway" : "sidecar") };
         var engine = new ProxyEngine(options, identity, CallerLog.AsFactory(), new MeshMetrics(metrics), random: new SeededRandom(1));
         _running["web"] = (engine, metrics);
         return engine.StartAsync();

@@ -39,6 +39,7 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
     private readonly Dictionary<string, string> _proxies = [];
     private readonly Dictionary<string, int> _ports = [];
     private readonly Dictionary<string, (ProxyEngine Engine, MetricRegistry Metrics)> _running = [];
+    private readonly EngineMemories _memories = new();
     private readonly Dictionary<string, LibraryNode> _libraries = [];
     private readonly int[] _spare = apps.SparePorts.TryTake(out var ports) ? ports : FreePorts.Next(16);
     private ulong _index;
@@ -165,6 +166,7 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
                     {
                         InstanceId = name,
                         EventLoops = 1,
+                        Buffers = _memories.Add(snapshot.Gateway is null ? "sidecar" : "gateway"),
                         DetectionTimeout = patient,
                         LocalConnectTimeout = patient,
                         VerifyPassword = PasswordHashes.Verify,
@@ -211,6 +213,7 @@ internal sealed partial class TestMesh(Apps apps, Row row, Cell cell) : IProxyCo
             await proxy.Engine.DisposeAsync();
             proxy.Metrics.Dispose();
         }));
+        await _memories.DisposeAsync();
         apps.SparePorts.Add(_spare);
     }
 

@@ -51,7 +51,10 @@ public sealed class Hosts : IAsyncDisposable
     /// <param name="host">Where to run it.</param>
     /// <param name="command">Words separated by spaces; ~ is a writable folder that all hosts share.</param>
     /// <param name="name">For messages, if the host runs the program more than once.</param>
-    /// <param name="setup">Shell commands to run first, as root in the program's own mount namespace, with cgroups visible.</param>
+    /// <param name="setup">
+    /// Shell commands to run first, as root in the program's own mount namespace, with cgroups visible. Without them, a proxy gets
+    /// <see cref="ProxyLimits.Default"/>.
+    /// </param>
     /// <param name="asRoot">For a program that users must run as root too.</param>
     public ProgramProcess Start(string host, string command, string? name = null, string? setup = null, bool asRoot = false)
     {
@@ -61,7 +64,7 @@ public sealed class Hosts : IAsyncDisposable
         var site = setup is null
             ? this[host]
             : new Site(this[host].Address, "nsenter", $"--net=/var/run/netns/{Network.Namespace(Names.ToList().IndexOf(host))}");
-        var script = $"AS={(asRoot ? 0 : 65534)} && {setup ?? "true"} && {Enter}";
+        var script = $"AS={(asRoot ? 0 : 65534)} && {setup ?? LimitsOf([.. words]) ?? "true"} && {Enter}";
         var process = site.Start(
             $"{name ?? command.Split(' ')[0]} on {host}", "unshare", ["--mount", "--uts", "sh", "-c", script, "sh", Dist, host, .. words],
             new Dictionary<string, string> { ["HOME"] = _folder.Path, ["PATH"] = $"{PathOf("bin")}:/usr/sbin:/usr/bin:/sbin:/bin" });
@@ -97,5 +100,11 @@ public sealed class Hosts : IAsyncDisposable
 
         await Network.DisposeAsync();
         _folder.Dispose();
+    }
+
+    private string? LimitsOf(string[] command)
+    {
+        var program = Path.Combine(Dist, command[0]);
+        return ProxyLauncher.IsProxyUnderTest(program) ? ProxyLauncher.Setup(program, command[1..], ProxyLimits.Default) : null;
     }
 }

@@ -34,7 +34,10 @@ public sealed class Site
 
     public ProgramProcess Start(string name, string file, IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null)
     {
-        string[] all = [.. _enter, file, .. arguments];
+        string[] command = ProxyLauncher.IsProxyUnderTest(file)
+            ? ProxyLauncher.Command(file, [.. arguments], ProxyLimits.Default)
+            : [file, .. arguments];
+        string[] all = [.. _enter, .. command];
         return ProgramProcess.Start(name, all[0], all[1..], environment);
     }
 

@@ -20,6 +20,9 @@ public sealed class MeshHarness : IAsyncDisposable
 
     public string Folder => _folder.Path;
 
+    /// <summary>Of the sidecars and gateways that are added from now on.</summary>
+    public ProxyLimits Limits { get; set; } = ProxyLimits.Default;
+
     public static async Task<MeshHarness> StartAsync(params string[] serverOptions)
     {
         var mesh = new MeshHarness();
@@ -42,7 +45,8 @@ public sealed class MeshHarness : IAsyncDisposable
     /// registers both; returns when the sidecar is ready.</summary>
     public async Task<SidecarProcess> AddSidecarAsync(string id, string service, int appPort, params string[] options)
     {
-        var sidecar = Keep(await SidecarProcess.StartAsync(
+        var sidecar = Keep(await SidecarProcess.LaunchSidecarAsync(
+            Programs.Folder,
             $"sidecar-{id}",
             Folder,
             Server.GrpcAddress,
@@ -52,7 +56,8 @@ public sealed class MeshHarness : IAsyncDisposable
                 "--service-port", appPort.ToString(CultureInfo.InvariantCulture),
                 "--outbound-addr", "127.0.0.1:0",
                 .. options,
-            ]));
+            ],
+            Limits));
         _sidecars[id] = sidecar;
         await sidecar.WaitUntilReadyAsync();
         return sidecar;
@@ -61,8 +66,9 @@ public sealed class MeshHarness : IAsyncDisposable
     /// <summary>Starts a gateway on loopback; returns when it is ready.</summary>
     public async Task<SidecarProcess> AddGatewayAsync(string kind, string service, params string[] options)
     {
-        var gateway = Keep(await SidecarProcess.StartGatewayAsync(
-            $"gateway-{service}", Folder, Server.GrpcAddress, ["--kind", kind, "--service", service, "--listen", "127.0.0.1:0", .. options]));
+        string[] role = ["--kind", kind, "--service", service, "--listen", "127.0.0.1:0", .. options];
+        var gateway = Keep(await SidecarProcess.LaunchGatewayAsync(
+            Programs.Folder, $"gateway-{service}", Folder, Server.GrpcAddress, role, Limits));
         await gateway.WaitUntilReadyAsync();
         return gateway;
     }

@@ -55,11 +55,15 @@ public sealed partial class ProgramProcess : IAsyncDisposable
     /// <param name="environment">Added to this process's variables.</param>
     /// <param name="workingDirectory">Default: the temporary folder.</param>
     /// <param name="input">A few lines for stdin; none by default.</param>
+    /// <param name="limits">Apply if the file is the konsul-proxy under test. Default: <see cref="ProxyLimits.Default"/>.</param>
     public static ProgramProcess Start(
         string name, string file, IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null, string? workingDirectory = null,
-        string? input = null)
+        string? input = null, ProxyLimits? limits = null)
     {
-        var start = new ProcessStartInfo(file, arguments) { WorkingDirectory = workingDirectory ?? Path.GetTempPath() };
+        string[] command = ProxyLauncher.IsProxyUnderTest(file)
+            ? ProxyLauncher.Command(file, [.. arguments], limits ?? ProxyLimits.Default)
+            : [file, .. arguments];
+        var start = new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = workingDirectory ?? Path.GetTempPath() };
 
         // The programs read their options from KONSUL_* variables; only those that the test passes may reach them.
         foreach (var key in start.Environment.Keys.Where(key => key.StartsWith("KONSUL_", StringComparison.Ordinal)).ToArray())

@@ -26,9 +26,7 @@ public sealed class SidecarProcess : IAsyncDisposable
     /// <summary>Starts a sidecar of the build in <paramref name="programs"/>.</summary>
     public static Task<SidecarProcess> StartFromAsync(
         string programs, string name, string folder, string grpcAddress, params string[] options) =>
-        LaunchAsync(
-            programs, "sidecar", name, folder, grpcAddress, ["admin", "agent", "inbound"],
-            options.Contains("--inbound-addr") ? options : ["--inbound-addr", "127.0.0.1:0", .. options]);
+        LaunchSidecarAsync(programs, name, folder, grpcAddress, options, ProxyLimits.Default);
 
     /// <summary>A real <c>konsul-proxy gateway</c>: <c>--kind ingress --service way-in …</c>.</summary>
     public static Task<SidecarProcess> StartGatewayAsync(string name, string folder, string grpcAddress, params string[] options) =>
@@ -37,14 +35,24 @@ public sealed class SidecarProcess : IAsyncDisposable
     /// <summary>Starts a gateway of the build in <paramref name="programs"/>.</summary>
     public static Task<SidecarProcess> StartGatewayFromAsync(
         string programs, string name, string folder, string grpcAddress, params string[] options) =>
-        LaunchAsync(programs, "gateway", name, folder, grpcAddress, ["admin", "agent"], options);
+        LaunchGatewayAsync(programs, name, folder, grpcAddress, options, ProxyLimits.Default);
 
     /// <summary>A real <c>konsul-proxy xds</c>.</summary>
     public static Task<SidecarProcess> StartXdsAsync(string name, string folder, string grpcAddress, params string[] options) =>
-        LaunchAsync(Programs.Folder, "xds", name, folder, grpcAddress, ["admin", "agent"], options);
+        LaunchAsync(Programs.Folder, "xds", name, folder, grpcAddress, ["admin", "agent"], options, ProxyLimits.Default);
+
+    internal static Task<SidecarProcess> LaunchSidecarAsync(
+        string programs, string name, string folder, string grpcAddress, string[] options, ProxyLimits limits) =>
+        LaunchAsync(
+            programs, "sidecar", name, folder, grpcAddress, ["admin", "agent", "inbound"],
+            options.Contains("--inbound-addr") ? options : ["--inbound-addr", "127.0.0.1:0", .. options], limits);
+
+    internal static Task<SidecarProcess> LaunchGatewayAsync(
+        string programs, string name, string folder, string grpcAddress, string[] options, ProxyLimits limits) =>
+        LaunchAsync(programs, "gateway", name, folder, grpcAddress, ["admin", "agent"], options, limits);
 
     private static async Task<SidecarProcess> LaunchAsync(
-        string programs, string verb, string name, string folder, string grpcAddress, string[] ports, string[] options)
+        string programs, string verb, string name, string folder, string grpcAddress, string[] ports, string[] options, ProxyLimits limits)
     {
         var portsFile = Path.Combine(folder, $"{name}-ports.json");
         File.Delete(portsFile);
@@ -58,7 +66,8 @@ public sealed class SidecarProcess : IAsyncDisposable
                 "--agent-addr", "127.0.0.1:0",
                 "--ports-file", portsFile,
                 .. options,
-            ]);
+            ],
+            limits: limits);
         return new SidecarProcess(process, await PortsFile.ReadAsync(portsFile, process, ports));
     }
 

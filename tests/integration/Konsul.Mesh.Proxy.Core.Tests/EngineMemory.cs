@@ -1,0 +1,56 @@
+using Konsul.Mesh.TestKit.Processes;
+using Konsul.Mesh.Transport.Buffers;
+
+namespace Konsul.Mesh.Proxy.Core.Tests;
+
+/// <summary>The budget of one engine in this process, under <see cref="ProxyLimits.Default"/>, and the monitor that it needs.</summary>
+/// <remarks>
+/// konsul-proxy subtracts the measured size of its process from the limit. This process holds many engines and tests, so the monitor is
+/// told the size of a proxy that has just started. Buffers, windows and sockets are counted as they are in a pod.
+/// </remarks>
+internal sealed class EngineMemory : IAsyncDisposable
+{
+    /// <summary>That of a busy proxy.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+
+    private readonly PeriodicTimer _samples = new(Interval);
+    private readonly Task _monitoring = Task.CompletedTask;
+
+    /// <param name="arguments">Those of konsul-proxy, or only its verb.</param>
+    public EngineMemory(params string[] arguments)
+    {
+        if (ProxyLimits.Default.MebibytesFor(arguments) is { } mebibytes)
+        {
+            var monitor = new BufferMonitor((long)mebibytes << 20, Budget, new StartedProxy(), Budget.Pool);
+            monitor.Sample(TimeSpan.Zero);
+            _monitoring = MonitorAsync(monitor);
+        }
+    }
+
+    public BufferBudget Budget { get; } = new();
+
+    public async ValueTask DisposeAsync()
+    {
+        _samples.Dispose();
+        await _monitoring;
+    }
+
+    private async Task MonitorAsync(BufferMonitor monitor)
+    {
+        // Not in the test's context, whose few threads may all be busy.
+        while (await _samples.WaitForNextTickAsync().ConfigureAwait(false))
+        {
+            monitor.Sample(Interval);
+        }
+    }
+
+    private sealed class StartedProxy : IProcessMemory
+    {
+        public long PrivateBytes() => 27 << 20;
+
+        public void ReleaseUnused()
+        {
+            // A forced collection would pause the other tests.
+        }
+    }
+}
