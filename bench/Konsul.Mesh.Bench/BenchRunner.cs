@@ -17,7 +17,7 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
     public static readonly OrderedDictionary<string, Func<PartRun, CancellationToken, Task<IReadOnlyList<GoalRow>>>> GoalParts = new()
     {
         ["relay"] = RelayGoals.RunAsync,
-        ["memory"] = (run, cancel) => PairFigures.RunAsync(run, MemoryFigures.GoalsAsync, cancel),
+        ["memory"] = MemoryFigures.GoalsAsync,
     };
 
     public async Task<int> RunAsync(CancellationToken cancel)
@@ -55,7 +55,10 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
         await using var app = await NginxApp.StartAsync(Path.Combine(folder, "app"), time, cancel);
         var setup = new PairSetup(folder, certificates, app.Port, time);
 
-        var report = new BenchReport(time.GetUtcNow(), Machine.Describe(), options.Rounds, options.Duration.TotalSeconds);
+        var report = new BenchReport(time.GetUtcNow(), Machine.Describe(), options.Rounds, options.Duration.TotalSeconds)
+        {
+            Limits = LimitsNote.Of(options.KonsulBin),
+        };
         foreach (var loads in options.Loads.GroupBy(load => load.Topology))
         {
             await using var grpc = loads.Key is Topology.Grpc or Topology.WebSocket ? await GrpcApp.StartAsync(time, cancel) : null;

@@ -3,6 +3,7 @@ using Konsul.Mesh.Bench.Processes;
 using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Bench.Verification;
 using Konsul.Mesh.Bench.Workloads;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench;
 
@@ -12,6 +13,9 @@ internal sealed class PairCounter(BenchOptions options, PairSetup setup, BenchRe
     /// <summary>Under Callgrind. With fewer, new connections and background work dominate the count.</summary>
     private const int Requests = 20_000;
     private const int MaxSeconds = 40;
+
+    /// <summary>A proxy counts Valgrind's memory as its own. This leaves it room, on the same path as under any other limit.</summary>
+    private const int CallgrindMebibytes = 2048;
 
     /// <summary>For perf to attach before the load, and to outlast it.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
@@ -68,7 +72,8 @@ internal sealed class PairCounter(BenchOptions options, PairSetup setup, BenchRe
         await callgrind.WrapAsync(Path.Combine(bin, "konsul-proxy"), cancel);
         File.CreateSymbolicLink(Path.Combine(own.Folder, "konsul-server"), Path.Combine(bin, "konsul-server"));
         var wrapped = options with { KonsulBin = own.Folder, Before = own.Folder };
-        await using var pair = (KonsulPair)await PairStarter.StartAsync(name, wrapped, own, cancel);
+        var limits = own.Limits.IsLimited ? ProxyLimits.Of(CallgrindMebibytes) : own.Limits;
+        await using var pair = (KonsulPair)await PairStarter.StartAsync(name, wrapped, own with { Limits = limits }, cancel);
         await new PairVerifier(setup.Time).VerifyAsync(pair, setup.Certificates.LoadServer, cancel);
         var (sides, warmup) = (SidesOf(pair), options.Rounds * options.Duration);
         await Task.WhenAll(sides.Select(side => Callgrind.StartAsync(side.Pid, cancel)));

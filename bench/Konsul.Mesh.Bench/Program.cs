@@ -7,6 +7,7 @@ using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Proxyless;
 using Konsul.Mesh.Bench.Relay;
+using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Bench.Restore;
 using Konsul.Mesh.Bench.Rollouts;
 using Konsul.Mesh.Bench.Sidecar;
@@ -54,6 +55,7 @@ try
     }
 
     var options = BenchOptions.Read(args, Environment.GetEnvironmentVariable);
+    LimitsNote.Check();
 
     if (options.RunControl)
     {

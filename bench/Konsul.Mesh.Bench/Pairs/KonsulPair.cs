@@ -50,7 +50,12 @@ internal sealed class KonsulPair : ProxyPair
     {
         protocol = setup.Topology == Topology.Grpc ? "grpc" : protocol;
         var own = server is null;
-        server ??= await KonsulServer.StartAsync(bin, setup.Folder, setup.Time, cancel);
+        if (server is null)
+        {
+            server = await KonsulServer.StartAsync(bin, setup.Folder, setup.Time, cancel);
+            server.ProxyLimits = setup.Limits;
+        }
+
         KonsulSidecar? api = null;
         KonsulSidecar? web = null;
         try
@@ -75,7 +80,7 @@ internal sealed class KonsulPair : ProxyPair
             var settings = setup.Topology == Topology.Incident ? "a route with a retry, an L7 intention, a rate limit"
                 : hasRules ? "a route with a timeout, an L7 intention, a rate limit"
                 : string.Join(' ', arguments ?? ["default settings"]);
-            return new KonsulPair(name, settings, server, own)
+            return new KonsulPair(name, $"{settings}, with {server.ProxyLimits}", server, own)
             {
                 OutboundPort = outbound,
                 InboundPort = api.InboundPort,

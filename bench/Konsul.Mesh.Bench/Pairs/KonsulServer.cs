@@ -32,6 +32,9 @@ internal sealed class KonsulServer : IAsyncDisposable
 
     public int Pid => _process.Id;
 
+    /// <summary>Of the proxies that join it from now on.</summary>
+    public ProxyLimits ProxyLimits { get; set; } = ProxyLimits.Default;
+
     /// <summary>From starting the process to the first 200 on <c>/health/ready</c>.</summary>
     public TimeSpan StartToReady { get; }
 

@@ -28,9 +28,13 @@ internal sealed record KonsulSidecar(ProgramProcess Process, int InboundPort, in
         Directory.CreateDirectory(folder);
         var file = Path.Combine(folder, $"{name}-ports.json");
         File.Delete(file);
-        var process = ProgramProcess.StartMeasured($"konsul-proxy {name}", Path.Combine(bin, "konsul-proxy"),
-            [.. role, "--server", server.Grpc, "--admin-addr", any, "--agent-addr", any,
-                "--log-level", "warn", "--cache-dir", Path.Combine(folder, $"{name}-cache"), "--ports-file", file]);
+        string[] arguments =
+        [
+            .. role, "--server", server.Grpc, "--admin-addr", any, "--agent-addr", any,
+            "--log-level", "warn", "--cache-dir", Path.Combine(folder, $"{name}-cache"), "--ports-file", file,
+        ];
+        var command = ProxyLauncher.Command(Path.Combine(bin, "konsul-proxy"), arguments, server.ProxyLimits);
+        var process = ProgramProcess.StartMeasured($"konsul-proxy {name}", command[0], command[1..]);
         try
         {
             var ports = await PortsFile.ReadPromptlyAsync(file, process, awaited, Deadline, cancel);

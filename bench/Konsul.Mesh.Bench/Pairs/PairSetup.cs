@@ -1,4 +1,5 @@
 using Konsul.Mesh.Bench.Certificates;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Pairs;
 
@@ -12,6 +13,9 @@ internal sealed record PairSetup(string Folder, MeshCertificates Certificates, i
 
     /// <summary>HAProxy's limit on client connections.</summary>
     public int MaxConnections { get; init; } = 4096;
+
+    /// <summary>Of a Konsul Mesh pair that starts its own server.</summary>
+    public ProxyLimits Limits { get; init; } = ProxyLimits.Default;
 
     public PairSetup For(string pair)
     {

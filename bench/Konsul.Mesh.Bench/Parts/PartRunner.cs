@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Report;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Parts;
 
@@ -9,6 +10,8 @@ namespace Konsul.Mesh.Bench.Parts;
 /// <param name="title">Of the table, and in small letters the beginning of its files' names.</param>
 internal sealed class PartRunner(string title, IReadOnlyList<Part> parts, BenchOptions options, TimeProvider time, TextWriter output)
 {
+    private IEnumerable<Part> Selected => parts.Where(p => options.NamedParts.Count == 0 || options.NamedParts.Contains(p.Name));
+
     public async Task<int> RunAsync(CancellationToken cancel)
     {
         var folder = Directory.CreateTempSubdirectory("konsul-bench-").FullName;
@@ -16,7 +19,7 @@ internal sealed class PartRunner(string title, IReadOnlyList<Part> parts, BenchO
         List<string> failed = [];
         try
         {
-            foreach (var part in parts.Where(p => options.NamedParts.Count == 0 || options.NamedParts.Contains(p.Name)))
+            foreach (var part in Selected)
                 await PartAsync(part, Path.Combine(folder, part.Name), figures, failed, cancel);
         }
         finally
@@ -41,6 +44,7 @@ internal sealed class PartRunner(string title, IReadOnlyList<Part> parts, BenchO
             if (missing.Length > 0)
                 throw new BenchException($"required programs not found: {string.Join(", ", missing)}");
             await using var server = await KonsulServer.StartAsync(options.KonsulBin, folder, time, cancel);
+            server.ProxyLimits = part.OwnLimits is null ? ProxyLimits.Default : ProxyLimits.None;
             var measured = await part.Measure(new PartRun(options, server, folder, time, output), cancel);
             figures.AddRange(measured);
             foreach (var figure in measured)
@@ -57,7 +61,14 @@ internal sealed class PartRunner(string title, IReadOnlyList<Part> parts, BenchO
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"# {title}\n\n{at:yyyy-MM-dd HH:mm} UTC, {Machine.Describe()}\n\n");
+        text.Append(CultureInfo.InvariantCulture, $"* {LimitsNote.Of(options.KonsulBin)}\n");
+        foreach (var exceptions in Selected.Where(p => p.OwnLimits is not null).GroupBy(p => p.OwnLimits, p => p.Name))
+        {
+            text.Append(CultureInfo.InvariantCulture, $"* Except in {string.Join(", ", exceptions)}: {exceptions.Key}.\n");
+        }
+
         text.AppendJoin("", failed.Select(f => $"* **failed**, not measured: {f}\n"));
+        text.Append('\n');
         if (figures.Count > 0)
             MarkdownTable.WriteFigures(text, figures);
         return text.ToString();

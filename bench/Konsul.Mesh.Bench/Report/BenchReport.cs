@@ -21,6 +21,9 @@ internal sealed record FigureRow(string Name, string Unit, Spread Value, string?
 /// <summary>Everything one run found; written as JSON, shown as Markdown.</summary>
 internal sealed record BenchReport(DateTimeOffset At, string Machine, int Rounds, double DurationSeconds)
 {
+    /// <summary>See <see cref="LimitsNote"/>.</summary>
+    public required string Limits { get; init; }
+
     public List<ReportPair> Pairs { get; } = [];
 
     public List<string> Skipped { get; } = [];

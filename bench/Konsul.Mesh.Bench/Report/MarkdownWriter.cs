@@ -10,7 +10,7 @@ internal static class MarkdownWriter
     public static string Write(BenchReport report)
     {
         var text = new StringBuilder();
-        text.Append(Plain, $"# Sidecar pair comparison\n\n{report.At:yyyy-MM-dd HH:mm} UTC, {report.Machine}\n\n");
+        text.Append(Plain, $"# Sidecar pair comparison\n\n{report.At:yyyy-MM-dd HH:mm} UTC, {report.Machine}\n\n{report.Limits}\n\n");
         foreach (var pair in report.Pairs)
         {
             text.Append(Plain, $"* **{pair.Name}** ({pair.Hop} over mTLS): {pair.Settings}. Verified: {string.Join("; ", pair.Verified)}.\n");

@@ -1,6 +1,8 @@
 using System.Globalization;
+using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Bench.Workloads;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -39,16 +41,26 @@ internal static class MemoryFigures
     }
 
     /// <summary>The memory goals. Opening thousands of connections takes a few seconds.</summary>
-    public static async Task<IReadOnlyList<GoalRow>> GoalsAsync(PairFigures pairs, CancellationToken cancel)
+    public static async Task<IReadOnlyList<GoalRow>> GoalsAsync(PartRun run, CancellationToken cancel)
     {
-        var options = pairs.Run.Options;
-        var few = await BusyAsync(pairs, 64, options.Rounds, options.Duration, cancel);
-        var many = await BusyAsync(pairs, options.Connections, options.Rounds, options.Duration + TimeSpan.FromSeconds(3), cancel);
+        var options = run.Options;
+        var few = await MeasureAsync(64, options.Duration, ProxyLimits.Default);
+
+        // So many connections do not fit the chart's limit.
+        var many = await MeasureAsync(options.Connections, options.Duration + TimeSpan.FromSeconds(3), ProxyLimits.None);
+        double? goalOfMany = options.Connections == 10_000 ? 150 : null;
         return
         [
             .. few.Select(row => new GoalRow(row.Name, row.Value, 32, Unit: row.Unit)),
-            .. many.Select(row => new GoalRow(row.Name, row.Value, options.Connections == 10_000 ? 150 : null, Unit: row.Unit)),
+            .. many.Select(row => new GoalRow($"{row.Name}, no limit", row.Value, goalOfMany, Unit: row.Unit)),
         ];
+
+        Task<FigureRow[]> MeasureAsync(int connections, TimeSpan duration, ProxyLimits limits)
+        {
+            run.Server.ProxyLimits = limits;
+            var own = run with { Folder = Path.Combine(run.Folder, $"{connections}") };
+            return PairFigures.RunAsync(own, (pairs, _) => BusyAsync(pairs, connections, options.Rounds, duration, cancel), cancel);
+        }
     }
 
     private static async Task<FigureRow[]> BusyAsync(

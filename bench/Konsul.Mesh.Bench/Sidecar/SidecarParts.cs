@@ -1,5 +1,6 @@
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Relay;
+using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Bench.SlowReaders;
 
 namespace Konsul.Mesh.Bench.Sidecar;
@@ -16,10 +17,13 @@ internal static class SidecarParts
         new("fairness", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, FairnessFigures.RunAsync, cancel, arguments: OneLink)),
         new("stalled", ["nginx"], StalledFigures.RunAsync),
         .. BudgetFigures.Parts,
-        new("long-link", [], LongLinkFigures.RunAsync),
-        new("footprint", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, MemoryFigures.RunAsync, cancel)),
+        new("long-link", [], LongLinkFigures.RunAsync) { OwnLimits = LimitsNote.InCgroup },
+        new("footprint", ["nginx", "openssl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, MemoryFigures.RunAsync, cancel))
+        {
+            OwnLimits = LimitsNote.Unlimited,
+        },
         new("idle-memory", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, MemoryFigures.IdleAsync, cancel)),
-        new("idle-cpu", ["nginx"], WakeupFigures.RunAsync),
+        new("idle-cpu", ["nginx"], WakeupFigures.RunAsync) { OwnLimits = "the limit that each row names" },
         new("tcp", ["nginx", "openssl", "curl", "wrk"], (run, cancel) => PairFigures.RunAsync(run, TcpFigures.RunAsync, cancel, isTcp: true)),
         new("storm", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, StormFigures.RunAsync, cancel)),
         new("handshakes", ["haproxy"], HandshakeFigures.RunAsync),
@@ -30,11 +34,14 @@ internal static class SidecarParts
         new("attacks", ["python3", "chrt"], AttackFigures.RunAsync),
         .. NeighborFigures.Parts,
         new("burst", ["nginx", "openssl", "haproxy"], (run, cancel) => PairFigures.RunAsync(run, BurstFigures.RunAsync, cancel)),
-        new("idle", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, IdleFigures.RunAsync, cancel)),
+        new("idle", ["nginx", "openssl"], (run, cancel) => PairFigures.RunAsync(run, IdleFigures.RunAsync, cancel))
+        {
+            OwnLimits = LimitsNote.Unlimited,
+        },
         new("limits", ["redis-server", "redis-cli"], LimitFigures.RunAsync),
         new("leases", ["redis-server", "redis-cli"], LeaseFigures.RunAsync),
         new("redis", ["redis-server", "redis-cli"], RedisFigures.RunAsync),
-        new("endpoints", [], EndpointFigures.RunAsync),
-        new("upstreams", [], UpstreamFigures.RunAsync),
+        new("endpoints", [], EndpointFigures.RunAsync) { OwnLimits = LimitsNote.Unlimited },
+        new("upstreams", [], UpstreamFigures.RunAsync) { OwnLimits = LimitsNote.Unlimited },
     ];
 }

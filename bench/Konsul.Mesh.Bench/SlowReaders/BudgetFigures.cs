@@ -9,8 +9,8 @@ internal static class BudgetFigures
 {
     private const double Mebibyte = 1024 * 1024;
 
-    public static IEnumerable<Part> Parts =>
-        SlowReaderCase.All.Select(test => new Part(test.Name, [], (run, cancel) => RunAsync(run, test, cancel)));
+    public static IEnumerable<Part> Parts => SlowReaderCase.All.Select(test =>
+        new Part(test.Name, [], (run, cancel) => RunAsync(run, test, cancel)) { OwnLimits = LimitsNote.InCgroup });
 
     private static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, SlowReaderCase test, CancellationToken cancel)
     {

@@ -3,6 +3,7 @@ using Konsul.Mesh.Bench.Load;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Processes;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.SlowReaders;
 
@@ -31,6 +32,9 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
         await using var server = await KonsulServer.StartAsync(cgroup.Bin, folder, time, cancel);
         await CheckAsync("the server finds its limit", () => Task.FromResult(CheckHeapLimit(server)));
 
+
+        // Each proxy gets a real cgroup instead.
+        server.ProxyLimits = ProxyLimits.None;
         var run = new PartRun(options, server, folder, time, output);
         foreach (var test in tests)
         {
