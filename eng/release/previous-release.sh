@@ -27,7 +27,8 @@ build() (
   files=
   for project in "${projects[@]}"; do files+="${files:+, }\"$project/${project##*/}.csproj\""; done
   echo "{\"solution\": {\"path\": \"Konsul.Mesh.sln\", \"projects\": [$files]}}" >"$source/release.slnf"
-  publish=(eng/build/dotnet.sh publish "$source/release.slnf" -c Release -v q -nologo -p:RunAnalyzers=false -p:PublishAot=false -p:BuildUi=false)
+  publish=(eng/build/dotnet.sh publish "$source/release.slnf" -c Release -v q -nologo
+    -p:RunAnalyzers=false -p:PublishAot=false -p:BuildUi=false)
   # The tests start these programs dozens of times, so precompiling pays off where the compiler is available.
   if ! "${publish[@]}" --use-current-runtime --self-contained -p:PublishReadyToRun=true -p:PublishReadyToRunComposite=false; then
     rm -rf "$source/artifacts/publish"

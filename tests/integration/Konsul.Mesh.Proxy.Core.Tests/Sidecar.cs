@@ -59,12 +59,6 @@ internal sealed class Sidecar : IAsyncDisposable
         }
 
         options = options with { StartSpanExporter = Otlp.SpanExporter.Start };
-        if (time is ManualTimeProvider)
-        {
-            // One step of this clock can pass both a keepalive ping and its deadline before the peer replies, which would close the link.
-            options = options with { Links = options.Links with { PingAfter = TimeSpan.MaxValue } };
-        }
-
         Engine = new ProxyEngine(options, Identity, NullLoggerFactory.Instance, Metrics, time, outside: outside);
         _snapshot = new ProxySnapshot { Version = 0, Service = service };
     }

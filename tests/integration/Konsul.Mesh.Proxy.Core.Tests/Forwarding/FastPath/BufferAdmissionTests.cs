@@ -167,7 +167,7 @@ public sealed class BufferAdmissionTests
         using var app = RawApp.Responding(Ok);
         await using var api =
             await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Tcp, Options(Lane.Fast) with { Buffers = _budget });
-        await using var web = await Sidecar.StartAsync(_certs, "web", Options(Lane.Fast), time: time);
+        await using var web = await Sidecar.StartAsync(_certs, "web", Options(Lane.Fast) with { TransportTime = time }, time: time);
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Tcp, ("a", api.InboundPort));
         var timeout = TimeSpan.FromSeconds(1);
         await web.MustApplyAsync(

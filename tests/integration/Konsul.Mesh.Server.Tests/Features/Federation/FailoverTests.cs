@@ -86,7 +86,7 @@ public sealed class FailoverTests
 
     /// <summary>As when it died before it had stored the others. It does not trust the new primary's certificates either.</summary>
     [Fact]
-    [Trait("Suite", "simulation")]
+    [Trait("Suite", "long")]
     public async Task OldPrimary_ThatRemembersNoOtherDatacenter_IsFencedWhenOneAsksForItsStatus()
     {
         await using var dc = await Datacenters.StartAsync(2);
