@@ -5,7 +5,7 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.Docs.Tests.Names;
 
 /// <summary>
-/// Every name that a release offered to scripts and manifests still exists. A name is a line such as <c>flag konsulctl kv get --resolve</c>.
+/// Every name that a release offered to scripts still exists. A name is a line such as <c>flag konsulctl kv get --resolve</c>.
 /// Each release's <c>names.txt</c> has the lines that it added, and the golden file has those of the current version.
 /// </summary>
 public sealed class ReleasedNamesTests
