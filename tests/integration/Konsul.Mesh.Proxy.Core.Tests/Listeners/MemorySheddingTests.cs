@@ -11,10 +11,13 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Listeners;
 /// <summary>A proxy at its limit closes the connections of the client that causes it, and reports what it does.</summary>
 public sealed class MemorySheddingTests : LimitedEngineTestBase
 {
+    /// <summary>Only event loops count sockets.</summary>
+    private ProxyEngineOptions CountingSockets => Limited with { EventLoops = 2 };
+
     [Fact]
     public async Task Shares_BehindALoadBalancer_GoByTheClientThatItNames()
     {
-        var (gateway, _) = await StartCallerAsync(Limited with { ProxyProtocolFrom = [IPNetwork.Parse("127.0.0.0/8")] });
+        var (gateway, _) = await StartCallerAsync(CountingSockets with { ProxyProtocolFrom = [IPNetwork.Parse("127.0.0.0/8")] });
         var port = await gateway.AddIngressAsync(usesTls: false);
         for (var i = 0; i < 850; i++)
         {
@@ -35,7 +38,7 @@ public sealed class MemorySheddingTests : LimitedEngineTestBase
     [Fact]
     public async Task OpenConnections_ThatHaveGrownToTheLimit_AreClosedForTheClientWithTheMost()
     {
-        var (gateway, _) = await StartCallerAsync(Limited);
+        var (gateway, _) = await StartCallerAsync(CountingSockets);
         var port = await gateway.AddIngressAsync(usesTls: false);
         var bystander = new MessageStream(await ConnectAsync(Bystander, port));
         Assert.Equal(200, (await bystander.RequestAsync(Small))?.Status);
