@@ -29,7 +29,7 @@ public sealed class HandshakeFairnessTests : LimitedEngineTestBase
         Assert.Equal(200, (await new MessageStream(tls).RequestAsync(Small))?.Status);
     }
 
-    /// <summary>Without a memory limit. Under one, the peer would be refused, because it shares the address that has used its share.</summary>
+    /// <summary>Without a memory limit. Under one, the peer would be refused, because its address has used up its share.</summary>
     [Theory]
     [InlineData(50)]
     [InlineData(100)]
