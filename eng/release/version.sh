@@ -6,7 +6,8 @@ cd "$(dirname "$0")/../.."
 [[ ${1:-} =~ ^(--check)?$ ]] || { echo "usage: eng/release/version.sh [--check]" >&2; exit 64; }
 version=$(sed -nE 's|.*<Version>(.*)</Version>.*|\1|p' Directory.Build.props)
 [[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || { echo "version: Directory.Build.props has \"$version\", not MAJOR.MINOR.PATCH" >&2; exit 65; }
-copy='(konsul-(server|proxy|init)[:-]|konsulctl:|konsul-mesh-|app\.kubernetes\.io/version: "|^(version|appVersion): )[0-9]+\.[0-9]+\.[0-9]+'
+before_copy='konsul-(server|proxy|init|cni)[:-]|konsulctl:|^konsulctl |konsul-mesh-|app\.kubernetes\.io/version: "|^(version|appVersion): '
+copy="($before_copy)[0-9]+\\.[0-9]+\\.[0-9]+"
 
 status=0
 while read -r file; do
