@@ -14,7 +14,7 @@ using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Proxy.Tests.Upgrades;
 
-/// <summary>Without a server, the sidecar and the agent serve the data that eng/release/record-release.sh recorded from each release.</summary>
+/// <summary>Without a server, the sidecar and the agent serve the data that was recorded from each release.</summary>
 public sealed partial class RecordedProxyTests
 {
     private readonly string _noServer = $"127.0.0.1:{FreePorts.Next()}";
