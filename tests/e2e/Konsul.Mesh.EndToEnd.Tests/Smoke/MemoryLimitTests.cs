@@ -24,8 +24,10 @@ public sealed class MemoryLimitTests(SharedServer shared) : IClassFixture<Shared
         var sidecar = await _mesh.AddSidecarAsync("api", "api", app.Port);
         var gateway = await _mesh.AddGatewayAsync("mesh", "border");
 
-        Assert.InRange(await BudgetMebibytesAsync(sidecar), ProxyLimits.SidecarMebibytes / 4, ProxyLimits.SidecarMebibytes);
-        Assert.InRange(await BudgetMebibytesAsync(gateway), ProxyLimits.GatewayMebibytes / 2, ProxyLimits.GatewayMebibytes);
+        // A budget is what the process leaves of its limit. How much that is depends on the moment, above all with the JIT.
+        var forJit = ProxyLauncher.UsesJit(Path.Combine(Programs.Folder, "konsul-proxy")) ? ProxyLimits.JitMebibytes : 0;
+        Assert.InRange(await BudgetMebibytesAsync(sidecar), ProxyLimits.SidecarMebibytes / 4, ProxyLimits.SidecarMebibytes + forJit);
+        Assert.InRange(await BudgetMebibytesAsync(gateway), ProxyLimits.GatewayMebibytes / 2, ProxyLimits.GatewayMebibytes + forJit);
     }
 
     private static async Task<double> BudgetMebibytesAsync(SidecarProcess proxy)

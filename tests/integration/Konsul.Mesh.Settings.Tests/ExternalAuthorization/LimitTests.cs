@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using Konsul.Mesh.Settings.Tests.Harness;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Settings.Tests.ExternalAuthorization;
 
@@ -40,7 +41,9 @@ public sealed class LimitTests(Apps apps) : CheckedMesh(apps)
     {
         await StartAsync(CellOf("web"), On("web", $"{Config(false, timeout: "5m")}, WithRequestBody.MaxRequestBytes: 1048575"), true);
 
-        await OverflowAsync(32, 600_000, HttpStatusCode.ServiceUnavailable);
+        // Each takes a buffer of 1 MiB, and the bodies may fill a 32nd of the gateway's memory limit.
+        var limit = ProxyLimits.Default.MebibytesFor(["gateway"]) ?? 1024;
+        await OverflowAsync(Math.Min(32, limit / 32), 600_000, HttpStatusCode.ServiceUnavailable);
 
         using var client = Client(isHttp2: false);
         for (var i = 0; i < 40; i++)
