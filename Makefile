@@ -3,7 +3,7 @@
 
 help: ## list the targets
 	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
-	@printf '\nThe suites, which make verify selects from:\n'
+	@printf '\nThe suites (the last four run nightly, and make verify selects from the others):\n'
 	@eng/test/suite.sh --list | expand -t 20
 
 demo: ## build and run a small mesh step by step (ONCE=1: exit after the steps)

@@ -6,12 +6,13 @@
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="footprint comparison failover followers transfer state"
 #   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=500 SIDECARS=10000 MINUTES=20
 #     PARTS="catalog watchers dns traffic agents registration edge secrets audit directory services subscribe sidecars"
-#   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream fairness footprint idle-cpu tcp storm faults restarts attacks idle limits leases redis endpoints upstreams"
+#   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream ..." (bench/README.md lists them)
 #   wan: ROUNDS=3 PARTS="gateways failover replication trust peering"
 #   proxyless: ROUNDS=15 DURATION=1 WARMUP=4 PARTS="python node"
 #   library: ROUNDS=9 DURATION=1 WARMUP=20 PARTS="http grpc"
 #   rollout: ROUNDS=5 WARMUP=30 PARTS="broken leader errors"
 #   restore: KEYS=1000000 VALUE_BYTES=1000 BEFORE=folder (another build, run alternately with this one)
+#   PROXY_LIMITS=chart  the memory limit of our proxies: chart, none, or a number of MiB
 #   KONSUL_BIN=folder   measures programs built elsewhere instead of building dist/bin
 set -euo pipefail
 cd "$(dirname "$0")/../.."

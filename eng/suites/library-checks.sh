@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by test-release.sh: its checks of the package Konsul.Mesh.AspNetCore.
+# Sourced by release.sh: its checks of the package Konsul.Mesh.AspNetCore.
 # shellcheck disable=SC2154 # the suite sets $work, $files, $unpacked and $version
 
 # Every package that an app gets through the library is in the SBOM, and has its license text.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# test-load-balancers.sh BIN SAMPLES DIR: runs the HAProxy and nginx samples unchanged in front of real servers and gateways.
-# test-package.sh starts it as PID 1 of new namespaces, so the samples' addresses are its own and nothing outlives it.
+# load-balancers.sh BIN SAMPLES DIR: runs the HAProxy and nginx samples unchanged in front of real servers and gateways.
+# package.sh starts it as PID 1 of new namespaces, so the samples' addresses are its own and nothing outlives it.
 set -euo pipefail
 [ $$ = 1 ] || { echo "run this through eng/suites/package.sh" >&2; exit 64; }
 PATH=$1:$PATH samples=$2

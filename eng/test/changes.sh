@@ -23,12 +23,13 @@ default_base() {
 find_base() {
   local since=${SINCE:-$(default_base)}
   base=$(git merge-base --end-of-options "$since" HEAD 2>/dev/null) && return
-  echo "SINCE=$since is no commit that shares history with HEAD; a shallow clone needs git fetch --unshallow" >&2
+  echo "SINCE=$since is no commit that shares history with HEAD" >&2
+  [ "$(git rev-parse --is-shallow-repository)" != true ] || echo "This is a shallow clone; run git fetch --unshallow." >&2
   return 64
 }
 
 # GIT-DIFF-OPTION...
-diff_from_base() { GIT_INDEX_FILE=$logs/work git diff --cached --no-renames "$base" "$@"; }
+diff_from_base() { GIT_INDEX_FILE=$logs/work git -c core.quotePath=false diff --cached --no-renames "$base" "$@"; }
 
 # SUITE: replaces "project:NAME" and "references:NAME" in its inputs with the folders that they stand for.
 declare -A project_folders

@@ -35,13 +35,13 @@ native_inputs=('Directory.*' global.json {agent,ca,cli,controlplane,core,proxy}'
 native_suites=(smoke e2e package)
 
 toolchain=('Directory.*' global.json eng/build/{programs.sh,dotnet.sh,'*.slnf'})
-harness=("${toolchain[@]}" tests/support/Konsul.Mesh.TestKit "$e2e/*" eng/test/xunit.sh eng/tools/install-test-tools.sh)
+harness=("${toolchain[@]}" tests/support/Konsul.Mesh.TestKit "$e2e/*" eng/test/xunit.sh eng/tools/{install-test-tools,third-party}.sh)
 storage=(project:{Etcd,State,Wire})
 server=(references:Server "$plane.Server/*"
   "$plane".Server/{Authorization,Composition,Configuration,ConsulAgent,Http,Replication,Scheduling,Startup})
 engine=("$proxy.Proxy" project:{Otlp,Passwords,Proxy.Sidecar})
 images=("${toolchain[@]}" 'Dockerfile.*' .dockerignore eng/images eng/build/{dist.sh,notices,restore.sh,stamp.sh,ui.sh})
-local_cluster=("${images[@]}" eng/k8s/{cluster,cluster.sh,common.sh,e2e.sh,images.sh,tools.sh})
+local_cluster=("${images[@]}" eng/k8s/{cluster,cluster.sh,common.sh,e2e.sh,images.sh,tools.sh} eng/tools/third-party.sh)
 pods=("${local_cluster[@]}" eng/k8s/{apps,kube.py,scenarios.py} deploy/k8s/chart references:Kubernetes "$controller/*"
   "$controller"/{Configuration,Runtime,Startup})
 
@@ -97,6 +97,7 @@ suite clients 'third-party Consul, etcd and DNS clients' \
 suite manifests 'the chart and the kustomize manifests, with a real API server' \
   command=eng/suites/manifests.sh -- \
   "${toolchain[@]}" eng/suites/manifests.sh tests/e2e/Konsul.Mesh.Manifests.Tests deploy/{argocd,k8s} project:Kubernetes \
+  tests/support/Konsul.Mesh.TestKit eng/tools/third-party.sh \
   cli/Konsul.Mesh.Cli/Commands/{Inject,Migrate/Ingress,Rbac} docs/guides/{gateway-api,gateway-policies,ingress-nginx}.md
 suite ui 'the web UI, in Node.js and Chromium' \
   namespaces=WebUi -- \

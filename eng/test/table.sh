@@ -9,22 +9,24 @@ declare -A allowed_values=(
   [classes]='serial|parallel' [old_releases]='none|all|newest' [command]='.+' [namespaces]='.+'
 )
 
+refuse_row() { echo "eng/test/suites.sh: the suite $*" >&2; exit 65; }
+
 # NAME DESCRIPTION COLUMN=VALUE... -- INPUT...
 suite() {
   local name=$1 column value
   local -A row=([needs]=programs [runs]=shared [when]=always [classes]=serial [old_releases]=none [command]="eng/test/xunit.sh $1")
+  [[ " ${names[*]} " != *" $name "* ]] || refuse_row "$name has two rows"
   descriptions[$name]=$2
   shift 2
   while [ "${1:-}" != -- ]; do
-    [ $# -gt 0 ] || { echo "eng/test/suites.sh: the suite $name has no inputs" >&2; exit 65; }
+    [ $# -gt 0 ] || refuse_row "$name has no inputs"
     column=${1%%=*} value=${1#*=}
-    if [[ -z ${allowed_values[$column]:-} || ! $value =~ ^(${allowed_values[$column]})$ ]]; then
-      echo "eng/test/suites.sh: the suite $name has the unknown setting \"$1\"" >&2
-      exit 65
-    fi
+    [[ -n ${allowed_values[$column]:-} && $value =~ ^(${allowed_values[$column]})$ ]] || refuse_row "$name has the unknown setting \"$1\""
     row[$column]=$value
     shift
   done
+  [[ ${row[runs]} != idle || ${row[needs]} =~ ^(nothing|build)$ ]] ||
+    refuse_row "$name is idle, so it starts before the programs are built, and can need only nothing or build"
   names+=("$name")
   needs[$name]=${row[needs]} runs[$name]=${row[runs]} when[$name]=${row[when]} commands[$name]=${row[command]}
   classes[$name]=${row[classes]} old_releases[$name]=${row[old_releases]}
@@ -33,4 +35,4 @@ suite() {
 }
 
 # shellcheck source=eng/test/suites.sh
-. eng/test/suites.sh
+. eng/test/suites.sh || exit 65

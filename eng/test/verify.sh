@@ -5,7 +5,7 @@
 #   eng/test/verify.sh --check   runs nothing, and fails for a tracked path that belongs to no suite or an input that does not exist
 #   SINCE=COMMIT                 the base (default: the branch's upstream, or else the main branch)
 #   NATIVE=1                     tests the native programs, and leaves no affected suite for make test-all
-#   SUITES="NAME..."             runs only these suites, affected or not, and reports the other affected ones as left out
+#   SUITES="NAME..."             runs only these suites, even if unaffected or passed, and reports the other affected ones
 #   DRY_RUN=1                    only prints what would run, and for which file
 #
 # A pass is recorded under the hash of the suite's inputs, so a later run repeats only the suites that changed or failed.
@@ -19,13 +19,12 @@ cd "$(dirname "$0")/../.." || exit
 . eng/test/changes.sh
 # shellcheck source=eng/test/schedule.sh
 . eng/test/schedule.sh
-mode=${1:-} passes=artifacts/verify
+mode=${1:-} passes=artifacts/verify program_folders=(agent ca cli controlplane core proxy)
 declare -A outcomes keys causes
-[ "${NATIVE:-}" != 0 ] || unset NATIVE
-[ "${DRY_RUN:-}" != 0 ] || unset DRY_RUN
 read -ra named <<<"${SUITES:-}"
 
 refuse() { echo "verify: $*" >&2; exit 64; }
+is_native_suite() { [[ " ${native_suites[*]} " == *" $1 "* ]]; }
 is_named() { [[ " ${named[*]} " == *" $1 "* ]]; }
 
 # [GIT-OPTION]: reads sorted paths, and names those that no suite has.
@@ -37,15 +36,18 @@ find_paths_without_suite() {
 
 find_table_errors() { git ls-files | sort | comm -23 - <(git ls-files --deleted | sort) | find_paths_without_suite --error-unmatch; }
 
+# INDEX: lists the programs' files that name types for the generated serializers.
+json_contexts() { GIT_INDEX_FILE=$1 git grep --cached -l JsonSerializable -- "${program_folders[@]}"; }
+
 # Prints a changed file that can break the native programs alone.
 find_native_cause() {
   first_changed_file "$(printf '%s\n' "${native_inputs[@]}")" | grep . ||
-    diff_from_base --name-only -G JsonSerializable -- agent ca cli controlplane core proxy | sed -n 1p
+    diff_from_base --name-only -G JsonSerializable -- "${program_folders[@]}" | sed -n 1p
 }
 
 # SUITE: whether only the native programs could show what the change did to it.
 needs_native() {
-  any_has needs 'images|release' "$1" || [[ -n $native_cause && " ${native_suites[*]} " == *" $1 "* ]]
+  any_has needs 'images|release' "$1" || { [ -n "$native_cause" ] && is_native_suite "$1"; }
 }
 
 # SUITE: sets its cause, and says whether it is due.
@@ -56,7 +58,7 @@ is_affected() {
     return
   fi
   causes[$1]=$(first_changed_file "${inputs[$1]}")
-  [[ -n ${causes[$1]} || " ${native_suites[*]} " != *" $1 "* ]] || causes[$1]=$native_cause
+  if [ -z "${causes[$1]}" ] && is_native_suite "$1"; then causes[$1]=$native_cause; fi
   [ -n "${causes[$1]}" ]
 }
 
@@ -64,6 +66,7 @@ is_affected() {
 key_of() {
   local watched=${inputs[$1]}
   [ "$1" != gate ] || watched=$'**\n**/*.md'
+  if is_native_suite "$1"; then watched+=$(printf '%s\n' "${native_inputs[@]}" && json_contexts "$2"); fi
   {
     echo "${commands[$1]}"
     [ "${when[$1]}" != change ] || echo "$base"
@@ -100,7 +103,7 @@ select_suites() {
     keys[$name]=$(key_of "$name" "$logs/work")
     if [ $form = jit ] && needs_native "$name" && ! has_passed "$name" native; then left+=("$name"); fi
 
-    if [ "$mode" != --all ] && has_passed "$name" $form; then
+    if [ "$mode" != --all ] && ! is_named "$name" && has_passed "$name" $form; then
       outcomes[$name]='passed earlier, on the same inputs'
     elif [ $form = jit ] && any_has needs 'images|release' "$name"; then
       outcomes[$name]='affected, and left for make test-all'
@@ -128,6 +131,10 @@ report_suites() {
 plan_of() { echo "would run${causes[$1]:+, for ${causes[$1]}}"; }
 
 [[ $# -le 1 && $mode =~ ^(--all|--check)?$ ]] || refuse "usage: eng/test/verify.sh [--all|--check]; SINCE=COMMIT names the base"
+for switch in NATIVE DRY_RUN; do
+  [[ ${!switch:-} =~ ^[01]?$ ]] || refuse "$switch must be 1 or 0, not \"${!switch}\""
+  [ "${!switch:-}" != 0 ] || unset $switch
+done
 git rev-parse -q --verify HEAD >/dev/null 2>&1 || refuse "this is not a Git checkout with a commit"
 for name in "${named[@]}"; do
   [ -n "${commands[$name]:-}" ] || refuse "SUITES has no suite \"$name\"; use ${names[*]}"
@@ -157,8 +164,8 @@ if [ -n "${DRY_RUN:-}" ]; then
   exit
 fi
 
-# The suites run what this script builds, and the pods run on local clusters, whatever the caller has set.
-unset SINCE SUITES NATIVE NO_BUILD KONSUL_BIN CLUSTER MAKEFLAGS
+# A pass must stand for the whole suite, on what this script builds and on local clusters, whatever the caller has set.
+unset SINCE SUITES NATIVE NO_BUILD KONSUL_BIN CLUSTER MAKEFLAGS PROXY_LIMITS VERSIONS ROUNDS MINUTES ENGINES FAULTS ROWS
 mkdir -p $passes
 run_all_pending
 summarize verify

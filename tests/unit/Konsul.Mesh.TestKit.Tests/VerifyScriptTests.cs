@@ -105,6 +105,7 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     [InlineData("core/native.csproj", "<Project/>")]
     public async Task Verify_AChangeThatTrimmingCouldBreak_NamesTheSuitesThatNeedTheNativePrograms(string path, string text)
     {
+        await VerifyAsync(option: "--all");
         _repository.Write(path, text);
 
         var onJit = await VerifyAsync();
@@ -137,9 +138,18 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Verify_OfANamedSuiteThatIsNotAffected_RunsIt()
+    public async Task Verify_OfANamedSuiteThatIsNotAffectedOrHasPassed_RunsIt()
     {
         Assert.Equal("blue", (await VerifyAsync("SUITES=blue")).Ran);
+        Assert.Equal("blue", (await VerifyAsync("SUITES=blue")).Ran);
+    }
+
+    [Fact]
+    public async Task Verify_WithAVariableThatWeakensASuite_DoesNotPassItOn()
+    {
+        _repository.Write("blue/run", "echo limits:$PROXY_LIMITS >>artifacts/ran");
+
+        Assert.Equal("gate blue limits:", (await VerifyAsync("PROXY_LIMITS=none")).Ran);
     }
 
     [Fact]
@@ -175,6 +185,7 @@ public sealed class VerifyScriptTests : IAsyncLifetime
 
     [Theory]
     [InlineData("SINCE=nowhere", "SINCE=nowhere is no commit")]
+    [InlineData("NATIVE=false", "NATIVE must be 1 or 0")]
     [InlineData("SUITES=green", "no suite \"green\"; use gate red blue")]
     public async Task Verify_WithAnUnknownName_RunsNothingAndSaysWhy(string variables, string message)
     {
@@ -201,6 +212,9 @@ public sealed class VerifyScriptTests : IAsyncLifetime
     [InlineData("suite green '' runs=often -- red", "the suite green has the unknown setting \"runs=often\"")]
     [InlineData("suite green '' red", "the suite green has the unknown setting \"red\"")]
     [InlineData("suite green '' needs=build", "the suite green has no inputs")]
+    [InlineData("suite red '' -- red", "the suite red has two rows")]
+    [InlineData("suite green '' runs=idle -- red", "the suite green is idle, so it starts before the programs are built")]
+    [InlineData("suite green 'the mesh's tests' -- red", "unexpected EOF")]
     [InlineData("suite green '' -- project:Gone", "project:Gone names no project")]
     public async Task Verify_WithAMistakeInTheTable_RunsNothingAndNamesIt(string row, string message)
     {
