@@ -72,7 +72,9 @@ internal sealed class Http2Pair : IAsyncDisposable
     public async Task<(RawApp.Connection App, string Head)> AcceptAsync()
     {
         var connection = await _accepted.Reader.ReadAsync().AsTask().WaitAsync(Eventually.DefaultTimeout);
-        return (connection, (await connection.ReadHeadAsync().WaitAsync(Eventually.DefaultTimeout))!);
+        var head = await connection.ReadHeadAsync().WaitAsync(Eventually.DefaultTimeout);
+        Assert.True(head is not null, $"The app's connection {connection.Number} ended without a request.");
+        return (connection, head);
     }
 
     public async ValueTask DisposeAsync()

@@ -10,7 +10,12 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Http.Http1;
 internal sealed class RawApp : IDisposable
 {
     private static readonly TimeSpan Limit = Eventually.DefaultTimeout;
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+
+    /// <summary>
+    /// Not on an ephemeral port. Another test may still dial the one that its own stopped peer had, and a script would take that
+    /// connection for the proxy's.
+    /// </summary>
+    private readonly TcpListener _listener = new(IPAddress.Loopback, FreePorts.Next());
     private readonly Func<RawApp.Connection, Task> _serve;
     private readonly ConcurrentBag<TcpClient> _clients = [];
     private readonly TaskCompletionSource _aConnectionEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
