@@ -14,7 +14,10 @@ internal static class NeighborFigures
     private static readonly string[] Lanes = ["fast", "pipeline"];
 
     public static IEnumerable<Part> Parts => Enum.GetValues<NeighborRoute>()
-        .Select(route => new Part($"neighbors-{route}".ToLowerInvariant(), [], (run, cancel) => RunAsync(run, route, cancel)));
+        .Select(route => new Part($"neighbors-{route}".ToLowerInvariant(), [], (run, cancel) => RunAsync(run, route, cancel))
+        {
+            OwnLimits = NeighborMesh.Limits.ToString(),
+        });
 
     private static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, NeighborRoute route, CancellationToken cancel)
     {

@@ -14,15 +14,23 @@ public sealed class NeighborMesh : IAsyncDisposable
     private NeighborMesh(MeshHarness near, string[] options, INeighborLibrary? library)
     {
         _near = near;
+        _near.Limits = Limits;
         _options = options;
         _library = library;
     }
+
+    /// <summary>
+    /// The neighbors' crowds do not fit the chart's limit for a sidecar, and a proxy cannot tell them from the bystanders, which have the
+    /// same address. Every proxy therefore gets the limit of a gateway, unless the run asks for another one than the chart's.
+    /// </summary>
+    public static ProxyLimits Limits =>
+        ProxyLimits.Default == ProxyLimits.Chart ? ProxyLimits.Of(ProxyLimits.GatewayMebibytes) : ProxyLimits.Default;
 
     public NeighborPorts Ports { get; private set; } = new(FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
 
     private (string Service, int Port)[] Entries => [("http", Ports.Http), ("grpc", Ports.Grpc), ("tcp", Ports.Tcp)];
 
-    /// <param name="lane">The proxies' <c>--fastest-lane</c>. All limits have their defaults.</param>
+    /// <param name="lane">The proxies' <c>--fastest-lane</c>. Their other options have the defaults.</param>
     /// <param name="library">Null for sidecars at both ends of the route.</param>
     public static async Task<NeighborMesh> StartAsync(NeighborRoute route, string lane, INeighborLibrary? library = null)
     {
@@ -66,6 +74,7 @@ public sealed class NeighborMesh : IAsyncDisposable
         await _near.Server.PutAsync("/v1/config", new { Kind = "proxy-defaults", Name = "global", MeshGateway = new { Mode = "local" } });
         var far = _near.Keep(await MeshHarness.StartAsync(
             "--datacenter", "dc2", "--primary-datacenter", "dc1", "--retry-join-wan", _near.Server.GrpcAddress));
+        far.Limits = Limits;
         await _near.AddGatewayAsync("mesh", "border");
         await far.AddGatewayAsync("mesh", "border");
         return far;
