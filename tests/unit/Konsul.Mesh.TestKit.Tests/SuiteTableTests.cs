@@ -36,7 +36,7 @@ public sealed class SuiteTableTests
     [Theory]
     [InlineData("docs/guides/routing.md", "gate site", "")]
     [InlineData("proxy/Konsul.Mesh.Http/README.md", "gate site", "")]
-    [InlineData("docs/tutorial.md", "gate site tutorials", "")]
+    [InlineData("docs/tutorial.md", "gate site tutorials", "package")]
     [InlineData("Konsul.Mesh.sln", "gate", "")]
     [InlineData("tests/unit/Konsul.Mesh.Dns.Tests/NewTests.cs", "gate repeat", "")]
     [InlineData($"{Features}/Rollouts/Judge.cs", "gate simulation cluster", "")]
@@ -74,6 +74,7 @@ public sealed class SuiteTableTests
     [InlineData("core/Konsul.Mesh.Model/Versioning/ServerFeatures.cs", "upgrade")]
     [InlineData("proxy/Konsul.Mesh.Proxy.Control/StreamWatchdog.cs", "k8s-nodes")]
     [InlineData("proxy/Konsul.Mesh.Proxy.Xds/Ads/AdsSession.cs", "proxyless")]
+    [InlineData("CHANGELOG.md", "package")]
     public async Task Change_ThatOnceBrokeASuite_SelectsIt(string path, string suite)
     {
         Assert.Matches($"(?m)^{suite} +would run, for {path}$", await SelectAsync(path, "NATIVE=1"));
