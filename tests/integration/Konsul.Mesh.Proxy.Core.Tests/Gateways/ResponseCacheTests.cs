@@ -247,15 +247,18 @@ public partial class ResponseCacheTests : IAsyncLifetime
     [Fact]
     public async Task Size_StaysWithinTheLimit()
     {
-        for (var i = 0; i < 30; i++)
+        // A larger response is not stored while the buffer budget is constrained.
+        const int Size = 60_000;
+        var sized = $"x-size: {Size}";
+        for (var i = 0; i < 3 * CacheBytes / Size; i++)
         {
-            await GetAsync($"/{i}", "x-size: 100000");
+            await GetAsync($"/{i}", sized);
             await StoredAsync(i + 1);
-            Assert.InRange(Sum("konsul_proxy_response_cache_size_bytes"), 100_000, CacheBytes);
+            Assert.InRange(Sum("konsul_proxy_response_cache_size_bytes"), Size, CacheBytes);
         }
 
         await Eventually.HoldsAsync("new responses displace old ones", async () =>
-            await GetAsync("/new", "x-size: 100000") == await GetAsync("/new", "x-size: 100000"));
+            await GetAsync("/new", sized) == await GetAsync("/new", sized));
     }
 
     [Fact]
