@@ -318,6 +318,21 @@ public sealed class InterruptedUploadTests
 
         await LaneComparison.RunAsync(setup, script);
 
-        await Eventually.TrueAsync(() => buffers.Pool.Lent == 0, () => $"{buffers.Pool.Lent} blocks were not returned");
+        await Eventually.TrueAsync(() => LentBlocks(buffers) == 0, () => $"{buffers.Pool.Lent} blocks were not returned");
+    }
+
+    /// <summary>
+    /// Without event loops, a receive holds its block while it waits. A connection that is aborted then leaves the block to the collector,
+    /// because the runtime may still write to it.
+    /// </summary>
+    private static int LentBlocks(BufferBudget buffers)
+    {
+        if (buffers.Pool.Lent > 0 && Sidecar.LongTimeouts.EventLoops == 0)
+        {
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+        }
+
+        return buffers.Pool.Lent;
     }
 }
