@@ -24,8 +24,15 @@ public sealed class RouteMatcher
 
     public bool UsesHeaders => _headers.Length > 0;
 
-    /// <summary>Every matching path equals this or, if it ends with a slash, starts with it. Null if there is no such text.</summary>
-    public string? IndexKey => _match.PathExact.Length > 0 ? _path.Literal : _path.Literal?[..(_path.Literal.LastIndexOf('/') + 1)];
+    /// <summary>Apart from case, every matching ASCII path equals this or, if it ends with a slash, starts with it. Empty for none.</summary>
+    public string IndexKey
+    {
+        get
+        {
+            var start = _path.LiteralStart;
+            return _match.PathExact.Length > 0 ? start : start[..(start.LastIndexOf('/') + 1)];
+        }
+    }
 
     /// <summary>The first route that takes the request; there is always one, since a router's last route takes everything.</summary>
     public static int Find(RouterNode router, IRoutedRequest request)

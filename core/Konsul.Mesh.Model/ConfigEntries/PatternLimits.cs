@@ -36,7 +36,7 @@ internal sealed class PatternLimits(RegexBudget? budget = null)
         {
             if (pattern.Length > 0)
             {
-                _budget.Compile(pattern);
+                _budget.CompileForProxies(pattern);
             }
         }
         catch (FormatException e)

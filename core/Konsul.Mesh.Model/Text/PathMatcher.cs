@@ -28,15 +28,14 @@ public sealed class PathMatcher
         var spellings = RequestPath.Spellings(rule, isPrefix);
         _hasEscapes = spellings.Any(s => s.Contains('%'));
         _spellings = [.. spellings.Select(Compile)];
-        Literal = spellings is [var only] && !_hasEscapes && !ignoreCase ? only : null;
         _decoded = [.. new[] { RequestPath.Decoded(rule, isPrefix), Uri.UnescapeDataString(rule) }.Distinct().Select(Compile)];
 
         TextMatcher Compile(string path) =>
             isPrefix ? TextMatcher.Of(prefix: path, ignoreCase: ignoreCase) : TextMatcher.Of(exact: path, ignoreCase: ignoreCase);
     }
 
-    /// <summary>The exact path or prefix, if every matching path starts with these very characters; otherwise null.</summary>
-    public string? Literal { get; }
+    /// <summary>Every ASCII path that it matches starts with this, apart from case. Possibly empty.</summary>
+    public string LiteralStart => _spellings is [var only] && !_hasEscapes ? only.LiteralStart : "";
 
     /// <param name="path">A request's path as it is routed and forwarded.</param>
     /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
@@ -54,7 +53,7 @@ public sealed class PathMatcher
         var comparison = ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
         if (_decoded.Length == 0)
         {
-            var literal = LiteralStart(pattern);
+            var literal = WrittenStart(pattern);
             var isBelow = start.StartsWith(literal, comparison);
             return pattern.Length == 0 || (isBelow && pattern.AsSpan(literal.Length) is ".*") ? true
                 : isBelow || literal.StartsWith(start, comparison) ? null
@@ -86,8 +85,8 @@ public sealed class PathMatcher
         return false;
     }
 
-    /// <summary>Text with which every match of a pattern starts; possibly empty.</summary>
-    private static string LiteralStart(string pattern)
+    /// <summary>The first characters of a pattern, as far as they are plain text with which every match starts.</summary>
+    private static string WrittenStart(string pattern)
     {
         // An alternative may start differently, and a quantifier, even one after an inline comment, makes the character before it optional.
         var length = pattern.Contains('|') ? 0 : pattern.TakeWhile(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '-' or '_').Count();

@@ -9,7 +9,10 @@ namespace Konsul.Mesh.Model.Text;
 /// </summary>
 public sealed partial class RegexBudget
 {
-    /// <summary>.NET's NonBacktracking engine needs time and memory quadratic in a pattern's classes: about 2 KiB per unit.</summary>
+    /// <summary>
+    /// Proxies up to 0.4.0 use .NET's NonBacktracking engine, which needs time and memory quadratic in a pattern's classes: about 2 KiB
+    /// per unit.
+    /// </summary>
     private const int MaxComplexity = 65_536;
     private const int MinClasses = 8;
 
@@ -44,6 +47,16 @@ public sealed partial class RegexBudget
         return _complexity <= MaxComplexity && _states <= NfaBuilder.MaxStates
             ? regex
             : throw new FormatException("exceeds the total complexity allowed for the regular expressions of one request");
+    }
+
+    /// <summary>The same for a pattern that proxies will match. Those of earlier releases must accept it too.</summary>
+    /// <exception cref="FormatException">The reason, to follow the pattern's name.</exception>
+    public void CompileForProxies(string pattern)
+    {
+        if (SafeRegex.CheckForEarlierReleases(pattern, Compile(pattern)) is { } wrong)
+        {
+            throw new FormatException(wrong);
+        }
     }
 
     [GeneratedRegex(@"\(\?[-+mnsxMNSX]*[iI]")]

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Model.Text.Patterns;
 
@@ -15,9 +14,6 @@ public static class SafeRegex
     /// <summary>Distinct characters and classes in a new pattern, see <see cref="RegexBudget"/>. All of printable ASCII fits.</summary>
     public const int MaxClasses = 128;
 
-    /// <summary>.NET's engine keeps about 5 MiB for a pattern with this many.</summary>
-    private const int MaxFastClasses = 48;
-
     private const RegexOptions Options = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant;
 
     /// <summary>RE2's bound for one counted repetition.</summary>
@@ -26,12 +22,7 @@ public static class SafeRegex
     /// <summary>Atoms of the pattern with all counted repetitions written out; nested ones multiply.</summary>
     private const long MaxAtoms = 20_000;
 
-    /// <summary>
-    /// A backstop for linear-time matching. This is wall-clock time: 250 ms caused false mismatches on a CPU-starved machine.
-    /// </summary>
-    private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(5);
-
-    private static readonly Regex Repeat = new(@"\G\{([0-9]{1,9})(?:,([0-9]{0,9}))?\}", RegexOptions.CultureInvariant, MatchTimeout);
+    private static readonly Regex Repeat = new(@"\G\{([0-9]{1,9})(?:,([0-9]{0,9}))?\}", RegexOptions.CultureInvariant);
 
     /// <summary>Null for a pattern that can be compiled, else the reason in words.</summary>
     public static string? Check(string pattern)
@@ -43,12 +34,8 @@ public static class SafeRegex
 
         try
         {
-            return NfaRegex.Of(pattern) switch
-            {
-                { Syntax: PatternSyntax.DotNet } => CheckAsDotNet(pattern),
-                { States: > (int)MaxAtoms } when IsOnlyRe2(pattern) => NfaBuilder.TooLarge,
-                _ => null,
-            };
+            var mayBeTooLarge = NfaRegex.Of(pattern) is { Syntax: PatternSyntax.DotNet } or { States: > (int)MaxAtoms };
+            return mayBeTooLarge && Atoms(pattern) > MaxAtoms ? NfaBuilder.TooLarge : null;
         }
         catch (FormatException e)
         {
@@ -73,39 +60,20 @@ public static class SafeRegex
         }
     }
 
-    /// <summary>
-    /// Compiles a pattern that must match the whole text, as Consul's route patterns do. Patterns on which .NET's engine can take
-    /// unbounded time and memory run on <see cref="NfaRegex"/>. Either may throw <see cref="RegexMatchTimeoutException"/>.
-    /// </summary>
+    /// <summary>Compiles a pattern that must match the whole text, as Consul's route patterns do.</summary>
     /// <exception cref="FormatException">With the reason of <see cref="Check"/>.</exception>
-    public static Func<string, bool> CompileWhole(string pattern, bool ignoreCase = false)
+    public static WholeTextRegex CompileWhole(string pattern, bool ignoreCase = false) => Check(pattern) is { } wrong
+        ? throw new FormatException($"the pattern {wrong}")
+        : new WholeTextRegex(pattern, ignoreCase);
+
+    /// <summary>Why a proxy of an earlier release would reject a pattern that <see cref="Check"/> accepts; null if it would not.</summary>
+    /// <remarks>This builds .NET's engine, which can take tens of megabytes. A proxy must never call it.</remarks>
+    internal static string? CheckForEarlierReleases(string pattern, NfaRegex compiled) => compiled switch
     {
-        if (Check(pattern) is { } wrong)
-        {
-            throw new FormatException($"the pattern {wrong}");
-        }
-
-        var nfa = NfaRegex.Of(pattern, ignoreCase, isWhole: true);
-        if (nfa.NestsCounts || nfa.Classes > MaxFastClasses || TryCompile($@"\A(?:{nfa.ForDotNet})\z") is not { } fast)
-        {
-            return nfa.IsMatch;
-        }
-
-        return nfa.Syntax == PatternSyntax.DotNet ? fast.IsMatch : text => Ascii.IsValid(text) ? fast.IsMatch(text) : nfa.IsMatch(text);
-    }
-
-    /// <returns>Null if the automaton exceeds .NET's limit, or a comment at the pattern's end hides what follows it.</returns>
-    private static Regex? TryCompile(string pattern)
-    {
-        try
-        {
-            return new Regex(pattern, Options, MatchTimeout);
-        }
-        catch (Exception e) when (e is NotSupportedException or RegexParseException)
-        {
-            return null;
-        }
-    }
+        { Syntax: PatternSyntax.DotNet } => CheckAsDotNet(pattern),
+        { States: > (int)MaxAtoms } when IsOnlyRe2(pattern) => NfaBuilder.TooLarge,
+        _ => null,
+    };
 
     private static string? CheckAsDotNet(string pattern)
     {
@@ -119,7 +87,7 @@ public static class SafeRegex
             // Proxies of earlier releases match every pattern with .NET's engine, so it must accept new ones too.
             if (new NfaRegex(pattern, PatternSyntax.DotNet).Classes <= MaxClasses)
             {
-                _ = new Regex(pattern, Options, MatchTimeout);
+                _ = new Regex(pattern, Options);
             }
 
             return null;

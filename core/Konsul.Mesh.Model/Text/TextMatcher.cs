@@ -1,16 +1,17 @@
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.Text.Patterns;
 
 namespace Konsul.Mesh.Model.Text;
 
-/// <summary>A compiled string matcher. Immutable, thread-safe and allocation-free.</summary>
+/// <summary>A compiled string matcher. Immutable and thread-safe.</summary>
 public sealed class TextMatcher
 {
     private readonly Form _form;
     private readonly string _text;
     private readonly StringComparison _compare;
-    private readonly Func<string, bool>? _pattern;
+    private readonly WholeTextRegex? _pattern;
 
-    private TextMatcher(Form form, string text, bool ignoreCase, Func<string, bool>? pattern = null)
+    private TextMatcher(Form form, string text, bool ignoreCase, WholeTextRegex? pattern = null)
     {
         (_form, _text, _pattern) = (form, text, pattern);
         _compare = ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
@@ -28,6 +29,9 @@ public sealed class TextMatcher
 
     /// <summary>Matches any text.</summary>
     public static TextMatcher Any { get; } = new(Form.Any, "", false);
+
+    /// <summary>Every ASCII text that it matches starts with this, apart from case. Possibly empty.</summary>
+    public string LiteralStart => _form is Form.Exact or Form.Prefix ? _text : _pattern?.LiteralStart ?? "";
 
     /// <summary>Uses the first non-empty argument; with none, matches any text.</summary>
     /// <param name="pattern">Must match the whole text.</param>
@@ -50,6 +54,6 @@ public sealed class TextMatcher
         Form.Prefix => value.StartsWith(_text, _compare),
         Form.Suffix => value.EndsWith(_text, _compare),
         Form.Contains => value.Contains(_text, _compare),
-        _ => _pattern!(value),
+        _ => _pattern!.IsMatch(value),
     };
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using Konsul.Mesh.Model.Chains;
 
 namespace Konsul.Mesh.Proxy.Core.Routing;
@@ -10,7 +11,10 @@ internal sealed class RuleIndex
 
     private readonly RuleModel[] _rules;
     private readonly List<int> _unindexed = [];
-    private readonly Dictionary<string, List<int>> _byPath = new(StringComparer.Ordinal);
+
+    /// <summary>For a path beyond ASCII, of which the keys say nothing.</summary>
+    private List<int>? _all;
+    private readonly Dictionary<string, List<int>> _byPath = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Bounds the work for a long path.</summary>
     private readonly int _longestKey;
@@ -20,7 +24,7 @@ internal sealed class RuleIndex
         _rules = rules;
         for (var i = 0; i < rules.Length; i++)
         {
-            var key = rules.Length < MinIndexed ? "" : rules[i].Matcher.IndexKey ?? "";
+            var key = rules.Length < MinIndexed ? "" : rules[i].Matcher.IndexKey;
             (key.Length < 2 ? _unindexed : _byPath[key] = _byPath.GetValueOrDefault(key) ?? []).Add(i);
             _longestKey = Math.Max(_longestKey, key.Length);
         }
@@ -30,7 +34,12 @@ internal sealed class RuleIndex
     public RuleModel? Find(IRoutedRequest request, bool areHeadersFinal)
     {
         var best = _rules.Length;
-        if (_byPath.Count > 0)
+        var remaining = _unindexed;
+        if (_byPath.Count > 0 && !Ascii.IsValid(request.Path))
+        {
+            remaining = _all ??= [.. Enumerable.Range(0, _rules.Length)];
+        }
+        else if (_byPath.Count > 0)
         {
             var (path, lookup) = (request.Path, _byPath.GetAlternateLookup<ReadOnlySpan<char>>());
             for (var end = Math.Min(path.Length, _longestKey); end > 1; end = path.LastIndexOf('/', end - 2) + 1)
@@ -40,7 +49,7 @@ internal sealed class RuleIndex
             }
         }
 
-        best = First(_unindexed, best, request, areHeadersFinal);
+        best = First(remaining, best, request, areHeadersFinal);
         return best < _rules.Length ? _rules[best] : null;
     }
 

@@ -20,6 +20,15 @@ internal sealed class CharacterClass
         }
     }
 
+    /// <summary>Its one ASCII member, or one spelling of its one ASCII letter; otherwise null.</summary>
+    public char? OnlyAsciiMember()
+    {
+        var first = (char)(int)UInt128.TrailingZeroCount(_ascii);
+        var count = (int)UInt128.PopCount(_ascii);
+        var isOneLetter = count == 2 && char.IsAsciiLetterUpper(first) && Contains(char.ToLowerInvariant(first));
+        return count == 1 || isOneLetter ? first : null;
+    }
+
     public bool Contains(int c)
     {
         if (c < AsciiCount)

@@ -18,9 +18,6 @@ internal sealed partial class DotNetParser
     private int _at;
     private int _depth;
     private int _unnamedGroups;
-    private int _quantifiers;
-    private int _counted;
-    private bool _nestsCounts;
 
     private DotNetParser(string pattern, bool ignoreCase, NfaBuilder nfa)
     {
@@ -44,7 +41,7 @@ internal sealed partial class DotNetParser
     {
         var parser = new DotNetParser(pattern, ignoreCase, nfa);
         var emit = parser.Alternation();
-        return new(emit, parser.GroupNumbers, parser._nestsCounts, ignoreCase ? $"(?i){pattern}" : pattern);
+        return new(emit, parser.GroupNumbers);
     }
 
     private Action Alternation()
@@ -71,7 +68,6 @@ internal sealed partial class DotNetParser
 
     private Action Quantified()
     {
-        var (quantifiers, counted) = (_quantifiers, _counted);
         var body = Atom();
         SkipComments();
         if (Take(Quantifier()) is not { } quantifier)
@@ -86,10 +82,6 @@ internal sealed partial class DotNetParser
             "?" => (0, 1),
             _ => (Number(quantifier.Groups["min"]), Number(quantifier.Groups[quantifier.Groups["max"].Success ? "max" : "min"])),
         };
-        var isCounted = min > 1 || max is > 1 and < int.MaxValue;
-        _nestsCounts |= (isCounted && _quantifiers > quantifiers) || (max > 1 && _counted > counted);
-        _quantifiers++;
-        _counted += isCounted ? 1 : 0;
         SkipComments();
         var lazy = Take('?');
         return _nfa.Repetition(body, min, max, lazy);
@@ -132,7 +124,7 @@ internal sealed partial class DotNetParser
         return _nfa.Class($"{(int)options} {source}", () => ClassOf(source, options));
     }
 
-    /// <summary>.NET decides what a class contains, so both engines agree.</summary>
+    /// <summary>.NET decides what a class contains, as it did when it matched these patterns.</summary>
     public static CharacterClass ClassOf(string source, RegexOptions options)
     {
         if (source is [not '.' and var literal] && !options.HasFlag(RegexOptions.IgnoreCase))

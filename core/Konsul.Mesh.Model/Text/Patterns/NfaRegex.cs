@@ -6,8 +6,8 @@ namespace Konsul.Mesh.Model.Text.Patterns;
 
 /// <summary>
 /// A regular expression matched by NFA simulation (Pike's VM): at most states × characters steps, in memory proportional to the states.
-/// .NET's NonBacktracking engine is faster on ordinary patterns, but neither its construction nor one step of it is bounded: with
-/// <c>((.{0,9}a){0,9}b){0,9}c</c> it allocates hundreds of megabytes on 256 characters and overruns its timeout. Thread-safe.
+/// .NET's NonBacktracking engine keeps about half a megabyte for an ordinary pattern, and neither its construction nor one step of it is
+/// bounded: with <c>((.{0,9}a){0,9}b){0,9}c</c> it allocates hundreds of megabytes on 256 characters. Thread-safe.
 /// </summary>
 public sealed class NfaRegex
 {
@@ -29,7 +29,7 @@ public sealed class NfaRegex
         var parsed = syntax == PatternSyntax.Re2 ? Re2Parser.Parse(pattern, ignoreCase, nfa) : DotNetParser.Parse(pattern, ignoreCase, nfa);
         nfa.Finish(parsed.Emit, isWhole);
         (_program, _classes, _groups) = ([.. nfa.Program], [.. nfa.Classes], captures ? parsed.Groups : []);
-        (Syntax, NestsCounts, ForDotNet) = (syntax, parsed.NestsCounts, parsed.ForDotNet);
+        Syntax = syntax;
     }
 
     public PatternSyntax Syntax { get; }
@@ -42,11 +42,7 @@ public sealed class NfaRegex
     /// <summary>Distinct literal characters and character classes.</summary>
     public int Classes => _classes.Length;
 
-    /// <summary>Whether a counted repetition contains another quantifier, or is inside one.</summary>
-    public bool NestsCounts { get; }
-
-    /// <inheritdoc cref="ParsedPattern.ForDotNet"/>
-    internal string ForDotNet { get; }
+    internal ReadOnlySpan<NfaInstruction> Program => _program;
 
     /// <summary>Compiles a user's pattern as RE2, or in .NET's syntax if RE2 rejects it.</summary>
     /// <exception cref="FormatException">The reason, to follow the pattern's name ("is not a valid ...").</exception>
@@ -121,7 +117,9 @@ public sealed class NfaRegex
         return text.ToString();
     }
 
-    private bool Holds(NfaOp assertion, string text, int at) => assertion switch
+    internal CharacterClass ClassOf(int number) => _classes[number].Value;
+
+    internal bool Holds(NfaOp assertion, string text, int at) => assertion switch
     {
         NfaOp.TextStart => at == 0,
         NfaOp.TextEnd => at == text.Length,

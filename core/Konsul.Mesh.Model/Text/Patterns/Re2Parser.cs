@@ -1,13 +1,9 @@
 using System.Globalization;
-using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Konsul.Mesh.Model.Text.Patterns;
 
-/// <summary>
-/// Parses RE2's syntax (https://github.com/google/re2/wiki/Syntax), which Consul, Envoy and the Gateway API use. Beside the NFA it writes
-/// a pattern for .NET's faster engine, in which every class is the list of its ASCII members.
-/// </summary>
+/// <summary>Parses RE2's syntax (https://github.com/google/re2/wiki/Syntax), which Consul, Envoy and the Gateway API use.</summary>
 internal sealed partial class Re2Parser
 {
     /// <summary>For one counted repetition, and for the product of nested ones.</summary>
@@ -15,11 +11,9 @@ internal sealed partial class Re2Parser
 
     private readonly PatternCursor _cursor;
     private readonly NfaBuilder _nfa;
-    private readonly Dictionary<string, Part> _classes = [];
     private Flags _flags;
     private int _depth;
     private int _groups;
-    private bool _nestsCounts;
 
     private Re2Parser(string pattern, bool ignoreCase, NfaBuilder nfa) =>
         (_cursor, _nfa, _flags) = (new(pattern), nfa, ignoreCase ? Flags.IgnoreCase : Flags.None);
@@ -41,40 +35,15 @@ internal sealed partial class Re2Parser
         var whole = parser.Alternation();
         return parser._cursor.Take(")")
             ? throw parser._cursor.Error("unexpected )")
-            : new(whole.Emit, [.. Enumerable.Range(0, parser._groups + 1)], parser._nestsCounts, whole.ForDotNet);
+            : new(whole.Emit, [.. Enumerable.Range(0, parser._groups + 1)]);
     }
 
-    private static Part Join(List<Part> parts, Func<List<Action>, Action> combine, string separator) =>
-        new(combine(parts.ConvertAll(part => part.Emit)), string.Join(separator, parts.Select(part => part.ForDotNet)))
+    private static Part Join(List<Part> parts, Func<List<Action>, Action> combine) =>
+        new(combine(parts.ConvertAll(part => part.Emit)))
         {
-            HasQuantifier = parts.Exists(part => part.HasQuantifier),
             Repeats = parts.Select(part => part.Repeats).DefaultIfEmpty(1).Max(),
             Height = parts.Select(part => part.Height).DefaultIfEmpty().Max(),
         };
-
-    private static string AsciiMembers(CharacterClass members)
-    {
-        var ranges = new StringBuilder();
-        for (var low = 0; low < CharacterClass.AsciiCount; low++)
-        {
-            if (!members.Contains(low))
-            {
-                continue;
-            }
-
-            var high = low;
-            while (high + 1 < CharacterClass.AsciiCount && members.Contains(high + 1))
-            {
-                high++;
-            }
-
-            ranges.Append(CultureInfo.InvariantCulture, $@"\x{low:X2}-\x{high:X2}");
-            low = high;
-        }
-
-        // A class cannot be empty, and ASCII text never contains this character.
-        return ranges.Length > 0 ? $"[{ranges}]" : @"\x80";
-    }
 
     private static FormatException TooDeep() => new($"nests more than {NfaBuilder.MaxDepth} groups");
 
@@ -86,7 +55,7 @@ internal sealed partial class Re2Parser
             branches.Add(Sequence());
         }
 
-        return Join(branches, _nfa.Alternation, "|");
+        return Join(branches, _nfa.Alternation);
     }
 
     /// <summary>A quantifier applies to the last part, even across flags and an empty quotation, which are not parts.</summary>
@@ -112,7 +81,7 @@ internal sealed partial class Re2Parser
             followsQuantifier = true;
         }
 
-        return Join(parts, _nfa.Sequence, "");
+        return Join(parts, _nfa.Sequence);
     }
 
     private Part Repeat(Part body, Match quantifier)
@@ -130,13 +99,10 @@ internal sealed partial class Re2Parser
             throw _cursor.Error($"repetition counts must ascend and multiply to at most {MaxRepeat}");
         }
 
-        _nestsCounts |= (count > 1 && body.HasQuantifier) || (max > 1 && body.Repeats > 1);
         var isLazy = quantifier.Groups["lazy"].Success != _flags.HasFlag(Flags.Ungreedy);
-        var bounds = max == NfaBuilder.Unbounded ? $"{min}," : $"{min},{max}";
         var emit = body.Height < NfaBuilder.MaxDepth ? _nfa.Repetition(body.Emit, min, max, isLazy) : throw TooDeep();
-        return new(emit, $"(?:{body.ForDotNet}){{{bounds}}}")
+        return new(emit)
         {
-            HasQuantifier = true,
             Repeats = count * body.Repeats,
             Height = body.Height + 1,
         };
@@ -187,7 +153,7 @@ internal sealed partial class Re2Parser
         }
 
         (_depth, _flags) = (_depth - 1, outer);
-        return body with { Emit = number is { } n ? _nfa.Captured(n, body.Emit) : body.Emit, ForDotNet = $"(?:{body.ForDotNet})" };
+        return body with { Emit = number is { } n ? _nfa.Captured(n, body.Emit) : body.Emit };
     }
 
     private void SetFlags(Match change)
@@ -206,12 +172,12 @@ internal sealed partial class Re2Parser
     private Part? Anchor() => (_cursor.Take(AnchorName())?.Value, _flags.HasFlag(Flags.Multiline)) switch
     {
         (null, _) => null,
-        ("^", true) => new(_nfa.Assertion(NfaOp.LineStart), "(?m:^)"),
-        ("$", true) => new(_nfa.Assertion(NfaOp.LineEnd), "(?m:$)"),
-        ("^" or @"\A", _) => new(_nfa.Assertion(NfaOp.TextStart), @"\A"),
-        ("$" or @"\z", _) => new(_nfa.Assertion(NfaOp.TextEnd), @"\z"),
-        (@"\b", _) => new(_nfa.Assertion(NfaOp.WordBoundary), @"\b"),
-        _ => new(_nfa.Assertion(NfaOp.NotWordBoundary), @"\B"),
+        ("^", true) => new(_nfa.Assertion(NfaOp.LineStart)),
+        ("$", true) => new(_nfa.Assertion(NfaOp.LineEnd)),
+        ("^" or @"\A", _) => new(_nfa.Assertion(NfaOp.TextStart)),
+        ("$" or @"\z", _) => new(_nfa.Assertion(NfaOp.TextEnd)),
+        (@"\b", _) => new(_nfa.Assertion(NfaOp.WordBoundary)),
+        _ => new(_nfa.Assertion(NfaOp.NotWordBoundary)),
     };
 
     private Part Class()
@@ -224,13 +190,7 @@ internal sealed partial class Re2Parser
     private Part Class(string source, Func<int, bool> contains)
     {
         var key = $"{(int)(_flags & (Flags.IgnoreCase | Flags.DotMatchesNewline))} {source}";
-        if (!_classes.TryGetValue(key, out var part))
-        {
-            var members = new CharacterClass(contains);
-            _classes[key] = part = new(_nfa.Class(key, () => members), AsciiMembers(members));
-        }
-
-        return part;
+        return new(_nfa.Class(key, () => new CharacterClass(contains)));
     }
 
     private Re2ClassParser ClassParser() => new(_cursor, _flags.HasFlag(Flags.IgnoreCase));
@@ -251,10 +211,8 @@ internal sealed partial class Re2Parser
     [GeneratedRegex(@"\G(?:[$^]|\\[AzbB])")]
     private static partial Regex AnchorName();
 
-    private sealed record Part(Action Emit, string ForDotNet)
+    private sealed record Part(Action Emit)
     {
-        public bool HasQuantifier { get; init; }
-
         /// <summary>The largest product of nested repetition counts.</summary>
         public int Repeats { get; init; } = 1;
 

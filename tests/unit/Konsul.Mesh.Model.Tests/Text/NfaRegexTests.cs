@@ -84,8 +84,8 @@ public sealed class NfaRegexTests
         var distinct = string.Concat(Enumerable.Range(0x4e00, 1000).Select(c => (char)c));
         var before = GC.GetAllocatedBytesForCurrentThread();
 
-        Assert.True(SafeRegex.CompileWhole(distinct)(distinct));
-        Assert.True(SafeRegex.CompileWhole(".*((.{0,9}a){0,9}b){0,9}c")(string.Concat(new Random(1).GetItems(['a', 'b'], 256)) + "c"));
+        Assert.True(SafeRegex.CompileWhole(distinct).IsMatch(distinct));
+        Assert.True(SafeRegex.CompileWhole(".*((.{0,9}a){0,9}b){0,9}c").IsMatch(string.Concat(new Random(1).GetItems(['a', 'b'], 256)) + "c"));
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 16 << 20);
     }

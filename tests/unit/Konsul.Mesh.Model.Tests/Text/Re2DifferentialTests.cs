@@ -11,9 +11,6 @@ public sealed class Re2DifferentialTests
 {
     private const int Patterns = 10_000;
 
-    /// <summary>Every so many valid patterns also run as a proxy compiles them, which takes milliseconds.</summary>
-    private const int CompiledEvery = 25;
-
     private static readonly string[] Tokens =
     [
         "a", "a", "b", "A", "é", "k", "ſ", "😀", "1", "_", " ", "\n", "#", "-", "]", "{", "}", ",", ":", ".", ".", "|", "|", "(", "(", ")",
@@ -36,7 +33,7 @@ public sealed class Re2DifferentialTests
 
         var answers = await AskRe2Async(cases);
 
-        var differences = cases.Select((test, i) => Difference(test, answers[i], alsoCompiled: i % CompiledEvery == 0)).OfType<string>();
+        var differences = cases.Select((test, i) => Difference(test, answers[i])).OfType<string>();
         Assert.True(differences.Take(20).ToList() is var first && first.Count == 0, string.Join('\n', first));
         Assert.InRange(answers.Count(answer => answer.Contains('2', StringComparison.Ordinal)), Patterns / 20, Patterns);
     }
@@ -47,7 +44,7 @@ public sealed class Re2DifferentialTests
     [InlineData(@"/\d", "/٣", false)]
     [InlineData("/a$", "/a\n", false)]
     public void CompileWhole_HasRe2sMeaning(string pattern, string text, bool matches) =>
-        Assert.Equal(matches, SafeRegex.CompileWhole(pattern)(text));
+        Assert.Equal(matches, SafeRegex.CompileWhole(pattern).IsMatch(text));
 
     [Theory]
     [InlineData(@"/\u0041\Z", "/A")]
@@ -56,7 +53,7 @@ public sealed class Re2DifferentialTests
     public void CompileWhole_PatternOfDotNetAlone_KeepsItsMeaning(string pattern, string text)
     {
         Assert.NotNull(SafeRegex.WhyNotRe2(pattern));
-        Assert.True(SafeRegex.CompileWhole(pattern)(text));
+        Assert.True(SafeRegex.CompileWhole(pattern).IsMatch(text));
     }
 
     private static Case Draw(Random random)
@@ -65,7 +62,7 @@ public sealed class Re2DifferentialTests
         return new(Sequence(Tokens, 6), random.Next(4) == 0, [.. Enumerable.Range(0, 16).Select(_ => Sequence(Letters, 3))]);
     }
 
-    private static string? Difference(Case test, string answer, bool alsoCompiled)
+    private static string? Difference(Case test, string answer)
     {
         var refusal = SafeRegex.WhyNotRe2(test.Pattern);
         if (answer == "invalid" || refusal is not null)
@@ -76,14 +73,12 @@ public sealed class Re2DifferentialTests
         }
 
         var part = new NfaRegex(test.Pattern, PatternSyntax.Re2, test.IgnoreCase);
-        var whole = alsoCompiled
-            ? SafeRegex.CompileWhole(test.Pattern, test.IgnoreCase)
-            : new NfaRegex(test.Pattern, PatternSyntax.Re2, test.IgnoreCase, isWhole: true).IsMatch;
+        var whole = SafeRegex.CompileWhole(test.Pattern, test.IgnoreCase);
         foreach (var (text, digit) in test.Texts.Zip(answer))
         {
             // RE2 searches bytes, so it finds \B within a character. Go's regexp does not.
             var comparesParts = Ascii.IsValid(text) || !test.Pattern.Contains(@"\B", StringComparison.Ordinal);
-            if (whole(text) != (digit == '2') || (comparesParts && part.IsMatch(text) != (digit != '0')))
+            if (whole.IsMatch(text) != (digit == '2') || (comparesParts && part.IsMatch(text) != (digit != '0')))
                 return $"/{test.Pattern}/ (ignore case: {test.IgnoreCase}) on \"{text}\": RE2 says {digit}";
         }
 

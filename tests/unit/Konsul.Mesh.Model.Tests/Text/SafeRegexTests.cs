@@ -26,10 +26,10 @@ public sealed class SafeRegexTests
     [Fact]
     public void CompileWhole_Alternatives_AreAllAnchored()
     {
-        var matches = SafeRegex.CompileWhole("/a|/b");
+        var pattern = SafeRegex.CompileWhole("/a|/b");
 
-        Assert.True(matches("/a"));
-        Assert.False(matches("/ax"));
-        Assert.False(matches("x/b"));
+        Assert.True(pattern.IsMatch("/a"));
+        Assert.False(pattern.IsMatch("/ax"));
+        Assert.False(pattern.IsMatch("x/b"));
     }
 }
