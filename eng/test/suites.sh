@@ -81,8 +81,8 @@ suite cluster 'server clusters under crashes, partitions and disk faults' \
   "$features"/{Autopilot,Ca,Cluster,Fleet,History,Issuers,Keys,Liveness,Proxies,Rollouts,Sessions,Snapshots,Transactions}
 suite e2e 'routing, gateways, restarts, CA rotation, datacenters, diagnosis and monitoring' \
   namespaces=others classes=parallel -- \
-  "${harness[@]}" "$e2e"/{Attacks,Capture,Diagnosis,InProcess,Monitoring,Platforms,Traffic} "${engine[@]}" "${server[@]}" \
-  project:{AspNetCore,Cli} deploy/{grafana,prometheus} docs/guides/monitoring.md \
+  "${harness[@]}" "$e2e"/{Attacks,Capture,ConfigurationSize,Diagnosis,InProcess,Monitoring,Platforms,Traffic} "${engine[@]}" \
+  "${server[@]}" project:{AspNetCore,Cli} deploy/{grafana,prometheus} docs/guides/monitoring.md \
   "$features"/{Ca,ConfigEntries,Diagnostics,Fleet,Intentions,Monitoring,Proxies,Registration,Rehearsal,Secrets,Storage,Traffic}
 suite deployments 'multi-host deployments, the quick start, node agents and secrets (root)' \
   namespaces='Deployments Agents Secrets' classes=parallel -- \

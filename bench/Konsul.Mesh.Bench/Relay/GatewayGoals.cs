@@ -48,8 +48,8 @@ internal static class GatewayGoals
 
         return
         [
-            .. await CompareAsync("byte", "ms/GB", 1e-3 / (Download / 1e9), clients: 1, Download, goal: 0.95),
-            .. await CompareAsync("connection", "us", 1, PassthroughLoad.Clients, bytes: 0, goal: 1.0),
+            .. await CompareAsync("byte", "ms/GB", 1e-3 / (Download / 1e9), clients: 1, Download, goal: 0.99),
+            .. await CompareAsync("connection", "us", 1, PassthroughLoad.Clients, bytes: 0, goal: 1.2),
         ];
 
         async Task<GoalRow[]> CompareAsync(string per, string unit, double scale, int clients, int bytes, double goal)

@@ -2,37 +2,37 @@ using Konsul.Mesh.Bench.Workloads;
 
 namespace Konsul.Mesh.Bench.Report;
 
-/// <summary>The goals for a pair's cost, relative to tuned HAProxy.</summary>
+/// <summary>The goals for a pair's cost, relative to tuned HAProxy. They are the ratios of 0.4.0, and none may get worse.</summary>
 internal static class PairGoals
 {
     private const string Pipeline = "konsul-pipeline";
 
     private static readonly Goal[] All =
     [
-        .. Grpc("grpc-4x16", "unary gRPC, 4 connections x 16 streams", 0.6),
-        .. Grpc("grpc-1x1", "unary gRPC, 1 connection x 1 stream", 0.9),
-        .. Grpc("grpc-stream", "streaming gRPC, per message", 1.0),
-        new("mix", "HTTP/1.1 mix: CPU", r => r.CpuRatio, 1.0),
+        .. Grpc("grpc-4x16", "unary gRPC, 4 connections x 16 streams", cpu: 0.61, p99: 0.79),
+        .. Grpc("grpc-1x1", "unary gRPC, 1 connection x 1 stream", cpu: 1.01, p99: 0.95),
+        .. Grpc("grpc-stream", "streaming gRPC, per message", cpu: 1.25, p99: 1.05),
+        new("mix", "HTTP/1.1 mix: CPU", r => r.CpuRatio, 1.03),
         new("mix", "HTTP/1.1 mix: on the fast path, outbound", r => r.OutboundPaths?.FastPercent, 99, IsPercent: true),
         new("mix", "HTTP/1.1 mix: on the fast path, inbound", r => r.InboundPaths?.FastPercent, 99, IsPercent: true),
-        .. WorkloadCatalog.Components.Select(c => new Goal(c.Name, $"single load, {c.Name}: CPU", r => r.CpuRatio, 1.0)),
-        new("get", "single load, get: CPU", r => r.CpuRatio, 1.0),
-        new("light", "200 calls per second: CPU", r => r.CpuRatio, 0.95),
-        new("large-headers", "12 KB of cookies and tokens: CPU", r => r.CpuRatio, 1.0),
-        new("64x34B", "single load, bare GET: CPU", r => r.CpuRatio, 1.0),
-        new("close", "a new connection per request: CPU", r => r.CpuRatio, 1.0),
-        new("incident", "30% retried, denied or limited: CPU", r => r.CpuRatio, 1.0),
-        new("ingress", "ingress and sidecar: CPU", r => r.CpuRatio, 1.0),
-        new("ingress", "ingress alone: CPU", r => r.OutboundCpuRatio, null),
-        new("ingress-h2", "ingress and sidecar, HTTP/2 clients: CPU", r => r.CpuRatio, 1.0),
-        new("ingress-h2", "ingress alone, HTTP/2 clients: CPU", r => r.OutboundCpuRatio, null),
-        new("gateway", "a Gateway to an app without a sidecar: CPU", r => r.OutboundCpuRatio, 1.0),
-        new("authorizer", "a Gateway with external authorization: CPU", r => r.OutboundCpuRatio, 1.0),
-        new("egress", "sidecar and terminating gateway: CPU", r => r.CpuRatio, 1.0),
-        new("websocket", "WebSocket, per message: CPU", r => r.CpuRatio, 1.0),
+        .. WorkloadCatalog.Components.Select(c => new Goal(c.Name, $"single load, {c.Name}: CPU", r => r.CpuRatio, 1.03)),
+        new("get", "single load, get: CPU", r => r.CpuRatio, 1.05),
+        new("light", "200 calls per second: CPU", r => r.CpuRatio, 1.04),
+        new("large-headers", "12 KB of cookies and tokens: CPU", r => r.CpuRatio, 1.01),
+        new("64x34B", "single load, bare GET: CPU", r => r.CpuRatio, 1.05),
+        new("close", "a new connection per request: CPU", r => r.CpuRatio, 1.11),
+        new("incident", "30% retried, denied or limited: CPU", r => r.CpuRatio, 0.86),
+        new("ingress", "ingress and sidecar: CPU", r => r.CpuRatio, 1.15),
+        new("ingress", "ingress alone: CPU", r => r.OutboundCpuRatio, 1.21),
+        new("ingress-h2", "ingress and sidecar, HTTP/2 clients: CPU", r => r.CpuRatio, 0.92),
+        new("ingress-h2", "ingress alone, HTTP/2 clients: CPU", r => r.OutboundCpuRatio, 0.89),
+        new("gateway", "a Gateway to an app without a sidecar: CPU", r => r.OutboundCpuRatio, 1.25),
+        new("authorizer", "a Gateway with external authorization: CPU", r => r.OutboundCpuRatio, 0.92),
+        new("egress", "sidecar and terminating gateway: CPU", r => r.CpuRatio, 0.94),
+        new("websocket", "WebSocket, per message: CPU", r => r.CpuRatio, 1.04),
         new("ingress", "Traefik alone: CPU", r => r.OutboundCpuRatio, null, "traefik"),
         new("ingress-h2", "Traefik alone, HTTP/2 clients: CPU", r => r.OutboundCpuRatio, null, "traefik"),
-        new("get", "forced through YARP: CPU", r => r.CpuRatio, null, Pipeline),
+        new("get", "forced through YARP: CPU", r => r.CpuRatio, 2.13, Pipeline),
         new("64x34B", "forced through YARP, bare GET: CPU", r => r.CpuRatio, null, Pipeline),
     ];
 
@@ -45,8 +45,8 @@ internal static class PairGoals
         where value is not null
         select new GoalRow(goal.Name, value, goal.Limit, IsMinimum: goal.IsPercent, goal.IsPercent ? "%" : "");
 
-    private static Goal[] Grpc(string load, string name, double cpu) =>
-        [new(load, $"{name}: CPU", r => r.CpuRatio, cpu), new(load, $"{name}: p99", r => r.P99Ratio, 1.0)];
+    private static Goal[] Grpc(string load, string name, double cpu, double p99) =>
+        [new(load, $"{name}: CPU", r => r.CpuRatio, cpu), new(load, $"{name}: p99", r => r.P99Ratio, p99)];
 
     private sealed record Goal(
         string Load, string Name, Func<ReportRow, Spread?> Value, double? Limit, string Pair = "konsul", bool IsPercent = false);

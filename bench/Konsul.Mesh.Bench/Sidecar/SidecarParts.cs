@@ -1,3 +1,4 @@
+using Konsul.Mesh.Bench.Everyday;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Relay;
 using Konsul.Mesh.Bench.Report;
@@ -43,5 +44,6 @@ internal static class SidecarParts
         new("redis", ["redis-server", "redis-cli"], RedisFigures.RunAsync),
         new("endpoints", [], EndpointFigures.RunAsync) { OwnLimits = LimitsNote.Unlimited },
         new("upstreams", [], UpstreamFigures.RunAsync) { OwnLimits = LimitsNote.Unlimited },
+        new("regex-routes", ["nginx", "wrk"], RegexRouteFigures.RunAsync),
     ];
 }

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
@@ -29,4 +30,10 @@ public sealed class EncodedResource
 
     /// <summary>Shared by all streams: never changed.</summary>
     internal Resource Wire { get; }
+
+    private Resource Withheld =>
+        field ??= new Resource { Name = Name, Version = Version, WithheldFootprint = (ulong)ResourceFootprint.Of(Type, Wire.Body) };
+
+    /// <param name="maxBytes">See <see cref="ProxyNode.MaxResourceBytes"/>.</param>
+    internal Resource WireFor(uint maxBytes) => maxBytes > 0 && Wire.Body.Length > maxBytes ? Withheld : Wire;
 }

@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Discovery.Streams;
 /// which then starts <see cref="DiscoveryOptions.DirectoryDelay"/>. One page is in flight at a time. The stream's loop owns it.
 /// </summary>
 /// <param name="digests">Of the shards that the proxy holds.</param>
-internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList<ulong> digests) : IDisposable
+/// <param name="maxResourceBytes">See <see cref="ProxyNode.MaxResourceBytes"/>.</param>
+internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList<ulong> digests, uint maxResourceBytes) : IDisposable
 {
     /// <summary>Timers use a coarser clock than timestamps, and may fire early by it.</summary>
     private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(10);
@@ -110,6 +111,7 @@ internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList
             return null;
 
         var page = _pages!.Current;
+        WithholdLargeEntries(page);
         if (!_pages.MoveNext())
         {
             (page.DelayMs, page.Refreshed) = ((uint)Math.Ceiling(DelayLeft.TotalMilliseconds), _refresh.Served);
@@ -135,6 +137,17 @@ internal sealed class DirectorySubscription(StreamContext context, IReadOnlyList
         StopWaiting();
         _tracker?.Dispose();
         (_tracker, _sent, _pages, _digests, IsWarming) = (null, null, null, [], false);
+    }
+
+    private void WithholdLargeEntries(DirectoryUpdate page)
+    {
+        for (var i = 0; maxResourceBytes > 0 && i < page.Entries.Count; i++)
+        {
+            if (page.Entries[i].Resources.Length > maxResourceBytes)
+            {
+                page.Entries[i] = WithheldEntry.Of(page.Entries[i]);
+            }
+        }
     }
 
     private bool TryStartUpdate(DirectoryTracker tracker, OutboundSpec spec, ReadAccess? access)

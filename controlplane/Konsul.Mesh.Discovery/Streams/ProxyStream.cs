@@ -25,7 +25,7 @@ internal sealed class ProxyStream(
 
     private static readonly WriteOptions Buffered = new(WriteFlags.BufferHint);
 
-    private readonly SubscriberSession _session = new();
+    private readonly SubscriberSession _session = new(proxy.MaxResourceBytes);
     private readonly DateTimeOffset _since = context.Time.GetUtcNow();
     private readonly string _node = ProxyNodes.Resolve(context.Store.View, proxy.Node, proxy.ProxyId, context.Options.NodeName, proxy.Host);
     private readonly Channel<DeltaRequest> _requests = Channel.CreateBounded<DeltaRequest>(QueuedRequests);
@@ -82,7 +82,8 @@ internal sealed class ProxyStream(
     public async Task RunAsync(DeltaRequest first, IAsyncStreamReader<DeltaRequest> reader, CancellationToken cancellation)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        using var directory = _directory = first.Directory is { } held ? new DirectorySubscription(context, held.Digests) : null;
+        using var directory = _directory =
+            first.Directory is { } held ? new DirectorySubscription(context, held.Digests, proxy.MaxResourceBytes) : null;
         using var revisions = _revisions =
             first.Revisions is { } shown ? new RevisionSubscription(context, visibility, directory, shown.Names) : null;
         var reading = ReadAsync(first, reader, ended.Token);

@@ -9,7 +9,8 @@ namespace Konsul.Mesh.Discovery.Streams;
 /// types it may reference have been sent. Referenced resources (clusters, endpoints) are removed only when nothing else is pending. Not
 /// thread-safe; the stream's loop owns it.
 /// </summary>
-internal sealed class SubscriberSession
+/// <param name="maxResourceBytes">See <see cref="ProxyNode.MaxResourceBytes"/>.</param>
+internal sealed class SubscriberSession(uint maxResourceBytes = 0)
 {
     /// <summary>The most body bytes per response; the rest follows after the ACK. Well below gRPC's 4 MiB message limit.</summary>
     private const int MaxResponseBytes = 1 << 20;
@@ -100,9 +101,9 @@ internal sealed class SubscriberSession
         }
     }
 
-    private static List<EncodedResource> Page(List<EncodedResource> missing)
+    private List<Resource> Page(List<EncodedResource> missing)
     {
         var bytes = 0;
-        return [.. missing.TakeWhile((r, i) => (bytes += r.Wire.Body.Length) <= MaxResponseBytes || i == 0)];
+        return [.. missing.Select(r => r.WireFor(maxResourceBytes)).TakeWhile((r, i) => (bytes += r.Body.Length) <= MaxResponseBytes || i == 0)];
     }
 }

@@ -73,8 +73,11 @@ internal sealed class TypeSubscription(ResourceType type)
         if (error is null)
         {
             Acked++;
-            LastNackError = null;
+
+            // The reason stays while the proxy still lacks what it rejected, although it accepts other resources of the type.
+            var rejected = _refused.Count;
             Hold(answered);
+            LastNackError = rejected > 0 && _refused.Count == rejected ? LastNackError : null;
         }
         else
         {
@@ -124,10 +127,10 @@ internal sealed class TypeSubscription(ResourceType type)
     }
 
     /// <summary>Builds a response and marks it as in flight.</summary>
-    public DeltaResponse Send(IEnumerable<EncodedResource> resources, IEnumerable<string> removed, long nonce)
+    public DeltaResponse Send(IEnumerable<Resource> resources, IEnumerable<string> removed, long nonce)
     {
         var response = new DeltaResponse { Type = type, Nonce = nonce.ToString(CultureInfo.InvariantCulture) };
-        response.Resources.AddRange(resources.Select(r => r.Wire));
+        response.Resources.AddRange(resources);
         response.Removed.AddRange(removed);
         _inFlight = response;
         Sent++;

@@ -99,7 +99,7 @@ internal static class RouteTableTranslator
         {
             NumRetries = Math.Clamp(route.NumRetries, 0, MaxRetries),
             On = [.. on],
-            OnStatusCodes = route.RetryOnStatusCodes,
+            OnStatusCodes = [.. route.RetryOnStatusCodes.Distinct()],
             HedgeDelay = route.HedgeDelay,
             PerTryTimeout = route.PerTryTimeout,
             Backoff = route.RetryBackoff,

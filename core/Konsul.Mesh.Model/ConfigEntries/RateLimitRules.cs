@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Model.ConfigEntries;
 
 internal static class RateLimitRules
 {
-    private const int MaxRules = 100;
+    public const int MaxRules = 100;
     private const int MaxKeyParts = 8;
     private const int MaxLog = 10_000;
     private static readonly string[] PlainKeys = ["client-ip", "source-service", "path", "route", "method"];

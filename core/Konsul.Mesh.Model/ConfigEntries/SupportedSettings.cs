@@ -53,6 +53,12 @@ public static class SupportedSettings
     private static void Defaults(ServiceDefaults defaults)
     {
         Extensions(defaults.EnvoyExtensions);
+
+        // Proxies get these as the rules of a rate limit, and the instance's own limit is one more.
+        const string Routes = "RateLimits.InstanceLevel.Routes";
+        const int MaxRoutes = RateLimitRules.MaxRules - 1;
+        var routes = defaults.RateLimits?.InstanceLevel?.Routes.Length ?? 0;
+        Rule.Require(routes <= MaxRoutes, Routes, $"{Routes} has more than {MaxRoutes} entries");
         Reject(
             defaults.Destination?.Addresses.Any(a => ExternalHost.Normalize(a) is null && !DestinationModel.IsPattern(a)) == true,
             "Destination.Addresses", "write an internationalized name in Punycode");

@@ -19,6 +19,8 @@ internal sealed class DirectoryLog(string path, uint owner)
     private long _length;
     private long _compactionLength;
 
+    public long FileLength => new FileInfo(path) is { Exists: true } file ? file.Length : 0;
+
     private static ReadOnlySpan<byte> Magic => "KMD1"u8;
 
     /// <returns>Null if the file holds no complete directory.</returns>

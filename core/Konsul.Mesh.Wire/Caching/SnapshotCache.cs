@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
 using Konsul.Mesh.Wire.Directories;
+using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Wire.Caching;
@@ -18,7 +19,8 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
     private readonly string _path = Path.Combine(directory, "resources.bin");
     private readonly DirectoryLog _services = new(Path.Combine(directory, "directory.bin"), DirectoryKey.Of($"{node.Node}/{node.ProxyId}"));
 
-    public CacheRead Read()
+    /// <param name="budget">The cache may have been written under a higher limit.</param>
+    public CacheRead Read(ConfigurationBudget? budget = null)
     {
         try
         {
@@ -30,6 +32,13 @@ public sealed class SnapshotCache(string directory, ProxyNode node)
             if (new FileInfo(_path).Length is < HeaderLength or > MaxLength)
             {
                 return Bad("has an invalid size");
+            }
+
+            // The directory's file is at most twice its content. Resources are read twice, and decoding them takes more again.
+            var leastBytes = (4 * new FileInfo(_path).Length) + (_services.FileLength / 2);
+            if (budget is { IsLimited: true } && leastBytes > budget.CapacityFor(ResourceType.Endpoints))
+            {
+                return Bad($"is too large for a memory limit of {budget.MemoryLimit >> 20} MiB");
             }
 
             var bytes = File.ReadAllBytes(_path);

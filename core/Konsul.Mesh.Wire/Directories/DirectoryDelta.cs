@@ -106,6 +106,8 @@ public static class DirectoryDelta
         Keys = { entry.Keys },
         Resources = entry.Resources,
         Preload = entry.Preload,
+        WithheldFootprint = entry.WithheldFootprint,
+        WithheldBytes = entry.WithheldBytes,
         Parts = { parts },
     };
 }

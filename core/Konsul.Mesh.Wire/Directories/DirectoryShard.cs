@@ -7,6 +7,7 @@ internal sealed class DirectoryShard(DirectoryEntry[] entries)
 {
     /// <summary>Contiguous, so that a lookup is one vectorized scan. Servers never build it.</summary>
     private uint[]? _keys;
+    private long _bytes = -1;
 
     public static DirectoryShard Empty { get; } = new([]);
 
@@ -15,6 +16,17 @@ internal sealed class DirectoryShard(DirectoryEntry[] entries)
     public ulong Digest { get; } = entries.Aggregate(0UL, (sum, entry) => unchecked(sum + entry.Version));
 
     public bool HasPreloaded { get; } = Array.Exists(entries, entry => entry.Preload);
+
+    public bool HasWithheld { get; } = Array.Exists(entries, entry => entry.WithheldFootprint > 0);
+
+    /// <summary>The memory that the entries take in a proxy.</summary>
+    public long Bytes => _bytes >= 0 ? _bytes : _bytes = Entries.Sum(BytesOf);
+
+    public static long BytesOf(DirectoryEntry? entry)
+    {
+        const int PerMessage = 320;
+        return entry is null ? 0 : entry.CalculateSize() + (PerMessage * (1L + entry.Parts.Count));
+    }
 
     /// <returns>As for <see cref="Array.BinarySearch(Array, object)"/>.</returns>
     public static int IndexOf(ReadOnlySpan<DirectoryEntry> sorted, string service) => sorted.BinarySearch(new ByName(service));

@@ -27,8 +27,14 @@ public sealed class ServiceDirectory
 
     internal DirectoryShard[] Shards { get; }
 
+    /// <summary>The memory that it takes in a proxy.</summary>
+    internal long Bytes => Shards.Sum(shard => shard.Bytes);
+
     internal IEnumerable<string> Preloaded =>
         Shards.Where(shard => shard.HasPreloaded).SelectMany(shard => shard.Entries).Where(e => e.Preload).Select(e => e.Service);
+
+    internal IEnumerable<DirectoryEntry> Withheld =>
+        Shards.Where(shard => shard.HasWithheld).SelectMany(shard => shard.Entries).Where(entry => entry.WithheldFootprint > 0);
 
     public DirectoryEntry? Find(string service) => Shards[ShardOf(service)].Find(service);
 

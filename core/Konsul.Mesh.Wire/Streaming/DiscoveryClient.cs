@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -21,6 +20,7 @@ public sealed class DiscoveryClient
     private readonly DiscoveryClientOptions _options;
     private readonly ILogger _log;
     private readonly DiscoverySession _session;
+    private readonly ResponseApplier _responses;
     private readonly RevisionReceiver _revisions;
     private readonly string[] _servers;
     private readonly Lock _lock = new();
@@ -40,7 +40,8 @@ public sealed class DiscoveryClient
         _options = options;
         Pacer = new ReconnectPacer(options.Servers.Count, options.Time, options.Random);
         _log = log ?? NullLogger.Instance;
-        _session = new DiscoverySession(options.Node, options.UsesDirectory, options.Shards);
+        _session = new DiscoverySession(options.Node, options.UsesDirectory, options.Shards, options.Budget);
+        _responses = new ResponseApplier(_session, options.Apply);
         Services = new ServiceLoader(_session, options, _log, () => Publish(Applied));
         _revisions = new RevisionReceiver(_session, Services, _log, () => Publish(Applied));
 
@@ -115,7 +116,7 @@ public sealed class DiscoveryClient
 
     private async Task<bool> RestoreCacheAsync()
     {
-        var read = _options.Cache?.Read() ?? default;
+        var read = _options.Cache?.Read(_options.Budget) ?? default;
         if (read.Resources is null)
         {
             if (read.Error is not null)
@@ -276,20 +277,7 @@ public sealed class DiscoveryClient
 
     private async Task<DeltaRequest> HandleResponseAsync(DeltaResponse response, DiscoveryCall call, string address, CacheWriter? writer)
     {
-        var step = _session.Receive(response);
-        var refusal = step.Refusal;
-        if (refusal is null && step.Snapshot is { } snapshot && (refusal = await _options.Apply(snapshot)) is not null)
-        {
-            await ApplyPartsAsync([.. response.Resources.OrderBy(r => r.Name is not (ResourceNames.Inbound or ResourceNames.Gateway))], response.Removed);
-        }
-
-        // An invalid service keeps its last valid version and does not hold back the others.
-        if (refusal is null && response.Type == ResourceType.Directory)
-        {
-            _session.Keep();
-            refusal = _session.Current.Loaded.Values.FirstOrDefault(service => service.Error is not null)?.Error;
-        }
-
+        var refusal = await _responses.ApplyAsync(response);
         var reply = refusal is null ? _session.Accept() : _session.Refuse(refusal);
         if (refusal is null && _session.Snapshot.Version > 0)
         {
@@ -311,50 +299,13 @@ public sealed class DiscoveryClient
         return reply;
     }
 
-    /// <summary>
-    /// Bisects a rejected update and applies all but the failing resources, so that one problem, such as a port in use, does not block the
-    /// rest.
-    /// </summary>
-    /// <param name="refused">The rejected resources, with the proxy's own listener first, since a snapshot requires it.</param>
-    /// <param name="removed">Applied first, to make room for the others.</param>
-    private async Task ApplyPartsAsync(Resource[] refused, IReadOnlyCollection<string> removed)
-    {
-        if (removed.Count > 0)
-        {
-            await TryAsync([], removed);
-        }
-
-        if (refused.Length < 2)
-        {
-            return;
-        }
-
-        foreach (var part in new[] { refused[..(refused.Length / 2)], refused[(refused.Length / 2)..] })
-        {
-            if (!await TryAsync(part, []))
-            {
-                await ApplyPartsAsync(part, []);
-            }
-        }
-
-        async Task<bool> TryAsync(Resource[] part, IReadOnlyCollection<string> without)
-        {
-            var isGood = _session.ReceivePart(part, without).Snapshot is not { } snapshot || await _options.Apply(snapshot) is null;
-            if (isGood)
-            {
-                _session.Keep();
-            }
-
-            return isGood;
-        }
-    }
-
     private DiscoveryState Applied(DiscoveryState state) => state with
     {
         Version = _session.Snapshot.Version,
         Types = _session.Describe(),
         Intentions = _session.Intentions,
         Configuration = _session.Current,
+        Shortfall = _session.Shortfall,
     };
 
     private DiscoveryState Accepted(DiscoveryState state)

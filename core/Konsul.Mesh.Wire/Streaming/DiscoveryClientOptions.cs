@@ -3,6 +3,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.Caching;
 using Konsul.Mesh.Wire.Directories;
+using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Wire.Streaming;
@@ -28,6 +29,9 @@ public sealed record DiscoveryClientOptions
 
     /// <summary>Set where one process runs many clients.</summary>
     public ShardPool? Shards { get; init; }
+
+    /// <summary>An update that would exceed it is rejected before it is decoded.</summary>
+    public ConfigurationBudget Budget { get; init; } = ConfigurationBudget.Unlimited;
 
     /// <summary>Called for each rejected response, for metrics.</summary>
     public Action<ResourceType>? Refused { get; init; }

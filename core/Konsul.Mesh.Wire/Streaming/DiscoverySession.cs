@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.Directories;
+using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 
@@ -13,13 +14,14 @@ namespace Konsul.Mesh.Wire.Streaming;
 /// </summary>
 /// <param name="usesDirectory">See <see cref="DiscoveryClientOptions.UsesDirectory"/>.</param>
 /// <param name="shards">See <see cref="DiscoveryClientOptions.Shards"/>.</param>
-public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false, ShardPool? shards = null)
+/// <param name="budget">See <see cref="DiscoveryClientOptions.Budget"/>.</param>
+public sealed class DiscoverySession(
+    ProxyNode node, bool usesDirectory = false, ShardPool? shards = null, ConfigurationBudget? budget = null)
 {
     private readonly Dictionary<ResourceType, Counts> _counts = [];
-    private volatile ProxyConfiguration _current = ProxyConfiguration.Empty;
-
-    /// <summary>The pages received so far of a directory update.</summary>
-    private ServiceDirectory? _staged;
+    private readonly ShortfallLog _tooLarge = new();
+    private volatile ProxyConfiguration _current = ProxyConfiguration.Empty with { Budget = budget ?? ConfigurationBudget.Unlimited };
+    private StagedDirectory? _staged;
     private bool _streamHasDirectory;
     private Pending? _pending;
 
@@ -40,10 +42,24 @@ public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false,
     public IntentionsResource? Intentions =>
         Current.Resources.TryModel<IntentionsResource>(ResourceType.Intentions, Snapshot.Service, out var intentions) ? intentions : null;
 
+    /// <inheritdoc cref="DiscoveryState.Shortfall"/>
+    public string? Shortfall => Explain([.. _tooLarge.All, .. Current.DirectoryShortfalls]);
+
+    /// <summary>Whether the first snapshot waits. Without a refused route table or rate limit, it would serve calls wrongly.</summary>
+    private bool IsStartBlocked => Snapshot.Version == 0 && !_tooLarge.IsEmpty;
+
     /// <summary>The first requests of a new stream: a subscription of every type, with the versions held.</summary>
     public IReadOnlyList<DeltaRequest> Open()
     {
         (_pending, _streamHasDirectory) = (null, false);
+        if (IsStartBlocked)
+        {
+            // The refused resource may be gone by now. If the server had nothing to send, no response would bring the first snapshot.
+            Current = Current with { Resources = ResourceStore.None };
+        }
+
+        _tooLarge.Clear();
+        Node.MaxResourceBytes = Current.Budget.MaxResourceBytes;
         return [.. ResourceKinds.InOrder.Select(type =>
         {
             var request = new DeltaRequest { Node = Node, Type = type };
@@ -60,7 +76,7 @@ public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false,
 
             if (usesDirectory && type == ResourceKinds.InOrder[0])
             {
-                request.Directory = new() { Digests = { (_staged ?? Current.Directory)?.Shards.Select(shard => shard.Digest) ?? [] } };
+                request.Directory = new() { Digests = { (_staged?.Directory ?? Current.Directory)?.Shards.Select(shard => shard.Digest) ?? [] } };
             }
 
             return request;
@@ -74,7 +90,7 @@ public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false,
         : Try(response.Type, response.Nonce, response.Resources, response.Removed);
 
     /// <summary>Stages part of a response that cannot be applied whole. Call <see cref="Keep"/>, or the next part discards it.</summary>
-    public SessionStep ReceivePart(IEnumerable<Resource> resources, IEnumerable<string> removed) => _pending is { } whole
+    public SessionStep ReceivePart(IReadOnlyList<Resource> resources, IEnumerable<string> removed) => _pending is { } whole
         ? Try(whole.Type, whole.Nonce, resources, removed)
         : throw new InvalidOperationException("There is no response to acknowledge.");
 
@@ -121,9 +137,10 @@ public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false,
     {
         var held = Current.Resources;
         string? refusal = null;
+        var allowance = new Allowance(Current.Budget, new Footprint(directory?.Bytes ?? 0, 0));
         foreach (var response in exported)
         {
-            refusal ??= held.TryApply(response.Type, response.Resources, response.Removed, out held);
+            refusal ??= held.TryApply(response.Type, response.Resources, response.Removed, allowance, out held);
         }
 
         var next = Current with { Resources = held };
@@ -139,10 +156,21 @@ public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false,
         return new SessionStep(next.Snapshot, null);
     }
 
-    private SessionStep Try(ResourceType type, string nonce, IEnumerable<Resource> resources, IEnumerable<string> removed)
+    private SessionStep Try(ResourceType type, string nonce, IReadOnlyList<Resource> resources, IEnumerable<string> removed)
     {
-        var refusal = Current.Resources.TryApply(type, resources, removed, out var held);
+        var allowance = new Allowance(Current.Budget, Current.Footprint);
+        var refusal = Current.Resources.TryApply(type, resources, removed, allowance, out var held);
         var next = Current with { Resources = held };
+        foreach (var name in resources.Select(resource => resource.Name).Concat(removed))
+        {
+            _tooLarge.Remove(type, name);
+        }
+
+        // Of several resources, each may yet fit when it is tried alone.
+        if (allowance.Refused is { } shortfall && resources is [var only])
+        {
+            _tooLarge.Add(type, only.Name, shortfall);
+        }
 
         // A server without a directory sends the listener after the resources that take the directory's place.
         var isListener = type == ResourceType.Listener && resources.Any(r => r.Name == ResourceNames.Inbound);
@@ -151,18 +179,17 @@ public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false,
             next = next with { Directory = null };
         }
 
-        return Stage(type, nonce, next) with { Refusal = refusal };
+        return Stage(type, nonce, next) with { Refusal = refusal, IsTooLarge = allowance.Refused is not null };
     }
 
     /// <summary>The directory advances even if its snapshot is rejected, because later updates build on it.</summary>
     private SessionStep Try(string nonce, DirectoryUpdate page)
     {
         _streamHasDirectory = true;
-        var committed = Current.Directory ?? ServiceDirectory.Empty;
-        _staged = DirectoryDelta.Apply(page, _staged ?? committed, committed, shards);
+        _staged = (_staged ?? new StagedDirectory(Current.Directory ?? ServiceDirectory.Empty, 0)).With(page, Current, shards);
         if (page.Complete)
         {
-            (Current, _staged) = (Current with { Directory = _staged }, null);
+            (Current, _staged) = (Current with { Directory = _staged.Directory }, null);
         }
 
         return Stage(ResourceType.Directory, nonce, Current);
@@ -170,9 +197,12 @@ public sealed class DiscoverySession(ProxyNode node, bool usesDirectory = false,
 
     private SessionStep Stage(ResourceType type, string nonce, ProxyConfiguration next)
     {
-        _pending = new Pending(type, nonce, next.Assemble(Current));
+        _pending = new Pending(type, nonce, IsStartBlocked ? next : next.Assemble(Current));
         return new SessionStep(ReferenceEquals(_pending.Next.Snapshot, Snapshot) ? null : _pending.Next.Snapshot, null);
     }
+
+    private string? Explain(List<Shortfall> refused) =>
+        refused.Count == 0 ? null : Footprints.Shortfall.Explain(refused, Current.Footprint, Current.Budget);
 
     private Pending Take()
     {

@@ -36,6 +36,9 @@ public sealed record DiscoveryState
     /// <summary>Why a server denied this proxy its configuration: it is not registered, or not authorized. Null once it gets one.</summary>
     public string? Denial { get; init; }
 
+    /// <summary>The memory limit that the proxy's configuration needs, as a sentence. Null while all of it fits.</summary>
+    public string? Shortfall { get; init; }
+
     /// <summary>True until a server's response replaces the cached configuration.</summary>
     public bool FromCache { get; init; }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.Directories;
+using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.Mapping;
 using ResourceType = Konsul.Mesh.Wire.V1.ResourceType;
 
@@ -20,6 +21,29 @@ public sealed record ProxyConfiguration
     public ImmutableArray<string> Revisions { get; internal init; } = [];
 
     internal ResourceStore Resources { get; init; } = ResourceStore.None;
+
+    internal ConfigurationBudget Budget { get; init; } = ConfigurationBudget.Unlimited;
+
+    /// <summary>Of all that it holds, if there is a budget.</summary>
+    internal Footprint Footprint => !Budget.IsLimited ? default : Loaded.Values.Aggregate(
+        Resources.Footprint + new Footprint(Directory?.Bytes ?? 0, 0), (sum, service) => sum + service.Resources.Footprint);
+
+    /// <summary>The services of the directory that it has no room for, to hold or to load.</summary>
+    internal IEnumerable<Shortfall> DirectoryShortfalls =>
+        Loaded.Values.Select(service => service.Refused?.Shortfall).OfType<Shortfall>().Concat(
+            from entry in Directory?.Withheld ?? []
+            where !Loaded.ContainsKey(entry.Service)
+            select WithheldEntry.ShortfallOf(entry));
+
+    /// <summary>The services that the app has called, and whose calls fail because they do not fit.</summary>
+    public IEnumerable<SettingError> UnloadableServices =>
+        from service in Loaded
+        where service.Value is { Refused: not null, IsUsable: false }
+        select new SettingError(SettingError.Memory, $"the configuration of {service.Key}", service.Value.Error!)
+        {
+            Service = service.Key,
+            FailsCalls = true,
+        };
 
     /// <summary>The services of the directory that the app has called.</summary>
     internal ImmutableHashSet<string> Called { get; init; } = [];
@@ -55,7 +79,7 @@ public sealed record ProxyConfiguration
         };
     }
 
-    private static ResourceStore Decode(V1.DirectoryEntry entry) => LoadedService.Decode(entry, null).Resources;
+    private ResourceStore Decode(V1.DirectoryEntry entry) => LoadedService.Decode(entry, null, Budget, Footprint).Resources;
 
     private static ClusterResources Read(ResourceStore store, string name) => new(
         (Cluster)store.Of(ResourceType.Cluster)[name].Model, store.Endpoints.GetValueOrDefault(name, []),
@@ -69,11 +93,14 @@ public sealed record ProxyConfiguration
     {
         var (loaded, found) = (Loaded, new HashSet<string>(StringComparer.Ordinal));
         List<string> wanted = [.. Called, .. directory.Preloaded, .. ServicesOf(Resources)];
+        var held = Footprint;
         for (var i = 0; i < wanted.Count; i++)
         {
             if (directory.Find(wanted[i]) is { } entry && found.Add(entry.Service))
             {
-                var service = LoadedService.Decode(entry, loaded.GetValueOrDefault(entry.Service));
+                var previous = loaded.GetValueOrDefault(entry.Service);
+                var service = LoadedService.Decode(entry, previous, Budget, held);
+                held = held.Without(previous?.Resources.Footprint.Total ?? 0) + service.Resources.Footprint;
                 loaded = loaded.SetItem(entry.Service, service);
                 wanted.AddRange(ServicesOf(service.Resources));
             }

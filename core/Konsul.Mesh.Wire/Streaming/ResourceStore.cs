@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
 using Cluster = Konsul.Mesh.Model.Snapshots.Cluster;
 using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
+using HashTableSize = Konsul.Mesh.Model.Snapshots.HashTableSize;
 
 namespace Konsul.Mesh.Wire.Streaming;
 
@@ -22,6 +24,13 @@ internal sealed record ResourceStore
 
     /// <summary>By cluster; only those that have one.</summary>
     public ImmutableDictionary<string, string> EmptyReasons { get; private init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>Of its resources, and of what the proxy builds for its clusters. Zero without a memory limit.</summary>
+    public Footprint Footprint { get; private init; }
+
+    private Footprint HashTables { get; init; }
+
+    private long EndpointState { get; init; }
 
     public ImmutableSortedDictionary<string, StoredResource> Of(ResourceType type) =>
         _byType.GetValueOrDefault(type) ?? ImmutableSortedDictionary.Create<string, StoredResource>(StringComparer.Ordinal);
@@ -45,7 +54,8 @@ internal sealed record ResourceStore
     });
 
     /// <summary>Applies a response atomically. Returns an error, or null with <paramref name="next"/> set.</summary>
-    public string? TryApply(ResourceType type, IEnumerable<Resource> changed, IEnumerable<string> removed, out ResourceStore next)
+    public string? TryApply(
+        ResourceType type, IEnumerable<Resource> changed, IEnumerable<string> removed, Allowance allowance, out ResourceStore next)
     {
         next = this;
         if (!ResourceKinds.IsKnown(type))
@@ -62,12 +72,24 @@ internal sealed record ResourceStore
                 continue;
             }
 
+            var replaced = same?.Footprint ?? 0;
+            if (resource.WithheldFootprint > 0)
+            {
+                return allowance.Refuse(new Shortfall(type, resource.Name, Footprint.OfOne((long)resource.WithheldFootprint), replaced));
+            }
+
+            var footprint = allowance.Budget.IsLimited ? ResourceFootprint.Of(type, resource.Body) : 0;
+            if (allowance.Admit(type, resource.Name, Footprint.OfOne(footprint), replaced) is { } shortfall)
+            {
+                return shortfall;
+            }
+
             if (ResourceReader.TryRead(type, resource.Name, resource.Body, out var model) is { } error)
             {
                 return error;
             }
 
-            held[resource.Name] = new StoredResource(resource.Name, resource.Version, resource.Body, model!);
+            held[resource.Name] = new StoredResource(resource.Name, resource.Version, resource.Body, model!, footprint);
             touched.Add(resource.Name);
         }
 
@@ -77,7 +99,7 @@ internal sealed record ResourceStore
             return $"More than {MaxPerType} resources of type {ResourceKinds.Label(type)}.";
         }
 
-        next = this with
+        var applied = this with
         {
             _byType = _byType.SetItem(type, held.ToImmutable()),
             Endpoints = type == ResourceType.Endpoints ? Join(held, touched) : Endpoints,
@@ -86,7 +108,20 @@ internal sealed record ResourceStore
                     ? all.SetItem(name, reason)
                     : all.Remove(name)),
         };
-        return null;
+        if (!allowance.Budget.IsLimited)
+        {
+            next = applied;
+            return null;
+        }
+
+        // What the proxy builds for a cluster follows from the cluster and its endpoints together, so it is known only now.
+        var measured = applied.Measure(out var largestTable);
+        var newEndpoints = new Footprint(measured.EndpointState - EndpointState, 0);
+        var newTables = measured.HashTables.Without(HashTables.Total);
+        var refusal = newEndpoints.Total > 0 ? allowance.Admit(ResourceType.Endpoints, touched.First(), newEndpoints, replaced: 0) : null;
+        refusal ??= newTables.Total > 0 ? allowance.Admit(ResourceType.Cluster, largestTable, newTables, replaced: 0) : null;
+        next = refusal is null ? measured : this;
+        return refusal;
     }
 
     /// <summary>Adds what this store lacks of the services' resources. The result is only for assembling a snapshot.</summary>
@@ -118,6 +153,27 @@ internal sealed record ResourceStore
         }
 
         return this with { _byType = byType, Endpoints = endpoints.ToImmutable(), EmptyReasons = reasons.ToImmutable() };
+    }
+
+    /// <param name="largestTable">The name of the cluster that has it.</param>
+    private ResourceStore Measure(out string largestTable)
+    {
+        largestTable = "";
+        var tables = default(Footprint);
+        var endpointState = 0L;
+        foreach (var (name, cluster) in Models<Cluster>(ResourceType.Cluster))
+        {
+            var endpoints = Endpoints.GetValueOrDefault(name, []).Length;
+            endpointState += (long)endpoints * ResourceFootprint.PerEndpoint;
+            var bytes = HashTableSize.Bytes(cluster.Balancing, endpoints);
+            largestTable = bytes > tables.Largest ? name : largestTable;
+            tables += Footprint.OfOne(bytes);
+        }
+
+        var resources = _byType.Values.SelectMany(ofType => ofType.Values);
+        var built = tables + new Footprint(endpointState, 0);
+        var footprint = resources.Aggregate(built, (sum, resource) => sum + Footprint.OfOne(resource.Footprint));
+        return this with { HashTables = tables, EndpointState = endpointState, Footprint = footprint };
     }
 
     /// <summary>A cluster that is reached as a target of another service lacks what only its own discovery chain decides.</summary>

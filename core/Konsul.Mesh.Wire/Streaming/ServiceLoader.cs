@@ -83,7 +83,7 @@ public sealed class ServiceLoader : IServiceLoader
     internal void OnDisconnected() => _link = null;
 
     private static bool IsUsable(ProxyConfiguration configuration, string service) =>
-        configuration.Called.Contains(service) && !configuration.Loaded[service].Resources.Of(ResourceType.Cluster).IsEmpty;
+        configuration.Called.Contains(service) && configuration.Loaded[service].IsUsable;
 
     private ValueTask<bool> LoadAsync(uint key)
     {

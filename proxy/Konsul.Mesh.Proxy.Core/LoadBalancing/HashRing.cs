@@ -1,3 +1,5 @@
+using Konsul.Mesh.Model.Snapshots;
+
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 /// <summary>
@@ -6,13 +8,6 @@ namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 /// </summary>
 internal sealed class HashRing : IHashTable
 {
-    /// <summary>Per endpoint; fewer would make shares too uneven.</summary>
-    private const int MinPoints = 32;
-    private const int MaxPoints = 4096;
-
-    /// <summary>Beyond this, endpoints get fewer points, which bounds the ring's memory and moves a few more keys per change.</summary>
-    private const int MaxFullEndpoints = 256;
-
     private readonly ulong[] _points;
     private readonly int[] _owners;
     private readonly int[] _weights;
@@ -24,8 +19,7 @@ internal sealed class HashRing : IHashTable
     /// <param name="maximum">The maximum ring size, unless there are more endpoints.</param>
     public HashRing(ReadOnlySpan<ulong> keys, ReadOnlySpan<int> weights, int minimum, int maximum)
     {
-        var full = Math.Clamp(minimum / 4, MinPoints, MaxPoints);
-        var each = Math.Clamp(maximum / keys.Length, 1, Math.Clamp(full * MaxFullEndpoints / keys.Length, MinPoints, full));
+        var each = HashTableSize.RingPointsPerEndpoint(keys.Length, minimum, maximum);
         (_points, _owners, _weights) = (new ulong[each * keys.Length], new int[each * keys.Length], weights.ToArray());
         _maxWeight = _weights.Max();
         for (var i = 0; i < _points.Length; i++)

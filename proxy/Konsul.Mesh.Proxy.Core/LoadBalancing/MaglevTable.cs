@@ -1,3 +1,5 @@
+using Konsul.Mesh.Model.Snapshots;
+
 namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 /// <summary>
@@ -6,18 +8,13 @@ namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 /// </summary>
 internal sealed class MaglevTable : IHashTable
 {
-    /// <summary>Prime table sizes. A table should have 100 slots per endpoint.</summary>
-    private const int Small = 65537;
-
-    private const int Large = 655373;
-    private const int SlotsPerEndpoint = 100;
     private readonly int[] _slots;
 
     /// <param name="keys">A hash of each endpoint's name.</param>
     /// <param name="weights">In the same order.</param>
     public MaglevTable(ReadOnlySpan<ulong> keys, ReadOnlySpan<int> weights)
     {
-        var size = keys.Length * SlotsPerEndpoint > Small ? Large : Small;
+        var size = HashTableSize.MaglevSlots(keys.Length);
         _slots = new int[size];
         Array.Fill(_slots, -1);
         var greatest = 0;

@@ -17,7 +17,17 @@ internal static class ConfigDump
         var unloaded = discovery.Configuration.UnloadedClusters().Where(c => !snapshot.Clusters.ContainsKey(c.Name)).ToList();
         var clusters = unloaded.Concat(snapshot.Clusters.Values.Select(Loaded)).OrderBy(c => c.Name, StringComparer.Ordinal)
             .Select(c => c.Read());
-        var tables = snapshot.RouteTables.Values.Concat(unloaded.Select(c => c.Read().RouteTable).OfType<RouteTable>());
+        var tables = new SortedDictionary<string, RouteTableDump>(StringComparer.Ordinal);
+        foreach (var (name, read) in unloaded.Where(c => c.Read().RouteTable is not null))
+        {
+            tables[name] = new RouteTableDump(() => read().RouteTable!);
+        }
+
+        foreach (var (name, table) in snapshot.RouteTables)
+        {
+            tables[name] = new RouteTableDump(() => table);
+        }
+
         return new ConfigDumpPage(
             snapshot.Version,
             snapshot.Service,
@@ -27,8 +37,7 @@ internal static class ConfigDump
             (snapshot.Gateway?.Ingress ?? []).Select(Of),
             snapshot.Routes.Values.Concat(discovery.Configuration.UnloadedRoutes).OrderBy(r => r.Host, StringComparer.Ordinal)
                 .Select(r => new JsonObject { ["host"] = r.Host, ["cluster"] = r.Cluster }),
-            new JsonObject(tables.OrderBy(t => t.Cluster, StringComparer.Ordinal).Select(t => KeyValuePair.Create(
-                t.Cluster, Redacted(JsonNode.Parse(JsonFormatter.Default.Format(RouteTableMapping.ForDisplay(t))))))),
+            tables,
             clusters.Select(c => Of(c.Cluster, snapshot)),
             clusters.SelectMany(c => c.Endpoints.Select(endpoint => Of(c.Cluster.Name, endpoint))),
             discovery.Intentions?.Intentions.Select(Of) ?? [],

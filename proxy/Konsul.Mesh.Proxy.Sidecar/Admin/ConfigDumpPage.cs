@@ -11,7 +11,7 @@ internal sealed record ConfigDumpPage(
     IEnumerable<JsonObject> Listeners,
     IEnumerable<JsonObject> Ingress,
     IEnumerable<JsonObject> Routes,
-    JsonObject RouteTables,
+    IReadOnlyDictionary<string, RouteTableDump> RouteTables,
     IEnumerable<JsonObject> Clusters,
     IEnumerable<JsonObject> Endpoints,
     IEnumerable<JsonObject> Intentions,

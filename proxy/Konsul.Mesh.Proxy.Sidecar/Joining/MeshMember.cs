@@ -211,8 +211,13 @@ internal sealed class MeshMember : IDisposable
                 ? new SnapshotCache(directory, new ProxyNode { ProxyId = _node.ProxyId, Node = Options.Node })
                 : null,
             UsesDirectory = true,
+            Budget = ConfigurationMemory.BudgetOf(Options.Limits.Buffers),
             Refused = type => Context.Metrics.Snapshot.RejectedOf(ResourceKinds.Label(type)).Inc(),
-            SettingErrors = () => [.. plane.FindSettingErrors(), .. hooks.FindSettingErrors(), .. LinkedIdentities.Errors],
+            SettingErrors = () =>
+            [
+                .. plane.FindSettingErrors(), .. hooks.FindSettingErrors(), .. LinkedIdentities.Errors,
+                .. State.Discovery.Configuration.UnloadableServices,
+            ],
             Apply = async snapshot => await ApplyAsync(snapshot, plane, hooks),
             Time = _time,
         },

@@ -18,6 +18,7 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
 
     private readonly ReadinessCondition _identity = context.Readiness.Add("identity", "no certificate yet");
     private readonly ReadinessCondition _snapshot = context.Readiness.Add("snapshot", "no configuration yet");
+    private readonly ReadinessCondition _memory = Met(context.Readiness.Add("memory"));
     private readonly ReadinessCondition _registration = Met(context.Readiness.Add("registration"));
     private readonly ReadinessCondition _inbound = Met(context.Readiness.Add("inbound"));
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -126,6 +127,7 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
             return;
         }
 
+        _memory.Met();
         _snapshot.Met();
         UpdateServing();
     }
@@ -159,6 +161,15 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
         else
         {
             _registration.Met();
+        }
+
+        if (Discovery is { Version: 0, Shortfall: { } shortfall })
+        {
+            _memory.NotMet(shortfall);
+        }
+        else
+        {
+            _memory.Met();
         }
 
         if (identity.RemainingLife is not { } left)

@@ -117,6 +117,9 @@ public sealed class BufferBudget
     public int WindowShare => IsLimited ? (int)Math.Max(MinChunk, Math.Pow(WindowRoom, 2) / Math.Min(WindowCapacity, int.MaxValue) / 16)
         : int.MaxValue;
 
+    /// <summary>Frees this many bytes for something other than buffers, if the process has no room for them. Null without a monitor.</summary>
+    public Action<long>? MakeRoom { get; internal set; }
+
     internal SocketCounts Sockets { get; } = new();
 
     /// <summary>Whether the open sockets would need much of the limit if they all had the default receive buffer and filled it.</summary>

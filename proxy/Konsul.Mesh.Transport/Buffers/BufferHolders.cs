@@ -41,15 +41,19 @@ public sealed class BufferHolders
     }
 
     /// <summary>Resets the holders that have held the most data for the longest, until the given bytes are freed.</summary>
-    internal void Shed(long bytes, TimeSpan minStall)
+    /// <returns>The bytes that they held.</returns>
+    internal long Shed(long bytes, TimeSpan minStall)
     {
+        var freed = 0L;
         var stalled = _tracked.Where(h => h.StalledFor >= minStall && h.SampledBytes >= MinBytes);
         foreach (var holder in stalled.OrderByDescending(h => h.SampledBytes * h.StalledFor.TotalSeconds))
         {
-            if (bytes > 0 && TryReset(holder))
+            if (freed < bytes && TryReset(holder))
             {
-                bytes -= holder.SampledBytes;
+                freed += holder.SampledBytes;
             }
         }
+
+        return freed;
     }
 }

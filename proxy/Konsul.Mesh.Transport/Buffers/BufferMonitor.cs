@@ -16,6 +16,9 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
     private static readonly TimeSpan IntervalPerHolder = TimeSpan.FromMicroseconds(20);
 
     private readonly Lock _lock = new();
+
+    /// <summary>Guards the holders. The event loops take only <see cref="_lock"/>, and so never wait for a sample.</summary>
+    private readonly Lock _sampling = new();
     private TimeSpan _sinceRelease;
     private long _leastSinceRelease;
     private long _allocated;
@@ -30,6 +33,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
             var monitor = new BufferMonitor(cgroup.Limit, budget, memory, budget.Pool);
             monitor.Sample(TimeSpan.Zero);
             budget.Refresh = monitor.ResizeIfAllocated;
+            budget.MakeRoom = monitor.MakeRoom;
 
             // The thread pool is busiest when samples matter most.
             new Thread(monitor.Run) { IsBackground = true, Name = "Buffer monitor" }.Start();
@@ -38,6 +42,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
 
     public void Sample(TimeSpan elapsed)
     {
+        using var sampling = _sampling.EnterScope();
         budget.DecayStarting();
         pool.TrimToBudget();
         budget.Holders.Sample(elapsed);
@@ -76,6 +81,29 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         return budget.Activity.Wait(longest) ? BusyInterval : TimeSpan.Zero;
     }
 
+    /// <summary>Collects garbage, and if that is not enough, resets stalled transfers. The alternative is to be killed.</summary>
+    /// <param name="bytes">With 0, it only does early what the next sample would.</param>
+    internal void MakeRoom(long bytes)
+    {
+        if (bytes == 0)
+        {
+            ResizeIfAllocated();
+            return;
+        }
+
+        using var sampling = _sampling.EnterScope();
+        Resize(TimeSpan.Zero, wanted: bytes);
+        var held = budget.Held;
+        var lacking = budget.Excess + bytes;
+        var freed = lacking > 0 ? budget.Holders.Shed(lacking, 2 * BusyInterval) : 0;
+        if (freed > 0)
+        {
+            // The event loops carry out the resets.
+            SpinWait.SpinUntil(() => budget.Held <= held - freed, 2 * BusyInterval);
+            Resize(TimeSpan.Zero, wanted: bytes);
+        }
+    }
+
     private void Run()
     {
         using var never = new ManualResetEvent(false);
@@ -96,15 +124,16 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         }
     }
 
+    /// <param name="wanted">Bytes that are about to be allocated.</param>
     /// <returns>Whether it collected garbage.</returns>
-    private bool Resize(TimeSpan elapsed)
+    private bool Resize(TimeSpan elapsed, long wanted = 0)
     {
         lock (_lock)
         {
             var unbudgeted = Unbudgeted();
             budget.Resize(memoryLimit, unbudgeted - pool.KeptBytes);
             (_sinceRelease, _leastSinceRelease) = (_sinceRelease + elapsed, Math.Min(_leastSinceRelease, unbudgeted));
-            var releases = NeedsRelease(unbudgeted);
+            var releases = NeedsRelease(unbudgeted) || (wanted > 0 && budget.Held + pool.KeptBytes + wanted > budget.Size);
             if (releases)
             {
                 pool.RestartUsageWindow();

@@ -13,6 +13,6 @@ public sealed record InstanceRateLimit
     /// <field default="`RequestsPerSecond`"/>
     public int RequestsMaxBurst { get; init; }
 
-    /// <summary>Gives some paths a limit of their own. The first item that matches applies.</summary>
+    /// <summary>Gives up to 99 paths a limit of their own. The first item that matches applies.</summary>
     public ImmutableArray<InstanceRouteLimit> Routes { get; init => field = value.IsDefault ? [] : value; } = [];
 }

@@ -65,6 +65,24 @@ public sealed class NfaRegex
         }
     }
 
+    /// <summary>About the most memory that a compiled pattern and a match against it take.</summary>
+    public static long EstimateBytes(string pattern)
+    {
+        const int PerCharacter = 200;
+        const int PerState = 48;
+        const int PerDotNetClass = 2048;
+        try
+        {
+            var nfa = Of(pattern);
+            var inDotNet = nfa.Syntax == PatternSyntax.DotNet ? nfa.Classes * PerDotNetClass : 0;
+            return (pattern.Length * PerCharacter) + (nfa.States * PerState) + inDotNet;
+        }
+        catch (FormatException)
+        {
+            return 0;
+        }
+    }
+
     /// <param name="text">Searched for a match anywhere.</param>
     /// <param name="steps">Decreased by the steps taken.</param>
     /// <exception cref="RegexMatchTimeoutException">The steps ran out.</exception>

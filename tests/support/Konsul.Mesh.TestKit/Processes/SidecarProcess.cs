@@ -28,6 +28,11 @@ public sealed class SidecarProcess : IAsyncDisposable
         string programs, string name, string folder, string grpcAddress, params string[] options) =>
         LaunchSidecarAsync(programs, name, folder, grpcAddress, options, ProxyLimits.Default);
 
+    /// <summary>The same for a sidecar that may get no configuration, and so no inbound port.</summary>
+    public static Task<SidecarProcess> StartUnconfiguredFromAsync(
+        string programs, string name, string folder, string grpcAddress, params string[] options) =>
+        LaunchAsync(programs, "sidecar", name, folder, grpcAddress, ["admin", "agent"], options, ProxyLimits.Default);
+
     /// <summary>A real <c>konsul-proxy gateway</c>: <c>--kind ingress --service way-in …</c>.</summary>
     public static Task<SidecarProcess> StartGatewayAsync(string name, string folder, string grpcAddress, params string[] options) =>
         StartGatewayFromAsync(Programs.Folder, name, folder, grpcAddress, options);

@@ -11,6 +11,7 @@ using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Wire.Caching;
+using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
@@ -37,6 +38,8 @@ internal sealed class DirectoryMesh : IAsyncDisposable
     public FakeRemoteServices Remote { get; set; }
 
     public DiscoveryOptions Options { get; set; } = TestMesh.Options with { DefaultAllow = false, Coalesce = TimeSpan.Zero };
+
+    public ConfigurationBudget Budget { get; set; } = ConfigurationBudget.Unlimited;
 
     public DiscoveryService Service => _server!.Service;
 
@@ -92,6 +95,7 @@ internal sealed class DirectoryMesh : IAsyncDisposable
         {
             Node = name,
             UsesDirectory = true,
+            Budget = Budget,
             Headers = () => new Metadata { { "node", node } },
             Cache = cache is null ? null : new SnapshotCache(cache, name),
             Time = time ?? TimeProvider.System,

@@ -39,6 +39,17 @@ public sealed class SupportedSettingsTests
         Assert.StartsWith($"{field} ", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Require_MoreRouteLimitsThanProxiesAccept_IsRejected()
+    {
+        var routes = string.Join(',', Enumerable.Range(0, 100).Select(i => $$"""{"PathExact":"/{{i}}","RequestsPerSecond":1}"""));
+        var entry = Read("service-defaults", $$""" "RateLimits":{"InstanceLevel":{"Routes":[{{routes}}] } } """);
+
+        var error = Assert.Throws<ConfigEntryException>(() => SupportedSettings.Require(entry));
+
+        Assert.Equal("RateLimits.InstanceLevel.Routes has more than 99 entries", error.Message);
+    }
+
     [Theory]
     [InlineData("service-defaults", """ "EnvoyExtensions":[{"Name":"builtin/otel-access-logging"}] """)]
     [InlineData(
