@@ -154,9 +154,11 @@ internal class ClusterState
     /// <summary>Logs why <see cref="Pick"/> found nothing, and returns the message for the client.</summary>
     public string ReportEmpty() => _emptyLog.Report(_model, EmptyReason);
 
-    /// <summary>Records a request's outcome for outlier detection.</summary>
-    public void Observe(EndpointState endpoint, Outcome outcome, long now)
+    /// <summary>Records a request's outcome for load balancing and outlier detection.</summary>
+    /// <param name="hasErrorStatus">Includes statuses such as 404 and 429, which are successes for outlier detection.</param>
+    public void Observe(EndpointState endpoint, Outcome outcome, long now, bool hasErrorStatus = false)
     {
+        endpoint.Load.RecordOutcome(isError: hasErrorStatus || outcome != Outcome.Success);
         var onProbation = endpoint.Failures.IsOnProbation;
         if (onProbation && outcome == Outcome.Success)
         {

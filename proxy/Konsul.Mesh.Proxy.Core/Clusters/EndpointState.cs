@@ -81,7 +81,7 @@ internal sealed class EndpointState(
         load.End();
     }
 
-    /// <summary>Records the head of a response for outlier detection.</summary>
+    /// <summary>Records the head of a response for load balancing and outlier detection.</summary>
     /// <returns>True when the outcome is in the trailers, so that <see cref="ObserveGrpcEnd"/> must follow.</returns>
     public bool ObserveHead(int status, bool isGrpc, int? grpcStatus, long now)
     {
@@ -91,7 +91,8 @@ internal sealed class EndpointState(
             return true;
         }
 
-        cluster.Observe(this, grpcStatus is { } code ? Outcomes.OfGrpc(code) : Outcomes.Of((HttpStatusCode)status), now);
+        var outcome = grpcStatus is { } code ? Outcomes.OfGrpc(code) : Outcomes.Of((HttpStatusCode)status);
+        cluster.Observe(this, outcome, now, hasErrorStatus: status >= (int)HttpStatusCode.BadRequest || grpcStatus > 0);
         return false;
     }
 
@@ -99,7 +100,7 @@ internal sealed class EndpointState(
     {
         if (Outcomes.OfGrpcEnd(grpcStatus, flag, hasData) is { } outcome)
         {
-            cluster.Observe(this, outcome, now);
+            cluster.Observe(this, outcome, now, hasErrorStatus: grpcStatus > 0);
         }
     }
 

@@ -2,7 +2,7 @@ namespace Konsul.Mesh.Proxy.Core.Configuration;
 
 public sealed record PeakEwmaOptions
 {
-    /// <summary>The time constant of the exponential decay. Default 10 s.</summary>
+    /// <summary>The time constant with which an endpoint's slowness is forgotten. Default 10 s.</summary>
     public TimeSpan Decay { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>An endpoint's assumed latency before its first response. Default 30 ms.</summary>

@@ -20,6 +20,8 @@ internal sealed class EndpointLoad
     private readonly double _noiseFloor;
     private readonly long _minBackoff;
     private readonly long _maxBackoff;
+    private TypicalLatency _typical;
+    private ErrorRate _errors;
     private int _pending;
     private int _connectFailures;
     private int _exclusion;
@@ -68,6 +70,9 @@ internal sealed class EndpointLoad
     public double Pass { get; set; }
 
     public int Pending => Volatile.Read(ref _pending);
+
+    /// <summary>The fraction of recent calls that ended in an error of any kind, from 0 to 1.</summary>
+    public double ErrorRate => _errors.Value;
 
     public int ConnectFailures => Volatile.Read(ref _connectFailures);
 
@@ -139,6 +144,10 @@ internal sealed class EndpointLoad
         return IsPausing(now) ? Math.Max(Silence(now), _firstPause) : Usual;
     }
 
+    /// <summary>Whether its responses are consistently slower than the other's. That fades while it is idle, to allow a retest.</summary>
+    public bool IsSlowerThan(EndpointLoad other, long now) =>
+        _ewma.IsWarm && _typical.IsAbove(other._typical, age: Pending == 0 ? _ewma.Age(now) : 0);
+
     /// <summary>
     /// Whether the endpoint appears hung and no probe is due. It then loses regardless of load: after a pause of this proxy, the others may
     /// have hundreds of active requests while it has none.
@@ -173,6 +182,7 @@ internal sealed class EndpointLoad
     {
         RecordResponse(now);
         _ewma.Observe(latency, now);
+        _typical.Observe(Math.Max(latency, Math.Max(_noiseFloor, 1)));
     }
 
     /// <summary>For a response whose latency says nothing about the endpoint.</summary>
@@ -206,6 +216,8 @@ internal sealed class EndpointLoad
             Volatile.Write(ref _pausesSince, now);
         }
     }
+
+    public void RecordOutcome(bool isError) => _errors.Observe(isError);
 
     public void AppReached()
     {

@@ -24,7 +24,7 @@ internal static class LoadBalancingPolicies
                 new HashRing(Keys(loads), weights, balancing.MinimumRingSize, balancing.MaximumRingSize), draw.Mean, balancing.HashBalancePercent),
             BalancingAlgorithm.Maglev =>
                 new ConsistentHashPolicy(new MaglevTable(Keys(loads), weights), draw.Mean, balancing.HashBalancePercent),
-            _ => new PowerOfTwoChoicesPolicy(draw),
+            _ => new PeakEwmaPolicy(draw),
         };
     }
 

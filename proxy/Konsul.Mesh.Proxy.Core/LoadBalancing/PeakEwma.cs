@@ -60,6 +60,9 @@ internal sealed class PeakEwma
     /// <summary>The estimate in timestamp units.</summary>
     public double Read(long now) => ApplyDecay(Volatile.Read(ref _rtt), 0, now);
 
+    /// <summary>The time since the last sample, in time constants of the decay.</summary>
+    public double Age(long now) => (now - Volatile.Read(ref _last)) / _decay;
+
     private double ApplyDecay(double rtt, double towards, long now)
     {
         var elapsed = now - Volatile.Read(ref _last);

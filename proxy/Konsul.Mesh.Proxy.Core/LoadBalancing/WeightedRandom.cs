@@ -51,6 +51,27 @@ internal sealed class WeightedRandom
         return at >= 0 ? at : ~at;
     }
 
+    /// <summary>Fills <paramref name="indexes"/> with different samples. Requires at least that many endpoints.</summary>
+    /// <remarks>A repeat is replaced by the next unused index from a random one, which bounds the work whatever the weights are.</remarks>
+    public void NextDistinct(Span<int> indexes, IRandom random)
+    {
+        for (var i = 0; i < indexes.Length; i++)
+        {
+            var used = indexes[..i];
+            var at = Next(random);
+            if (used.Contains(at))
+            {
+                at = random.Next(_count);
+                while (used.Contains(at))
+                {
+                    at = (at + 1) % _count;
+                }
+            }
+
+            indexes[i] = at;
+        }
+    }
+
     /// <summary>Samples an index except <paramref name="other"/>. Requires at least two endpoints.</summary>
     public int NextExcept(int other, IRandom random)
     {

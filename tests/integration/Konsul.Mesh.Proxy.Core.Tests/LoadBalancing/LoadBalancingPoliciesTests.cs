@@ -100,6 +100,19 @@ public sealed class LoadBalancingPoliciesTests
         Assert.All(Enumerable.Range(0, 50), _ => Assert.Equal(1, cluster.Pick()));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(500)]
+    public void Pick_LeastRequestWithTheMostChoicesAndNoEligibleEndpoint_Ends(int endpoints)
+    {
+        int[] weights = [65_535, .. Enumerable.Repeat(1, endpoints - 1)];
+        var cluster = new Trial(new Balancing { Algorithm = BalancingAlgorithm.LeastRequest, ChoiceCount = 100 }, weights);
+        Array.ForEach(cluster.Loads, load => load.Add(ExclusionReason.Ejected));
+
+        Assert.Equal(-1, cluster.Pick());
+    }
+
     public static TheoryData<BalancingAlgorithm> All() => new(Enum.GetValues<BalancingAlgorithm>());
 
     private static Trial Of(BalancingAlgorithm algorithm, params int[] weights) => new(new Balancing { Algorithm = algorithm }, weights);

@@ -2,7 +2,7 @@ using Konsul.Mesh.Model.Snapshots;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.LoadBalancing;
 
-public sealed class PowerOfTwoChoicesPolicyTests
+public sealed class PeakEwmaPolicyTests
 {
     [Fact]
     public void Pick_AmongEqualIdleEndpoints_SpreadsEvenly()
