@@ -45,5 +45,6 @@ internal static class SidecarParts
         new("endpoints", [], EndpointFigures.RunAsync) { OwnLimits = LimitsNote.Unlimited },
         new("upstreams", [], UpstreamFigures.RunAsync) { OwnLimits = LimitsNote.Unlimited },
         new("regex-routes", ["nginx", "wrk"], RegexRouteFigures.RunAsync),
+        .. BalancerFigures.Parts,
     ];
 }
