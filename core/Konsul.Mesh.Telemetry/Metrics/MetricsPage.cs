@@ -1,5 +1,3 @@
-using System.Buffers;
-using System.IO.Pipelines;
 using System.Text;
 using Microsoft.Net.Http.Headers;
 using Prometheus;
@@ -11,49 +9,28 @@ namespace Konsul.Mesh.Telemetry.Metrics;
 /// </summary>
 public sealed class MetricsPage
 {
-    private const int FlushBytes = 32 * 1024;
+    private readonly string _text;
 
-    private static readonly string[] Units = ["seconds", "bytes", "ratio"];
+    private MetricsPage(string text) => _text = text;
 
-    private readonly List<ReadOnlyMemory<byte>> _parts = [];
-
-    private MetricsPage(ReadOnlyMemory<byte> text, bool isOpenMetrics)
-    {
-        ContentType = isOpenMetrics
-            ? PrometheusConstants.OpenMetricsContentTypeWithVersionAndEncoding
-            : PrometheusConstants.TextContentTypeWithVersionAndEncoding;
-        while (text.Span.StartsWith("# HELP "u8))
-        {
-            var help = text.Span.IndexOf((byte)'\n') + 1;
-            var header = help + text.Span[help..].IndexOf((byte)'\n') + 1;
-            var end = text.Span[(header - 1)..].IndexOf("\n#"u8) is >= 0 and var next ? header + next : text.Length;
-            if (end > header)
-            {
-                _parts.Add(text[..header]);
-                if (isOpenMetrics)
-                {
-                    AddUnit(Encoding.UTF8.GetString(text.Span[help..header]).Split(' ')[2]);
-                }
-
-                _parts.Add(text[header..end]);
-            }
-
-            text = text[end..];
-        }
-
-        _parts.Add(text);
-    }
-
-    public string ContentType { get; }
-
-    public int Length => _parts.Sum(part => part.Length);
-
+    /// <summary>The whole page in memory, for a caller in the process. A server uses <see cref="WriteAsync"/>.</summary>
     public static async Task<MetricsPage> ScrapeAsync(MetricRegistry registry, ExpositionFormat format = ExpositionFormat.PrometheusText)
     {
         using var text = new MemoryStream();
-        await registry.ExportAsync(text, format);
-        return new MetricsPage(text.GetBuffer().AsMemory(0, (int)text.Length), format == ExpositionFormat.OpenMetricsText);
+        await WriteAsync(registry, format, text, CancellationToken.None);
+        return new MetricsPage(Encoding.UTF8.GetString(text.GetBuffer(), 0, (int)text.Length));
     }
+
+    /// <summary>Writes the page in small pieces, so that its size does not decide the memory that a scrape takes.</summary>
+    public static async Task WriteAsync(MetricRegistry registry, ExpositionFormat format, Stream output, CancellationToken cancel)
+    {
+        await using var filter = new ExpositionFilter(output, format == ExpositionFormat.OpenMetricsText) { Cancellation = cancel };
+        await registry.ExportAsync(filter, format);
+    }
+
+    public static string ContentTypeOf(ExpositionFormat format) => format == ExpositionFormat.OpenMetricsText
+        ? PrometheusConstants.OpenMetricsContentTypeWithVersionAndEncoding
+        : PrometheusConstants.TextContentTypeWithVersionAndEncoding;
 
     /// <summary>OpenMetrics if the Accept header prefers it at least as much as plain text; an invalid header gets text.</summary>
     public static ExpositionFormat Negotiate(string? accept)
@@ -69,25 +46,7 @@ public sealed class MetricsPage
             : ExpositionFormat.PrometheusText;
     }
 
-    /// <summary>Flushes as it goes, so that a large page does not grow the server's buffer pool.</summary>
-    public async Task WriteToAsync(PipeWriter output, CancellationToken cancel)
-    {
-        foreach (var part in _parts)
-        {
-            for (var at = 0; at < part.Length; at += FlushBytes)
-            {
-                output.Write(part.Span.Slice(at, Math.Min(FlushBytes, part.Length - at)));
-                if (output.UnflushedBytes >= FlushBytes)
-                {
-                    await output.FlushAsync(cancel);
-                }
-            }
-        }
-
-        await output.FlushAsync(cancel);
-    }
-
-    public override string ToString() => string.Concat(_parts.Select(part => Encoding.UTF8.GetString(part.Span)));
+    public override string ToString() => _text;
 
     private static double Quality(IEnumerable<MediaTypeHeaderValue> types, string name) =>
         types.Where(type => type.MediaType.Equals(name, StringComparison.OrdinalIgnoreCase))
@@ -95,12 +54,4 @@ public sealed class MetricsPage
 
     private static bool IsKnownVersion(MediaTypeHeaderValue type) =>
         NameValueHeaderValue.Find(type.Parameters, "version") is not { } version || version.Value.AsSpan().Trim('"') is "1.0.0" or "0.0.1";
-
-    private void AddUnit(string family)
-    {
-        if (Array.Find(Units, unit => family.EndsWith("_" + unit, StringComparison.Ordinal)) is { } found)
-        {
-            _parts.Add(Encoding.UTF8.GetBytes($"# UNIT {family} {found}\n"));
-        }
-    }
 }

@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -58,6 +59,36 @@ public sealed class AdminEndpointTests : IAsyncLifetime
         Assert.Contains("t_hits_total 3\n", await text.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.Equal("application/openmetrics-text; version=1.0.0; charset=utf-8", open.Content.Headers.ContentType!.ToString());
         Assert.EndsWith("# EOF\n", await open.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("gzip", true)]
+    [InlineData("deflate, GZIP, br", true)]
+    [InlineData("gzip; q=0.5", true)]
+    [InlineData("*", true)]
+    [InlineData("", false)]
+    [InlineData("br, notgzip", false)]
+    [InlineData("gzip;q=0", false)]
+    [InlineData("*, gzip;Q=0.000", false)]
+    [InlineData("*;q=0", false)]
+    [InlineData("gzip;q=0.5, identity", false)]
+    [InlineData("gzip;q=many", false)]
+    public async Task Metrics_AcceptEncoding_DecidesWhetherThePageIsCompressed(string acceptEncoding, bool isGzip)
+    {
+        _registry.Counter("t.hits", "{hit}", "Hits.").With().Inc(3);
+        using var request = new HttpRequestMessage(HttpMethod.Get, "/metrics");
+        request.Headers.TryAddWithoutValidation("Accept", "application/openmetrics-text");
+        request.Headers.TryAddWithoutValidation("Accept-Encoding", acceptEncoding);
+
+        using var response = await _http.SendAsync(request);
+
+        Assert.Equal(isGzip ? ["gzip"] : [], response.Content.Headers.ContentEncoding);
+        Assert.Contains("Accept-Encoding", response.Headers.Vary);
+        var body = await response.Content.ReadAsStreamAsync();
+        using var reader = new StreamReader(isGzip ? new GZipStream(body, CompressionMode.Decompress) : body);
+        var page = await reader.ReadToEndAsync();
+        Assert.Contains("t_hits_total 3", page, StringComparison.Ordinal);
+        Assert.EndsWith("# EOF\n", page, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.IO.Pipelines;
 using System.Text;
 using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
@@ -101,18 +100,19 @@ public sealed class MetricsPageTests : IDisposable
     }
 
     [Fact]
-    public async Task WriteToAsync_LargePage_WritesItsLength()
+    public async Task WriteAsync_LargePage_IsWrittenWholeInSmallPieces()
     {
         var family = _registry.Histogram("t.time", "s", "Time.", default, "name");
-        Enumerable.Range(0, 500).ToList().ForEach(i => family.With($"größe-{i}").Observe(i));
-        var page = await MetricsPage.ScrapeAsync(_registry);
-        using var output = new MemoryStream();
+        Enumerable.Range(0, 1500).ToList().ForEach(i => family.With($"größe-{i}").Observe(i));
+        using var output = new RecordingStream();
 
-        await page.WriteToAsync(PipeWriter.Create(output), CancellationToken.None);
+        await MetricsPage.WriteAsync(_registry, ExpositionFormat.PrometheusText, output, CancellationToken.None);
 
-        Assert.InRange(output.Length, 100_000, long.MaxValue);
-        Assert.Equal(page.Length, output.Length);
-        Assert.Equal(page.ToString(), Encoding.UTF8.GetString(output.ToArray()));
+        var lines = Encoding.UTF8.GetString(output.ToArray()).Split('\n');
+        var counts = lines.Where(line => line.StartsWith("t_time_seconds_count", StringComparison.Ordinal));
+        Assert.Equal(Enumerable.Range(0, 1500).Select(i => $"t_time_seconds_count{{name=\"größe-{i}\"}} 1").Order(), counts.Order());
+        Assert.InRange(output.Length, 1_000_000, long.MaxValue);
+        Assert.InRange(output.LargestWrite, 1, 64 * 1024);
     }
 
     [Fact]
@@ -162,5 +162,16 @@ public sealed class MetricsPageTests : IDisposable
 
         Assert.True(promtool.ExitCode == 0 && complaints.Length == 0, complaints);
         Assert.Contains("dotnet_gc_", page, StringComparison.Ordinal);
+    }
+
+    private sealed class RecordingStream : MemoryStream
+    {
+        public int LargestWrite { get; private set; }
+
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            LargestWrite = Math.Max(LargestWrite, buffer.Length);
+            return base.WriteAsync(buffer, cancellationToken);
+        }
     }
 }
