@@ -17,6 +17,8 @@ public sealed class MetricRegistry : IDisposable
     // Its lock also serializes refreshes.
     private readonly Dictionary<string, MeterBridge> _bridges = new(StringComparer.Ordinal);
 
+    private int _seriesCount;
+
     public MetricRegistry(TimeProvider time, MetricRegistryOptions? options = null)
     {
         Time = time;
@@ -27,6 +29,14 @@ public sealed class MetricRegistry : IDisposable
         CallbackFailures = Counter("konsul.metrics.callback.failures", "{failure}", "Failed reads of a metric at scrape time.", "metric");
         _process = new ProcessMetrics(this);
     }
+
+    /// <summary>
+    /// The series that all families together hold before they drop those that nothing can write to any more, such as a deleted
+    /// upstream's. Those otherwise stay until a scrape finds them idle. Series in use are never dropped for this.
+    /// </summary>
+    public long SeriesRoom { get; set; } = long.MaxValue;
+
+    internal bool IsCrowded => Volatile.Read(ref _seriesCount) > SeriesRoom;
 
     internal TimeProvider Time { get; }
 
@@ -103,6 +113,8 @@ public sealed class MetricRegistry : IDisposable
             _bridges.Clear();
         }
     }
+
+    internal void CountSeries(int change) => Interlocked.Add(ref _seriesCount, change);
 
     internal Task ExportAsync(Stream output, ExpositionFormat format)
     {

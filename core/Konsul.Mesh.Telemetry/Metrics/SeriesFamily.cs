@@ -7,11 +7,14 @@ namespace Konsul.Mesh.Telemetry.Metrics;
 /// <remarks>
 /// A child that was removed from its collector cannot be put back, and callers cache children. An expired child is therefore only
 /// unpublished, which its next write undoes. It is removed once its last <see cref="SeriesLease"/> is gone or, if it never had one, when
-/// the family is full.
+/// the family is full. A crowded registry does not wait for a child without leases to expire.
 /// </remarks>
 public abstract class SeriesFamily<TChild> : MetricFamily
     where TChild : ChildBase
 {
+    /// <summary>A search for abandoned series visits them all, so it runs once for this many new ones.</summary>
+    private const int AddedPerSearch = 64;
+
     private readonly Lock _gate = new();
     private readonly MetricRegistry _registry;
     private readonly Collector<TChild> _collector;
@@ -19,6 +22,7 @@ public abstract class SeriesFamily<TChild> : MetricFamily
     private readonly ConcurrentDictionary<string[], Series>.AlternateLookup<ReadOnlySpan<string>> _lookup;
     private TChild? _overflow;
     private int _published;
+    private int _addedWhileCrowded;
     private long _lastSweep;
 
     private protected SeriesFamily(MetricRegistry registry, MetricDescriptor descriptor, Collector<TChild> collector)
@@ -116,6 +120,11 @@ public abstract class SeriesFamily<TChild> : MetricFamily
         {
             if (!_lookup.TryGetValue(values, out var series))
             {
+                if (_registry.IsCrowded && ++_addedWhileCrowded % AddedPerSearch == 0)
+                {
+                    EvictAbandoned();
+                }
+
                 if (IsFull())
                 {
                     return Overflow(values);
@@ -123,6 +132,7 @@ public abstract class SeriesFamily<TChild> : MetricFamily
 
                 var labels = values.ToArray();
                 _series[labels] = series = new Series(labels, _collector.WithLabels(labels));
+                _registry.CountSeries(1);
             }
 
             if (series.Expired)
@@ -132,6 +142,18 @@ public abstract class SeriesFamily<TChild> : MetricFamily
 
             lease?.Hold(series.Token ??= new WeakReference(null));
             return series.Child;
+        }
+    }
+
+    private void EvictAbandoned()
+    {
+        foreach (var (_, series) in _series)
+        {
+            if (Descriptor.Expires && series.Token is { IsAlive: false })
+            {
+                Expire(series);
+                Evict(series);
+            }
         }
     }
 
@@ -179,6 +201,7 @@ public abstract class SeriesFamily<TChild> : MetricFamily
     private void Evict(Series series)
     {
         _series.TryRemove(series.Labels, out _);
+        _registry.CountSeries(-1);
         series.Child.Remove();
     }
 
