@@ -18,13 +18,16 @@ public sealed class JwksFetcher(SslClientAuthenticationOptions tls, bool useProx
     })
     { MaxResponseContentBufferSize = MaxBytes };
 
-    public async Task<string> GetAsync(Uri url, CancellationToken cancellation = default)
+    /// <summary>JSON is UTF-8, whatever charset the response declares (RFC 8259, section 8.1).</summary>
+    public async Task<string> GetAsync(Uri url, CancellationToken cancellation = default) =>
+        Encoding.UTF8.GetString(await GetBytesAsync(url, cancellation)).TrimStart('\uFEFF');
+
+    public async Task<byte[]> GetBytesAsync(Uri url, CancellationToken cancellation = default)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(_deadline.Token, cancellation);
         try
         {
-            // JSON is UTF-8, whatever charset the response declares (RFC 8259, section 8.1).
-            return Encoding.UTF8.GetString(await _client.GetByteArrayAsync(url, either.Token)).TrimStart('\uFEFF');
+            return await _client.GetByteArrayAsync(url, either.Token);
         }
         catch (OperationCanceledException) when (_deadline.IsCancellationRequested)
         {

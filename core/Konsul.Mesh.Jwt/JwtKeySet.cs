@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json;
+using System.Text;
 using Microsoft.IdentityModel.Tokens;
 
 namespace Konsul.Mesh.Jwt;
@@ -11,6 +11,16 @@ public sealed class JwtKeySet
     /// <summary>A token without a key ID is tried against every key.</summary>
     private const int MaxKeys = 100;
 
+    /// <summary>A key with a chain of certificates takes a few KiB. The library's model of a larger one could take many MiB.</summary>
+    private const int MaxMemberBytes = 64 * 1024;
+    private const int MaxSkippedListed = 20;
+    private const int MaxListedLength = 200;
+
+    /// <summary>About what an imported key takes, most of it in the crypto library.</summary>
+    private const int KeyBytes = 4 * 1024;
+
+    private static int _generations;
+
     private readonly List<(string Id, SecurityKey Key)> _keys = [];
     private readonly List<string> _skipped = [];
 
@@ -18,8 +28,14 @@ public sealed class JwtKeySet
     {
     }
 
-    /// <summary>The signing keys of the JWKS that were unsupported or malformed, described for a log.</summary>
+    /// <summary>The first signing keys of the JWKS that were unsupported or malformed, described for a log.</summary>
     public IReadOnlyList<string> Skipped => _skipped;
+
+    /// <summary>Differs from that of every other key set in the process.</summary>
+    public int Generation { get; } = Interlocked.Increment(ref _generations);
+
+    /// <summary>An estimate of the memory that it holds.</summary>
+    public long Bytes => _keys.Sum(k => (long)KeyBytes + (k.Key.KeySize / 2) + (sizeof(char) * k.Id.Length));
 
     /// <param name="jwks">A JSON Web Key Set (RFC 7517), or empty.</param>
     /// <param name="pems">Public keys or certificates.</param>
@@ -27,6 +43,12 @@ public sealed class JwtKeySet
     public static JwtKeySet Parse(string jwks, params IEnumerable<string> pems)
     {
         ArgumentNullException.ThrowIfNull(jwks);
+        return Parse(Encoding.UTF8.GetBytes(jwks), pems);
+    }
+
+    /// <inheritdoc cref="Parse(string, IEnumerable{string})"/>
+    public static JwtKeySet Parse(ReadOnlySpan<byte> jwks, params IEnumerable<string> pems)
+    {
         var set = new JwtKeySet();
         set._keys.AddRange(pems.Select(pem => ("", FromPem(pem))));
         if (jwks.Length > 0)
@@ -47,36 +69,42 @@ public sealed class JwtKeySet
         ? (key.KeySize, algorithm) is (256, "ES256") or (384, "ES384") or (521, "ES512")
         : algorithm is "RS256" or "RS384" or "RS512" or "PS256" or "PS384" or "PS512";
 
-    private void AddJwks(string jwks)
+    private void AddJwks(ReadOnlySpan<byte> jwks)
     {
-        JsonElement root;
-        try
-        {
-            root = JsonElement.Parse(jwks.TrimStart('\uFEFF'));
-        }
-        catch (JsonException e)
-        {
-            throw new FormatException($"the JWKS is not valid JSON: {e.Message}", e);
-        }
-
-        if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty("keys", out var keys) || keys.ValueKind != JsonValueKind.Array)
-            throw new FormatException("the JWKS has no \"keys\" array");
+        while (jwks.StartsWith(Encoding.UTF8.Preamble))
+            jwks = jwks[Encoding.UTF8.Preamble.Length..];
 
         // One at a time: the library rejects a whole set for one malformed member, where RFC 7517 section 5 says to ignore it.
-        foreach (var (index, member) in keys.EnumerateArray().Index())
+        var members = new JwksMembers(jwks);
+        for (var number = 1; members.TryRead(out var member); number++)
         {
-            try
-            {
-                AddJwk(new JsonWebKey(member.GetRawText()));
-            }
-            catch (Exception e) when (e is ArgumentException or FormatException or CryptographicException)
-            {
-                _skipped.Add($"key {index + 1} (malformed)");
-            }
+            if (member.Length > MaxMemberBytes)
+                Skip($"key {number} (over {MaxMemberBytes / 1024} KiB)");
+            else if (!member.StartsWith("{"u8) || !TryAddJwk(member))
+                Skip($"key {number} (malformed)");
 
             if (_keys.Count > MaxKeys)
                 throw new FormatException($"the JWKS has more than {MaxKeys} keys");
         }
+    }
+
+    private bool TryAddJwk(ReadOnlySpan<byte> member)
+    {
+        try
+        {
+            AddJwk(new JsonWebKey(Encoding.UTF8.GetString(member)));
+            return true;
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException or CryptographicException)
+        {
+            return false;
+        }
+    }
+
+    private void Skip(string description)
+    {
+        if (_skipped.Count < MaxSkippedListed)
+            _skipped.Add(description[..Math.Min(description.Length, MaxListedLength)]);
     }
 
     private void AddJwk(JsonWebKey jwk)
@@ -93,7 +121,7 @@ public sealed class JwtKeySet
         if (key is RsaSecurityKey or ECDsaSecurityKey)
             _keys.Add((jwk.Kid ?? "", key));
         else
-            _skipped.Add($"key \"{jwk.Kid}\" ({jwk.Crv ?? jwk.Kty})");
+            Skip($"key \"{jwk.Kid}\" ({jwk.Crv ?? jwk.Kty})");
     }
 
     private static SecurityKey FromPem(string pem)

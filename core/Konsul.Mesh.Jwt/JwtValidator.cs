@@ -9,7 +9,9 @@ namespace Konsul.Mesh.Jwt;
 /// <summary>Validates signed JWTs (RFC 7519).</summary>
 public static class JwtValidator
 {
-    private const int MaxLength = 64 * 1024;
+    /// <summary>In characters.</summary>
+    public const int MaxLength = 64 * 1024;
+
     private const string Malformed = "the token is not a signed JWT";
     private const string BadSignature = "the JWT is not signed by a trusted key";
 
@@ -32,14 +34,19 @@ public static class JwtValidator
         var (algorithm, keyId) = (jwt.Alg ?? "", jwt.Kid ?? "");
         var allowed = requirements.Algorithms.IsEmpty || requirements.Algorithms.Contains(algorithm);
         var candidates = allowed ? keys.Match(algorithm, keyId) : [];
-        var error = candidates.Length == 0 ? BadSignature : Verify(jwt, candidates, requirements) ?? CheckLifetime(jwt, requirements, now);
+
+        // The library's own check of the lifetime reads the system clock.
+        var lifetime = new JwtLifetime(jwt.ValidFrom, jwt.ValidTo);
+        var error = candidates.Length == 0
+            ? BadSignature
+            : Verify(jwt, candidates, requirements) ?? lifetime.Check(now, requirements.ClockSkew);
         if (error is not null)
             return new JwtResult(null, error, error == BadSignature && keyId.Length > 0 && !keys.Contains(keyId));
 
         try
         {
             var claims = JsonElement.Parse(Base64Url.DecodeFromChars(jwt.EncodedPayload));
-            return new JwtResult(new VerifiedJwt(claims, jwt.EncodedPayload, jwt.ValidTo));
+            return new JwtResult(new VerifiedJwt(claims, jwt.EncodedPayload, jwt.ValidTo)) { Lifetime = lifetime };
         }
         catch (Exception e) when (e is FormatException or JsonException)
         {
@@ -97,10 +104,4 @@ public static class JwtValidator
             _ => BadSignature,
         };
     }
-
-    /// <summary>The library's own check reads the system clock. A token without <c>exp</c> has the earliest <c>ValidTo</c>.</summary>
-    private static string? CheckLifetime(JsonWebToken jwt, JwtRequirements requirements, DateTimeOffset now) =>
-        (now - requirements.ClockSkew).UtcDateTime >= jwt.ValidTo ? "the JWT has expired or has no expiration time"
-        : (now + requirements.ClockSkew).UtcDateTime < jwt.ValidFrom ? "the JWT is not valid yet"
-        : null;
 }

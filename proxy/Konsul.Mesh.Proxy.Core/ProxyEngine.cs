@@ -246,6 +246,7 @@ public sealed class ProxyEngine : IAsyncDisposable
         _parts.Peering.Sweep();
         _parts.Egress.Sweep(Current, _parts.Authorization.Intentions.Connections);
         _parts.RateLimits.Sweep();
+        _parts.Tokens.Sweep();
         _parts.Clusters.Sweep();
         _paths.ConnectionMemory.Sweep();
     }

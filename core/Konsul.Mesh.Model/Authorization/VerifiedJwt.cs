@@ -1,14 +1,26 @@
+using System.Buffers.Text;
 using System.Globalization;
 using System.Text.Json;
 
 namespace Konsul.Mesh.Model.Authorization;
 
-/// <summary>A JWT that passed validation.</summary>
-/// <param name="Claims">The decoded payload.</param>
-/// <param name="Payload">The payload as it was signed, in base64url.</param>
-/// <param name="Expires">The <c>exp</c> claim.</param>
-public sealed record VerifiedJwt(JsonElement Claims, string Payload, DateTimeOffset Expires)
+/// <summary>A JWT that passed validation. Not thread-safe until its claims have been read.</summary>
+/// <param name="payload">The payload as it was signed, in base64url.</param>
+/// <param name="expires">The <c>exp</c> claim.</param>
+public sealed class VerifiedJwt(string payload, DateTimeOffset expires)
 {
+    private JsonElement? _claims;
+
+    public VerifiedJwt(JsonElement claims, string payload, DateTimeOffset expires)
+        : this(payload, expires) => _claims = claims;
+
+    /// <summary>The payload, decoded on first use, because many rules read no claim.</summary>
+    public JsonElement Claims => _claims ??= JsonElement.Parse(Base64Url.DecodeFromChars(payload));
+
+    public string Payload => payload;
+
+    public DateTimeOffset Expires => expires;
+
     /// <summary>The claim at a path of nested names; null if there is none.</summary>
     public JsonElement? Find(params IEnumerable<string> path)
     {

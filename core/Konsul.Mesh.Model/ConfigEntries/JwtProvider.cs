@@ -39,6 +39,6 @@ public sealed record JwtProvider : ConfigEntry
     public int ClockSkewSeconds { get; init; }
 
     /// <summary>Sizes the cache of verified tokens.</summary>
-    /// <field default="256 tokens"/>
+    /// <field default="16,000 tokens"/>
     public JwtCacheConfig? CacheConfig { get; init; }
 }

@@ -6,6 +6,7 @@ using Konsul.Mesh.Jwt;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Proxy.Core.ClientState;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
 
@@ -33,21 +34,24 @@ internal sealed class JwksSource : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stop = new();
+    private readonly JwksRoom _room;
+    private readonly SharedAllowance.Account _keyBytes;
     private volatile JwtKeySet? _keys;
     private volatile TaskCompletionSource? _refreshRequested;
-    private string? _loadedText;
-    private volatile string? _lastError;
+    private byte[] _loadedHash = [];
+    private volatile SettingError? _lastError;
     private long _loadedAt;
 
-    public JwksSource(string provider, JsonWebKeySetConfig config, TimeProvider time, TokenMetrics metrics, ILogger log)
+    public JwksSource(string provider, JsonWebKeySetConfig config, TimeProvider time, TokenMetrics metrics, ILogger log, JwksRoom room)
     {
         (_provider, Config, _time, _log) = (provider, config, time, log);
+        _room = room;
+        _keyBytes = room.Keys.Open();
         _ = config switch
         {
             { Remote: { } remote } => FollowUrlAsync(remote, metrics, _stop.Token),
             { Local.Filename: { Length: > 0 } file } => FollowFileAsync(file, _stop.Token),
-            { Local: { } local } =>
-                TryLoadAsync(() => Task.FromResult(Encoding.UTF8.GetString(Convert.FromBase64String(local.Jwks))), TimeSpan.Zero),
+            { Local: { } local } => TryLoadAsync(() => Task.FromResult(Convert.FromBase64String(local.Jwks)), TimeSpan.Zero),
             _ => Task.CompletedTask,
         };
     }
@@ -58,9 +62,7 @@ internal sealed class JwksSource : IDisposable
     public JwtKeySet? Keys => _keys;
 
     /// <summary>Null unless the last load failed.</summary>
-    public SettingError? Error => _lastError is { } reason
-        ? new(SettingError.Jwks, $"the JWKS of the JWT provider {_provider}", reason) { JwtProvider = _provider, FailsCalls = Keys is null }
-        : null;
+    public SettingError? Error => _lastError is { } error ? error with { FailsCalls = Keys is null } : null;
 
     /// <summary>Fetches a remote JWKS before its cache duration ends, at most once per <see cref="MinRefreshInterval"/>.</summary>
     public void RequestRefresh() => _refreshRequested?.TrySetResult();
@@ -69,6 +71,7 @@ internal sealed class JwksSource : IDisposable
     {
         _stop.Cancel();
         _stop.Dispose();
+        _keyBytes.Dispose();
     }
 
     /// <summary>The first read completes synchronously, so the keys are in place before the first request.</summary>
@@ -76,7 +79,7 @@ internal sealed class JwksSource : IDisposable
     {
         while (!stop.IsCancellationRequested)
         {
-            await TryLoadAsync(() => Task.FromResult(File.ReadAllText(file)), FilePollInterval);
+            await TryLoadAsync(() => Task.FromResult(ReadFile(file)), FilePollInterval);
             await Task.Delay(FilePollInterval, _time.OnSharedTick(), stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -102,15 +105,16 @@ internal sealed class JwksSource : IDisposable
         }
     }
 
-    private async Task<bool> TryLoadAsync(Func<Task<string>> read, TimeSpan interval)
+    private async Task<bool> TryLoadAsync(Func<Task<byte[]>> read, TimeSpan interval)
     {
         try
         {
             var text = await read();
-            if (text != _loadedText)
+            var hash = SHA256.HashData(text);
+            if (!hash.AsSpan().SequenceEqual(_loadedHash))
             {
                 var keys = text.Length > 0 ? JwtKeySet.Parse(text) : throw new FormatException("the JWKS is empty");
-                (_keys, _loadedText) = (keys, text);
+                Replace(keys, hash);
                 if (keys.Skipped.Count > 0)
                     _log.LogWarning("Ignoring unsupported keys of JWT provider {Provider}: {Keys}", _provider, keys.Skipped);
             }
@@ -120,23 +124,59 @@ internal sealed class JwksSource : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or HttpRequestException
             or TimeoutException or OperationCanceledException or CryptographicException or InvalidOperationException
-            or NotSupportedException or ArgumentException)
+            or NotSupportedException or ArgumentException or NoRoomException)
         {
-            if (e.Message != _lastError && !_stop.IsCancellationRequested)
+            if (e.Message != _lastError?.Reason && !_stop.IsCancellationRequested)
                 _log.LogWarning("Failed to load the JWKS of JWT provider {Provider}: {Reason}", _provider, e.Message);
-            _lastError = e.Message;
-            if (_time.GetElapsedTime(_loadedAt) > interval + MaxStale)
-                (_keys, _loadedText) = (null, null);
+            var kind = e is NoRoomException ? SettingError.Memory : SettingError.Jwks;
+            _lastError = new SettingError(kind, $"the JWKS of the JWT provider {_provider}", e.Message) { JwtProvider = _provider };
+            if (_keys is not null && _time.GetElapsedTime(_loadedAt) > interval + MaxStale)
+            {
+                _keyBytes.Release(_keys.Bytes);
+                (_keys, _loadedHash) = (null, []);
+            }
+
             return false;
         }
     }
 
-    private async Task<string> FetchAsync(RemoteKeySet remote, CancellationToken stop)
+    private void Replace(JwtKeySet keys, byte[] hash)
+    {
+        var growth = keys.Bytes - (_keys?.Bytes ?? 0);
+        if (!_keyBytes.TryTake(growth))
+            throw new NoRoomException(_room.Bounds.Leaves($"{_room.Bounds.SigningKeyBytes / 1024} KiB of keys from all providers"));
+        (_keys, _loadedHash) = (keys, hash);
+    }
+
+    /// <summary>As UTF-8, also if the file has another byte order mark.</summary>
+    private byte[] ReadFile(string file)
+    {
+        using var stream = File.OpenRead(file);
+        if (stream.CanSeek && stream.Length > _room.Bounds.JwksFileBytes)
+            throw new NoRoomException(_room.Bounds.Leaves($"a file of {_room.Bounds.JwksFileBytes / 1024} KiB"));
+        using var reader = new StreamReader(stream);
+        return Encoding.UTF8.GetBytes(reader.ReadToEnd());
+    }
+
+    private async Task<byte[]> FetchAsync(RemoteKeySet remote, CancellationToken stop)
+    {
+        await _room.Downloads.WaitAsync(stop);
+        try
+        {
+            return await DownloadAsync(remote, stop);
+        }
+        finally
+        {
+            _room.Downloads.Release();
+        }
+    }
+
+    private async Task<byte[]> DownloadAsync(RemoteKeySet remote, CancellationToken stop)
     {
         var timeout = remote.RequestTimeoutMs > 0 ? TimeSpan.FromMilliseconds(remote.RequestTimeoutMs) : DefaultTimeout;
         var tls = new SslClientAuthenticationOptions().Trusting(RootsOf(remote.JwksCluster?.TlsCertificates), IssuerDownloads.On);
         using var fetcher = new JwksFetcher(tls, useProxy: true, timeout, _time);
-        return await fetcher.GetAsync(new Uri(remote.Uri), stop);
+        return await fetcher.GetBytesAsync(new Uri(remote.Uri), stop);
     }
 
     /// <summary>Null for the system's roots.</summary>
@@ -155,4 +195,6 @@ internal sealed class JwksSource : IDisposable
         });
         return roots;
     }
+
+    private sealed class NoRoomException(string message) : Exception(message);
 }

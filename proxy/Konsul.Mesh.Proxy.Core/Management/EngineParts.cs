@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.ClientState;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Gateways;
@@ -26,7 +27,9 @@ internal sealed class EngineParts
         Context = context;
         Memory = new MemoryModule(context);
         Identity = new IdentityState(identity);
-        Tokens = new TokenProviders(time, metrics.Tokens, log);
+        var room = StateRoom.Of(options.Buffers);
+        metrics.Registry.SeriesRoom = room.Series;
+        Tokens = new TokenProviders(time, metrics.Tokens, log, room);
         RateLimits = new RateLimitModule(context);
         Reporting = new ReportingModule(context, Identity);
         Gateway = new GatewayModule(context, RateLimits.Redis);

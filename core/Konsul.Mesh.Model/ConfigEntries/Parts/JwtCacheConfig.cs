@@ -5,7 +5,7 @@ public sealed record JwtCacheConfig
 {
     /// <summary>
     /// Sets how many verified tokens each proxy remembers for this provider. Zero turns the cache off, and so does a <c>CacheConfig</c>
-    /// without <c>Size</c>.
+    /// without <c>Size</c>. A proxy's memory limit also bounds the tokens of all providers together.
     /// </summary>
     /// <field default="`0`"/>
     public int Size { get; init; }

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Proxy.Core.ClientState;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
@@ -36,6 +37,7 @@ public sealed class JwksRefreshTests : IDisposable
         await AdvanceAsync(JwksSource.FilePollInterval);
 
         await Eventually.TrueAsync(() => Accepts("new"), () => "the new key is rejected");
+        Assert.Null(provider.FindCached(cached, _time.GetUtcNow()));
         Assert.Null(provider.Validate(cached, _time.GetUtcNow()).Token);
     }
 
@@ -98,7 +100,8 @@ public sealed class JwksRefreshTests : IDisposable
 
     private TokenProvider Start(JsonWebKeySetConfig keys) => _provider = new TokenProvider(
         new JwtProvider { Name = "idp", CacheConfig = new() { Size = 10 } },
-        new JwksSource("idp", keys, _time, new MeshMetrics(new MetricRegistry(_time)).Tokens, NullLogger.Instance));
+        new JwksSource("idp", keys, _time, new MeshMetrics(new MetricRegistry(_time)).Tokens, NullLogger.Instance, new JwksRoom(default)),
+        new SharedAllowance(long.MaxValue));
 
     /// <summary>Moves the clock while the source waits to read its file, and returns when it waits again.</summary>
     private async Task AdvanceAsync(TimeSpan by)
