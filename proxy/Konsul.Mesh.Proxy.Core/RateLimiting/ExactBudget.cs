@@ -8,29 +8,12 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
     private double _nextQueryAt;
     private double _opensAt;
     private double _closedFor;
-    private int _pending;
 
-    /// <summary>A request that waits for the store may still fall back to this budget, and a new one would not know of it.</summary>
-    public override bool IsIdle(double now) => Volatile.Read(ref _pending) == 0 && base.IsIdle(now);
-
-    public override async ValueTask<RateLimitResult> TakeAsync(double units)
-    {
-        Interlocked.Increment(ref _pending);
-        try
-        {
-            return await DecideAsync(units);
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _pending);
-        }
-    }
-
-    public override async ValueTask RefundAsync(RateLimitResult charge, double units)
+    public override async ValueTask GiveBackAsync(RateLimitResult charge, double units)
     {
         if (charge.Local is not null)
         {
-            await base.RefundAsync(charge, units);
+            await base.GiveBackAsync(charge, units);
             return;
         }
 
@@ -41,7 +24,7 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
         }
     }
 
-    private async ValueTask<RateLimitResult> DecideAsync(double units)
+    public override async ValueTask<RateLimitResult> TakeAsync(double units)
     {
         units = Math.Min(units, Limit.Model.Budget.Burst);
         var asked = Limit.Now;

@@ -6,33 +6,51 @@ internal abstract class KeyBudget(LimitState limit)
     private Gcra _own;
     private double _keptUntil;
     private long _refused;
+    private double _lastRefused = double.NegativeInfinity;
+    private ActiveKey _key = null!;
 
     protected Lock Gate { get; } = new();
 
     protected LimitState Limit => limit;
 
+    /// <summary>Whether the object outlives its current requests, so that it could use a lease.</summary>
+    protected bool IsSeated => _key.Seat is not null;
+
     /// <summary>The number of rejected requests.</summary>
     public long Refused => Volatile.Read(ref _refused);
 
-    /// <summary>The time of the last rejection, in seconds.</summary>
-    public double LastRefused { get; private set; }
-
-    public abstract ValueTask<RateLimitResult> TakeAsync(double units);
-
-    /// <summary>
-    /// Whether the budget equals a new one and can be evicted. Its key must have expired in the store too, or a client that invents keys
-    /// could fill the store, which has no key limit.
-    /// </summary>
-    public virtual bool IsIdle(double now)
+    /// <summary>What is left of it when it is put to rest.</summary>
+    public RestingBucket Bucket
     {
-        lock (Gate)
+        get
         {
-            return _own.IsFull(now) && _keptUntil <= now;
+            lock (Gate)
+            {
+                return new RestingBucket(_own, _keptUntil, Refused);
+            }
         }
     }
 
+    /// <summary>Called once, before any other member.</summary>
+    public void Wake(ActiveKey key, RestingBucket bucket)
+    {
+        _key = key;
+        (_own, _keptUntil, _refused) = bucket;
+    }
+
+    public abstract ValueTask<RateLimitResult> TakeAsync(double units);
+
+    /// <summary>Whether it has leased units, awaits some or is backing off, all of which would be lost at rest.</summary>
+    public virtual bool HoldsLease(double now) => false;
+
+    public bool WasRefusedWithin(double seconds, double now) => now - Volatile.Read(ref _lastRefused) <= seconds;
+
     /// <summary>Returns the units of a request that passed here, but was rejected by another limit.</summary>
-    public virtual ValueTask RefundAsync(RateLimitResult charge, double units)
+    /// <remarks>The key may have rested since, and so have another object now.</remarks>
+    public ValueTask RefundAsync(RateLimitResult charge, double units) => limit.RefundAsync(_key, charge, units);
+
+    /// <summary>The part of <see cref="RefundAsync"/> that runs on the key's current object.</summary>
+    public virtual ValueTask GiveBackAsync(RateLimitResult charge, double units)
     {
         lock (Gate)
         {
@@ -44,7 +62,7 @@ internal abstract class KeyBudget(LimitState limit)
     public void CountRefusal(double now)
     {
         Interlocked.Increment(ref _refused);
-        LastRefused = now;
+        Volatile.Write(ref _lastRefused, now);
     }
 
     /// <summary>Under the lock.</summary>

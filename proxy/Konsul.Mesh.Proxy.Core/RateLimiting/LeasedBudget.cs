@@ -22,7 +22,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
             _held.Demand(units);
             if (Decide(units, now) is { } verdict)
             {
-                if (_leaseRequest is null && _lostUntil <= now && _held.IsLow(now))
+                if (_leaseRequest is null && _lostUntil <= now && IsSeated && _held.IsLow(now))
                 {
                     RequestLease(now);
                 }
@@ -34,11 +34,11 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
         return WaitAsync(units);
     }
 
-    public override async ValueTask RefundAsync(RateLimitResult charge, double units)
+    public override async ValueTask GiveBackAsync(RateLimitResult charge, double units)
     {
         if (charge.Local is not null)
         {
-            await base.RefundAsync(charge, units);
+            await base.GiveBackAsync(charge, units);
             return;
         }
 
@@ -50,11 +50,11 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
         }
     }
 
-    public override bool IsIdle(double now)
+    public override bool HoldsLease(double now)
     {
         lock (Gate)
         {
-            return base.IsIdle(now) && _leaseRequest is null && _held.ClosedFor(now) <= 0 && !_held.TryTake(double.Epsilon, now);
+            return _leaseRequest is not null || _held.ClosedFor(now) > 0 || _held.TryTake(double.Epsilon, now);
         }
     }
 
@@ -91,7 +91,8 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
     /// <summary>Requests a lease. Called under the lock, with at most one in flight.</summary>
     private Task RequestLease(double now)
     {
-        var wanted = _held.Wanted(_waiting, now);
+        // Without a seat, units beyond those of the waiting requests would be dropped with this object.
+        var wanted = IsSeated ? _held.Wanted(_waiting, now) : Math.Ceiling(Math.Max(1, _waiting));
         _waiting = 0;
         var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _leaseRequest = answered.Task;

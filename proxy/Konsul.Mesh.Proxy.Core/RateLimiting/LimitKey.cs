@@ -1,7 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
-using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Redis;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -11,7 +8,7 @@ namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 /// <summary>
 /// Builds a request's rate limit key. Client-supplied values (headers, cookies, claims) are hashed, because they may be secret or long.
 /// </summary>
-internal sealed class LimitKey(ImmutableArray<string> parts, ImmutableArray<ServiceRouteHttpMatch> routes, ClientAddress client)
+internal sealed class LimitKey(ImmutableArray<string> parts, RouteIndex routes, ClientAddress client)
 {
     /// <summary>Characters; a longer key is replaced by its hash.</summary>
     private const int MaxLength = 256;
@@ -30,7 +27,7 @@ internal sealed class LimitKey(ImmutableArray<string> parts, ImmutableArray<Serv
     /// <summary>For a connection, of which only the caller is known.</summary>
     public string Of(string address, string service) => string.Join('\n', parts.Select(p => p == "client-ip" ? address : service));
 
-    private static Func<IRequestView, string> Reader(string part, ImmutableArray<ServiceRouteHttpMatch> routes, ClientAddress client)
+    private static Func<IRequestView, string> Reader(string part, RouteIndex routes, ClientAddress client)
     {
         var name = part[(part.IndexOf(':') + 1)..];
         return part[..(part.Length - name.Length)] switch
@@ -44,13 +41,10 @@ internal sealed class LimitKey(ImmutableArray<string> parts, ImmutableArray<Serv
                 "source-service" => static request => request.Connection.Peer?.QualifiedService ?? "",
                 "path" => static request => request.Path,
                 "method" => static request => request.Method,
-                _ => ByRoute([.. routes.Select(r => new RouteMatcher(r))]),
+                _ => routes.Reader(),
             },
         };
     }
-
-    private static Func<IRequestView, string> ByRoute(RouteMatcher[] routes) =>
-        request => Array.FindIndex(routes, r => r.Matches(request)).ToString(CultureInfo.InvariantCulture);
 
     private static string Short(string key) => key.Length <= MaxLength ? key : HashedName.Of(key);
 }

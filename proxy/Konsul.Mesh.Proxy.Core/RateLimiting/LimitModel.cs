@@ -14,7 +14,8 @@ internal sealed class LimitModel
     private readonly string _text;
     private readonly double _window;
 
-    public LimitModel(string service, RateLimitRule rule, RateLimitPolicy policy, ClientAddress client)
+    /// <param name="routes">The policy's routes, if other limits share them.</param>
+    public LimitModel(string service, RateLimitRule rule, RateLimitPolicy policy, ClientAddress client, RouteIndex? routes = null)
     {
         _text = Encoding.UTF8.GetString(ConfigEntryWriter.ToBytes(new RateLimit { Name = service, Limits = [rule] }));
         _window = rule.Window.TotalSeconds;
@@ -36,7 +37,7 @@ internal sealed class LimitModel
         OnStoreFailure = rule.OnBackendFailure switch { "open" => StoreFailure.Open, "closed" => StoreFailure.Closed, _ => StoreFailure.Local };
         MaxDelay = (rule.MaxDelay > TimeSpan.Zero ? rule.MaxDelay : DefaultMaxDelay).TotalSeconds;
         MaxKeys = rule.MaxKeys > 0 ? rule.MaxKeys : DefaultMaxKeys;
-        Key = new LimitKey(rule.Key, policy.Routes, client);
+        Key = new LimitKey(rule.Key, routes ?? new RouteIndex(policy.Routes), client);
         Matcher = rule.Match is not { } match ? null : new RouteMatcher(match.AsRouteMatch());
     }
 

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using Konsul.Mesh.Proxy.Core.Redis;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
 
@@ -14,9 +12,7 @@ internal sealed class LimitState
     private const int MaxDelayed = 1000;
     private static readonly string[] ModeNames = ["local", "leased", "exact", "sliding-log"];
 
-    /// <summary>The overflow key, which cannot collide with a request's key.</summary>
-    private const string Others = "\0others";
-    private readonly ConcurrentDictionary<string, KeyBudget> _keys = new(StringComparer.Ordinal);
+    private readonly KeyTable _keys;
     private readonly IBudgetStore? _store;
     private readonly TimeProvider _time;
     private readonly long _began;
@@ -24,13 +20,14 @@ internal sealed class LimitState
     private readonly TaskCompletionSource _retired = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile LimitState? _successor;
     private volatile LimitModel _model;
-    private int _count;
     private int _delayed;
 
     /// <param name="store">Null: no budget is shared.</param>
-    public LimitState(LimitModel model, IBudgetStore? store, TimeProvider time, RateLimitSeries series)
+    /// <param name="room">Null: only the limit's own maximum bounds its keys.</param>
+    public LimitState(LimitModel model, IBudgetStore? store, TimeProvider time, RateLimitSeries series, LimitRoom? room = null)
     {
         (_model, _store, _time, _began, Series) = (model, store, time, time.GetTimestamp(), series);
+        _keys = new KeyTable(room ?? new LimitRoom(default), model.MaxKeys, CreateBudget);
 
         // A sliding log and a GCRA timestamp cannot share a Redis key.
         _prefix = $"{model.Service}:{model.Config.Name}:{(model.Mode == LimitMode.SlidingLog ? "log:" : "")}";
@@ -47,9 +44,12 @@ internal sealed class LimitState
     public string Prefix => _prefix;
 
     /// <summary>The names in the store of the budgets that this proxy is using.</summary>
-    public IEnumerable<string> StoreKeys => _keys.Select(k => StoreKey(k.Key));
+    public IEnumerable<string> StoreKeys => ListStoreKeys();
 
-    public int Keys => Volatile.Read(ref _count);
+    public int Keys => _keys.Count;
+
+    /// <inheritdoc cref="KeyTable.IsShortOfMemory"/>
+    public bool IsShortOfMemory => _keys.IsShortOfMemory;
 
     /// <summary>Applies a new instance count and keeps the counters.</summary>
     public void Update(LimitModel model) => _model = model;
@@ -60,12 +60,88 @@ internal sealed class LimitState
     {
         _successor = successor;
         _retired.TrySetResult();
+        _keys.Retire();
     }
 
     /// <summary>Takes the units, and waits for them if the limit is set to delay.</summary>
     public async ValueTask<RateLimitResult> TakeAsync(string key, double units)
     {
-        var budget = Find(key);
+        var active = _keys.Acquire(key, Now);
+        try
+        {
+            return await TakeAsync(active.Budget, key, units);
+        }
+        finally
+        {
+            _keys.Release(active, Now);
+        }
+    }
+
+    /// <summary>Throttles traffic that cannot be rejected, such as an open connection's bytes. The wait is unbounded.</summary>
+    public async ValueTask PaceAsync(string key, long units, CancellationToken cancellation)
+    {
+        var active = _keys.Acquire(key, Now);
+        try
+        {
+            await PaceAsync(active.Budget, key, units, cancellation);
+        }
+        finally
+        {
+            _keys.Release(active, Now);
+        }
+    }
+
+    /// <summary>Returns units to the key that was charged. One that has been evicted or reset since is full anyway.</summary>
+    public async ValueTask RefundAsync(ActiveKey charged, RateLimitResult charge, double units)
+    {
+        if (_keys.Reacquire(charged) is not { } active)
+        {
+            return;
+        }
+
+        try
+        {
+            await active.Budget.GiveBackAsync(charge, units);
+        }
+        finally
+        {
+            _keys.Release(active, Now);
+        }
+    }
+
+    /// <summary>Whether the key was rejected within the last second.</summary>
+    public bool IsRejecting(string key) => _keys.Peek(key)?.WasRefusedWithin(1, Now) == true;
+
+    public double UnitsOf(IRequestView request)
+    {
+        var rule = _model.Config;
+        var own = Math.Max(1, rule.Weight);
+        return rule.WeightHeader.Length > 0 && int.TryParse(request.Header(rule.WeightHeader), out var said) && said > own ? said : own;
+    }
+
+    /// <inheritdoc cref="KeyTable.Sweep"/>
+    public void Sweep() => _keys.Sweep(Now);
+
+    /// <summary>Evicts all budgets.</summary>
+    public void Clear() => _keys.Clear();
+
+    /// <param name="most">The maximum number of recently limited keys to list, most rejections first.</param>
+    public LimitDescription Describe(int most)
+    {
+        var model = _model;
+        var now = Now;
+        var top = _keys.ListActive()
+            .Where(k => k.Budget.WasRefusedWithin(RateLimiter.ShownFor, now))
+            .OrderByDescending(k => k.Budget.Refused)
+            .Take(most)
+            .Select(k => new LimitedKey(k.Key == KeyTable.Others ? ["(others)"] : k.Key.Split('\n'), k.Budget.Refused));
+        return new LimitDescription(
+            model.Service, model.Config.Name, _store is null ? "local" : ModeNames[(int)model.Mode], Math.Round(model.Budget.PerSecond, 6), model.Budget.Burst,
+            model.Instances, Keys, (long)Series.Allowed.Value, (long)Series.Limited.Value, (long)Series.Delayed.Value, (long)Series.Over.Value, (long)Series.WithoutStore.Value, [.. top]);
+    }
+
+    private async ValueTask<RateLimitResult> TakeAsync(KeyBudget budget, string key, double units)
+    {
         var verdict = await budget.TakeAsync(units);
         if (verdict.IsPassed)
         {
@@ -95,10 +171,8 @@ internal sealed class LimitState
         return verdict;
     }
 
-    /// <summary>Throttles traffic that cannot be rejected, such as an open connection's bytes. The wait is unbounded.</summary>
-    public async ValueTask PaceAsync(string key, long units, CancellationToken cancellation)
+    private async ValueTask PaceAsync(KeyBudget budget, string key, long units, CancellationToken cancellation)
     {
-        var budget = Find(key);
         for (double left = units; left > 0;)
         {
             var part = Math.Min(left, _model.Budget.Burst);
@@ -123,75 +197,21 @@ internal sealed class LimitState
         }
     }
 
-    /// <summary>Whether the key was rejected within the last second.</summary>
-    public bool IsRejecting(string key) =>
-        (_keys.TryGetValue(key, out var budget) || _keys.TryGetValue(Others, out budget))
-        && budget.Refused > 0 && Now - budget.LastRefused < 1;
-
-    public double UnitsOf(IRequestView request)
+    private KeyBudget CreateBudget(KeyDigest key) => (_store, _model.Mode) switch
     {
-        var rule = _model.Config;
-        var own = Math.Max(1, rule.Weight);
-        return rule.WeightHeader.Length > 0 && int.TryParse(request.Header(rule.WeightHeader), out var said) && said > own ? said : own;
-    }
+        (null, _) or (_, LimitMode.Local) => new LocalBudget(this),
+        (_, LimitMode.Leased) => new LeasedBudget(this, _store, _prefix + key.Name),
+        _ => new ExactBudget(this, _store, _prefix + key.Name),
+    };
 
-    /// <summary>Evicts idle budgets.</summary>
-    public void Sweep()
+    /// <summary>Lazy, because only a Redis user that may not list keys needs them.</summary>
+    private IEnumerable<string> ListStoreKeys()
     {
-        var now = Now;
-        foreach (var (key, budget) in _keys)
+        foreach (var key in _keys.ListDigests())
         {
-            if (budget.IsIdle(now) && budget.LastRefused + RateLimiter.ShownFor < now && _keys.TryRemove(key, out _))
-            {
-                Interlocked.Decrement(ref _count);
-            }
+            yield return _prefix + key.Name;
         }
     }
-
-    /// <summary>Evicts all budgets.</summary>
-    public void Clear()
-    {
-        _keys.Clear();
-        Volatile.Write(ref _count, 0);
-    }
-
-    /// <param name="most">The maximum number of recently limited keys to list, most rejections first.</param>
-    public LimitDescription Describe(int most)
-    {
-        var (model, since) = (_model, Now - RateLimiter.ShownFor);
-        var top = _keys.Where(k => k.Value.Refused > 0 && k.Value.LastRefused >= since).OrderByDescending(k => k.Value.Refused).Take(most)
-            .Select(k => new LimitedKey(k.Key == Others ? ["(others)"] : k.Key.Split('\n'), k.Value.Refused));
-        return new LimitDescription(
-            model.Service, model.Config.Name, _store is null ? "local" : ModeNames[(int)model.Mode], Math.Round(model.Budget.PerSecond, 6), model.Budget.Burst,
-            model.Instances, Keys, (long)Series.Allowed.Value, (long)Series.Limited.Value, (long)Series.Delayed.Value, (long)Series.Over.Value, (long)Series.WithoutStore.Value, [.. top]);
-    }
-
-    private KeyBudget Find(string key)
-    {
-        if (_keys.TryGetValue(key, out var known))
-        {
-            return known;
-        }
-
-        if (Interlocked.Increment(ref _count) > _model.MaxKeys && key != Others)
-        {
-            Interlocked.Decrement(ref _count);
-            return Find(Others);
-        }
-
-        var made = _store is null || _model.Mode == LimitMode.Local ? new LocalBudget(this)
-            : _model.Mode == LimitMode.Leased ? new LeasedBudget(this, _store, StoreKey(key))
-            : (KeyBudget)new ExactBudget(this, _store, StoreKey(key));
-        var kept = _keys.GetOrAdd(key, made);
-        if (kept != made)
-        {
-            Interlocked.Decrement(ref _count);
-        }
-
-        return kept;
-    }
-
-    private string StoreKey(string key) => _prefix + HashedName.Of(key);
 
     /// <returns>False as soon as the limit is retired.</returns>
     private async ValueTask<bool> WaitAsync(TimeSpan delay, CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.ClientState;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Redis;
 
@@ -19,7 +20,8 @@ public sealed class RateLimitModule
             _budgets = new RedisBudgets(Redis, context.Random);
         }
 
-        Limiter = new RateLimiter(_budgets, context.Time, context.Metrics, context.Log, context.Options.TrustedHops)
+        var room = StateRoom.Of(context.Options.Buffers);
+        Limiter = new RateLimiter(_budgets, context.Time, context.Metrics, context.Log, context.Options.TrustedHops, room)
         {
             Spelling = context.Options.Spelling,
         };
@@ -87,16 +89,18 @@ public sealed class RateLimitModule
 
     internal void Sweep() => Limiter.Sweep();
 
-    internal IEnumerable<SettingError> FindSettingErrors() => Redis switch
+    internal IEnumerable<SettingError> FindSettingErrors() => FindRedisErrors().Concat(Limiter.FindMemoryErrors());
+
+    /// <summary>Not <see cref="IAsyncDisposable"/>, because only the engine may call it.</summary>
+    internal ValueTask CloseAsync() => Redis?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private IEnumerable<SettingError> FindRedisErrors() => Redis switch
     {
         null => FindUnsharedLimits(),
         { PendingError: { Length: > 0 } reason } => [new SettingError(SettingError.Redis, "the changed Redis options", reason)],
         { Error: { Length: > 0 } reason } => [new SettingError(SettingError.Redis, $"Redis at {Redis.Addresses}", reason)],
         _ => [],
     };
-
-    /// <summary>Not <see cref="IAsyncDisposable"/>, because only the engine may call it.</summary>
-    internal ValueTask CloseAsync() => Redis?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     private IEnumerable<SettingError> FindUnsharedLimits() =>
         from limit in Limiter.Services.Values.SelectMany(s => s.All).Select(l => l.Model)

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Proxy.Core.ClientState;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.Extensions.Logging;
@@ -12,12 +13,15 @@ namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 /// <summary>Enforces the rate limits of the services that this proxy receives traffic for.</summary>
 /// <param name="store">Null makes each proxy enforce every budget locally, at its full size.</param>
 /// <param name="trustedHops">The number of proxies in front whose X-Forwarded-For entries are trusted.</param>
-internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMetrics metrics, ILogger log, int trustedHops = 0)
+/// <param name="room">Bounds the keys of all limits together.</param>
+internal sealed class RateLimiter(
+    IBudgetStore? store, TimeProvider time, MeshMetrics metrics, ILogger log, int trustedHops = 0, StateRoom room = default)
 {
     /// <summary>How long a key is listed as limited after a rejection, in seconds.</summary>
     public const double ShownFor = 10;
 
     private readonly ClientAddress _client = new(trustedHops);
+    private readonly LimitRoom _room = new(room);
     private volatile FrozenDictionary<string, ServiceLimits> _services = FrozenDictionary<string, ServiceLimits>.Empty;
 
     public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
@@ -80,6 +84,14 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
             limit.Sweep();
         }
     }
+
+    /// <summary>The limits whose keys the memory limit has kept below their <c>MaxKeys</c>.</summary>
+    public IEnumerable<SettingError> FindMemoryErrors() =>
+        from limit in _services.Values.SelectMany(s => s.All)
+        where limit.IsShortOfMemory
+        let setting = $"MaxKeys {limit.Model.MaxKeys} of the rate limit {limit.Model.Config.Name} of {limit.Model.Service}"
+        let reason = $"{room.Leaves($"{room.LimitKeys} keys of all limits")} Further keys share one bucket."
+        select new SettingError(SettingError.Memory, setting, reason) { Service = limit.Model.Service };
 
     private static string KeyOf(LimitState limit, ConnectionState connection) =>
         limit.Model.Key.Of(ClientAddress.Of(connection.Remote), connection.Peer?.QualifiedService ?? "");
@@ -147,20 +159,21 @@ internal sealed class RateLimiter(IBudgetStore? store, TimeProvider time, MeshMe
 
     private ServiceLimits Compile(string service, RateLimitPolicy policy, ServiceLimits? before)
     {
+        var routes = new RouteIndex(policy.Routes);
         return new ServiceLimits(policy, Of("requests"), States(policy.InstanceLimits), Of("connections"), Of("bytes"));
 
         ImmutableArray<LimitState> Of(string unit) => States(policy.Limits.Where(l => LimitModel.UnitOf(l) == unit));
 
         ImmutableArray<LimitState> States(IEnumerable<RateLimitRule> rules) => [.. rules.Select(rule =>
         {
-            var model = new LimitModel(service, rule, policy, _client);
+            var model = new LimitModel(service, rule, policy, _client, routes);
             if (before?.All.FirstOrDefault(l => l.Model.Continues(model)) is { } known)
             {
                 known.Update(model);
                 return known;
             }
 
-            return new LimitState(model, store, time, metrics.RateLimits.For(service, rule.Name));
+            return new LimitState(model, store, time, metrics.RateLimits.For(service, rule.Name), _room);
         })];
     }
 

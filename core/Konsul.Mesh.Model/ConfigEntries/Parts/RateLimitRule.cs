@@ -68,7 +68,10 @@ public sealed record RateLimitRule
     /// <summary>Names a request header that gives the cost. The header can only raise it.</summary>
     public string WeightHeader { get; init => field = value ?? ""; } = "";
 
-    /// <summary>Limits the partly used budgets that each proxy holds, and may be up to 10,000,000. Further keys share one budget.</summary>
+    /// <summary>
+    /// Limits the partly used budgets that each proxy holds, and may be up to 10,000,000. Further keys share one budget. A proxy's memory
+    /// limit also bounds the budgets of all limits together.
+    /// </summary>
     /// <field default="`100000`"/>
     public int MaxKeys { get; init; }
 }
