@@ -7,7 +7,8 @@ namespace Konsul.Mesh.Proxy.Core.Clusters;
 /// <summary>On a terminating gateway, gives each host that callers ask for a cluster of its own, if its Destination contains it.</summary>
 /// <param name="current">The published cluster of a name. A peer's connection may outlive the one that it began with.</param>
 /// <param name="create">Takes the Destination's cluster as the parent.</param>
-internal sealed class DestinationHosts(Func<string, ClusterState?> current, Func<Cluster, ClusterState, ClusterState> create)
+/// <param name="room">The clusters that the memory limit allows.</param>
+internal sealed class DestinationHosts(Func<string, ClusterState?> current, Func<Cluster, ClusterState, ClusterState> create, long room)
 {
     /// <summary>Callers choose the hosts of a wildcard or range, so the oldest cluster makes room. Its calls finish.</summary>
     public const int MaxHosts = 1024;
@@ -35,7 +36,7 @@ internal sealed class DestinationHosts(Func<string, ClusterState?> current, Func
         lock (_lock)
         {
             if (_hosts.TryGetValue(key, out entry) && IsCurrent(entry)) return entry.Cluster;
-            Remove(entry is null && _hosts.Count >= MaxHosts ? _hosts.MinBy(h => h.Value.Number).Key : key);
+            Remove(entry is null && _hosts.Count >= Math.Min(MaxHosts, room) ? _hosts.MinBy(h => h.Value.Number).Key : key);
             var own = config with
             {
                 Name = $"{host}@{config.Name}",

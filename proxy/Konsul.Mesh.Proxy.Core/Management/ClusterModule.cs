@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.ClientState;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -40,8 +41,9 @@ internal sealed class ClusterModule : IDisposable
         };
         _renewals = new RenewalClient(Dialer, context.Time, context.Log);
         Compiler = new ClusterCompiler(CreateCluster);
-        DirectInstances = new DirectInstances(CreateCluster);
-        DestinationHosts = new DestinationHosts(name => model.Current.Clusters.GetValueOrDefault(name), CreateHostCluster);
+        var room = StateRoom.Of(context.Options.Buffers).Clusters;
+        DirectInstances = new DirectInstances(CreateCluster, room);
+        DestinationHosts = new DestinationHosts(name => model.Current.Clusters.GetValueOrDefault(name), CreateHostCluster, room);
         Plaintext = new PlaintextClusters(CreatePlaintextCluster, context.Time);
         identity.Changed += RetireStaleLinks;
     }

@@ -10,7 +10,8 @@ namespace Konsul.Mesh.Proxy.Core.Listeners.Capture;
 /// Gives an instance that captured connections name by its address a cluster of its own. Clusters are created on first use, because a
 /// sidecar knows every pod of its namespace and calls few of them.
 /// </summary>
-internal sealed class DirectInstances(Func<Cluster, ProxySnapshot, RoutedCluster> create)
+/// <param name="maxListed">Bounds the clusters for registered ports, for an app that does call every pod. The oldest makes room.</param>
+internal sealed class DirectInstances(Func<Cluster, ProxySnapshot, RoutedCluster> create, long maxListed = long.MaxValue)
 {
     /// <summary>The app chooses these destinations, as in a port scan, so their clusters are bounded.</summary>
     public const int MaxUnlistedPorts = 128;
@@ -21,6 +22,7 @@ internal sealed class DirectInstances(Func<Cluster, ProxySnapshot, RoutedCluster
     private readonly Lock _lock = new();
     private readonly Queue<KeyValuePair<IPEndPoint, RoutedCluster>> _unlisted = new();
     private readonly ConcurrentDictionary<IPEndPoint, RoutedCluster> _used = new();
+    private Queue<KeyValuePair<IPEndPoint, RoutedCluster>> _listed = new();
     private ProxySnapshot _snapshot = ProxySnapshot.Empty;
     private Dictionary<IPEndPoint, (Cluster Cluster, Endpoint Endpoint)>? _index;
 
@@ -40,12 +42,9 @@ internal sealed class DirectInstances(Func<Cluster, ProxySnapshot, RoutedCluster
                 cluster = create(config, _snapshot);
                 cluster.Update(config, [endpoint]);
                 _used[destination] = cluster;
-                if (config.Sni == ServiceSni.AnyPod)
-                {
-                    _unlisted.Enqueue(new(destination, cluster));
-                }
-
-                if (_unlisted.Count > MaxUnlistedPorts && _unlisted.Dequeue() is var oldest && _used.TryRemove(oldest))
+                var (byAge, most) = config.Sni == ServiceSni.AnyPod ? (_unlisted, MaxUnlistedPorts) : (_listed, maxListed);
+                byAge.Enqueue(new(destination, cluster));
+                if (byAge.Count > most && byAge.Dequeue() is var oldest && _used.TryRemove(oldest))
                 {
                     oldest.Value.Retire();
                 }
@@ -73,6 +72,8 @@ internal sealed class DirectInstances(Func<Cluster, ProxySnapshot, RoutedCluster
                     cluster.Retire();
                 }
             }
+
+            _listed = new(_listed.Where(entry => _used.ContainsKey(entry.Key)));
         }
     }
 

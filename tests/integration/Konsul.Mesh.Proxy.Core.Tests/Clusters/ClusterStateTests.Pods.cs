@@ -117,6 +117,35 @@ public sealed partial class ClusterStateTests
         Assert.Equal(DirectInstances.MaxUnlistedPorts, direct.Clusters.Count());
     }
 
+    [Fact]
+    public void Capture_AppCallsEveryPod_KeepsOnlyTheClustersThatFit()
+    {
+        var config = Cluster().Model.Config with { VirtualAddress = IPAddress.Parse("240.0.0.1") };
+        var pods = Enumerable.Range(0, 30).Select(i => Endpoint(i) with { DirectPort = 8080 }).ToList();
+        var direct = new DirectInstances(Routed, maxListed: 10);
+        direct.Publish(ProxySnapshot.Empty with
+        {
+            Clusters = ProxySnapshot.Empty.Clusters.Add(config.Name, config),
+            Endpoints = ProxySnapshot.Empty.Endpoints.Add(config.Name, [.. pods]),
+        });
+
+        Assert.All(pods.Concat(pods), pod => Assert.NotNull(direct.Find(IPEndPoint.Parse($"{pod.Address}:8080"))));
+
+        Assert.Equal(10, direct.Clusters.Count());
+    }
+
+    [Fact]
+    public void DestinationHosts_CallersNameManyHosts_KeepsOnlyTheClustersThatFit()
+    {
+        var parent = Cluster();
+        parent.Update(parent.Model.Config with { Destination = new(["*.example.com"], 443) }, []);
+        var hosts = new DestinationHosts(_ => parent, (config, _) => Routed(config, ProxySnapshot.Empty), room: 10);
+
+        Assert.All(Enumerable.Range(0, 30), i => Assert.NotNull(hosts.Find(parent, $"host-{i}.example.com")));
+
+        Assert.Equal(10, hosts.Clusters.Count());
+    }
+
     private static ClusterState WithPods(ClusterState cluster, params PodEndpoint[] pods)
     {
         cluster.Update(cluster.Model.Config, [.. pods.Select((pod, i) => Endpoint(i) with { Pod = pod })], Here);
