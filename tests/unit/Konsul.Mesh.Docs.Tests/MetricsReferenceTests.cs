@@ -24,6 +24,10 @@ public sealed partial class MetricsReferenceTests
           `konsul_metrics_series_dropped_total`.
         - **Expiry.** A labeled counter or histogram series that has not changed for {Limits.IdleAfter.TotalMinutes} minutes is not exported
           until it changes again. It may then restart from zero, which `rate()` treats as a counter reset. Gauges do not expire.
+        - **Deleted upstreams.** A proxy with many series for its memory limit, over 4,096 at 64 MiB, drops those of deleted upstreams and
+          departed callers before they expire.
+        - **Compression.** The page is compressed with gzip if the request's `Accept-Encoding` allows it. Prometheus asks for
+          that by default.
         - **Runtime.** Both programs also export the .NET runtime's `dotnet_*` metrics, such as GC, thread pool and exception counts.
         """;
 
