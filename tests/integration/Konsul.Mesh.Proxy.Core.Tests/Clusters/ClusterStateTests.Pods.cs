@@ -117,12 +117,14 @@ public sealed partial class ClusterStateTests
         Assert.Equal(DirectInstances.MaxUnlistedPorts, direct.Clusters.Count());
     }
 
-    [Fact]
-    public void Capture_AppCallsEveryPod_KeepsOnlyTheClustersThatFit()
+    [Theory]
+    [InlineData(10, 10)]
+    [InlineData(100, 30)]
+    public void Capture_AppCallsEveryPod_KeepsOnlyTheClustersThatFit(int room, int kept)
     {
         var config = Cluster().Model.Config with { VirtualAddress = IPAddress.Parse("240.0.0.1") };
-        var pods = Enumerable.Range(0, 30).Select(i => Endpoint(i) with { DirectPort = 8080 }).ToList();
-        var direct = new DirectInstances(Routed, maxListed: 10);
+        var pods = Enumerable.Range(0, 30).Select(i => Endpoint(i) with { Address = $"10.0.1.{i}", DirectPort = 8080 }).ToList();
+        var direct = new DirectInstances(Routed, room);
         direct.Publish(ProxySnapshot.Empty with
         {
             Clusters = ProxySnapshot.Empty.Clusters.Add(config.Name, config),
@@ -131,7 +133,7 @@ public sealed partial class ClusterStateTests
 
         Assert.All(pods.Concat(pods), pod => Assert.NotNull(direct.Find(IPEndPoint.Parse($"{pod.Address}:8080"))));
 
-        Assert.Equal(10, direct.Clusters.Count());
+        Assert.Equal(kept, direct.Clusters.Count());
     }
 
     [Fact]
