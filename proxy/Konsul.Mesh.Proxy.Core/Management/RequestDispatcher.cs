@@ -1,4 +1,5 @@
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
+using Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Gateways.Ingress;
@@ -39,12 +40,34 @@ internal sealed class RequestDispatcher(
         return context;
     }
 
-    public Task ProcessRequestAsync(RequestContext context) => context.RespondAsync(DispatchAsync(context));
+    public Task ProcessRequestAsync(RequestContext context)
+    {
+        var mayTunnelInKestrel = context.Carrier is not null && HttpMethods.IsConnect(context.Method);
+        return mayTunnelInKestrel ? RespondAndRelayAsync(context) : context.RespondAsync(DispatchAsync(context));
+    }
 
     public void DisposeContext(RequestContext context, Exception? exception)
     {
         context.Fail(exception is null ? ResponseFlag.None : ResponseFlag.DC);
+        if (context.Tunnel is { } tunnel && !HttpMethods.IsConnect(context.Method))
+        {
+            context.Http.Features.GetRequiredFeature<LentConnection>().KeepFor(tunnel);
+        }
+
         context.Leave();
+    }
+
+    /// <summary>Kestrel ends an HTTP/2 stream with its request, so here the request has to wait for its tunnel.</summary>
+    private async Task RespondAndRelayAsync(RequestContext context)
+    {
+        try
+        {
+            await context.RespondAsync(DispatchAsync(context));
+        }
+        finally
+        {
+            await (context.Tunnel?.RunAsync() ?? Task.CompletedTask);
+        }
     }
 
     private PooledTask<LocalReply?> DispatchAsync(RequestContext context)

@@ -62,8 +62,7 @@ internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
                 }
                 finally
                 {
-                    endpoint.EndRequest();
-                    link.Release();
+                    EndAttempt(request, endpoint, link);
                     attempts.Hedge?.Dispose();
                 }
 
@@ -79,11 +78,36 @@ internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
         finally
         {
             attempts.End();
-            cluster.Circuit.EndRequest();
-            if (isUpgrade)
-            {
-                cluster.Circuit.EndConnection();
-            }
+            LeaveCircuit(request, cluster.Circuit, isUpgrade);
+        }
+    }
+
+    private static void EndAttempt(ProxyRequest request, EndpointState endpoint, PeerLink link)
+    {
+        if (request.TunnelClaims is { } tunnel)
+        {
+            tunnel.KeepAttempt(endpoint, link);
+            return;
+        }
+
+        endpoint.EndRequest();
+        link.Release();
+    }
+
+    private static void LeaveCircuit(ProxyRequest request, CircuitBreaker circuit, bool isUpgrade)
+    {
+        // A cluster that has passed the request on to its successor does not carry the tunnel.
+        if (request.TunnelClaims is { HasCircuit: false } tunnel)
+        {
+            tunnel.KeepCircuit(circuit);
+            tunnel.Retries = request.Attempts.Retries;
+            return;
+        }
+
+        circuit.EndRequest();
+        if (isUpgrade)
+        {
+            circuit.EndConnection();
         }
     }
 

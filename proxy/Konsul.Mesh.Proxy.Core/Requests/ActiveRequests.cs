@@ -40,6 +40,17 @@ internal sealed class ActiveRequests
         }
     }
 
+    /// <summary>In one step, so that a changed intention or a traffic report finds exactly one of the two.</summary>
+    public void Replace(IActiveRequest request, IActiveRequest successor)
+    {
+        lock (_lock)
+        {
+            successor.Slot = request.Slot;
+            successor.IsOverdue = request.IsOverdue;
+            _running[request.Slot] = successor;
+        }
+    }
+
     public IActiveRequest[] Snapshot()
     {
         lock (_lock)

@@ -33,7 +33,6 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     private readonly PrefetchPipeReader _input;
     private readonly GatheringPipeWriter? _gathering;
     private readonly CancellationTokenSource _closed = new();
-    private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private WriteBehindPipeWriter? _output;
     private int _ended;
     private int _aborted;
@@ -124,9 +123,6 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     /// <summary>What <see cref="Input"/> reads. Nothing else may read it before <see cref="TryDetachInput"/> has succeeded.</summary>
     public Stream InputStream => _input.Stream;
 
-    /// <summary>Completes when the connection has been disposed.</summary>
-    public Task Done => _done.Task;
-
     /// <summary>Serves HTTP/1.1 requests in Kestrel's place when it can. Set before the connection is served.</summary>
     public IRequestInterceptor? Interceptor
     {
@@ -148,6 +144,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     public void BeginTunnel()
     {
         _isRelaying = true;
+        _input.Interceptor = null;
         _input.StopPrefetching();
     }
 
@@ -213,7 +210,6 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
             await _input.CompleteAsync();
             OnEnded(null);
             await base.DisposeAsync();
-            _done.TrySetResult();
         }
     }
 

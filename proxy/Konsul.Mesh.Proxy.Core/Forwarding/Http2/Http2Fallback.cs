@@ -5,6 +5,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Telemetry.Logging;
+using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
@@ -29,11 +30,12 @@ internal sealed class Http2Fallback(
         try
         {
             using var lifetime = new Http2LifetimeFeature(stream);
-            var response = new Http2ResponseFeature(stream, lifetime, time);
-            using var request = new Http2RequestFeature(stream, response, lifetime);
-            var context = application.CreateContext(CreateFeatures(request, response, lifetime));
-            var error = await ProcessAsync(context, response, lifetime);
-            application.DisposeContext(context, error);
+            if (await ServeAsync(stream, lifetime) is { } tunnel)
+            {
+                await tunnel.RunAsync();
+                lifetime.OnResponseComplete();
+                stream.WriteTrailers([]);
+            }
         }
         catch (Exception e)
         {
@@ -47,13 +49,26 @@ internal sealed class Http2Fallback(
 
     public void Dispose() => _affinity.Dispose();
 
+    /// <summary>A method of its own, so that a tunnel does not keep the request's objects.</summary>
+    /// <returns>The tunnel that follows an extended CONNECT; null if the response has ended.</returns>
+    private async PooledTask<Tunnel?> ServeAsync(Http2ServerStream stream, Http2LifetimeFeature lifetime)
+    {
+        var response = new Http2ResponseFeature(stream, lifetime, time);
+        using var request = new Http2RequestFeature(stream, response, lifetime);
+        var context = application.CreateContext(CreateFeatures(request, response, lifetime));
+        var error = await ProcessAsync(context, response, lifetime);
+        var tunnel = context.Tunnel;
+        application.DisposeContext(context, error);
+        return tunnel;
+    }
+
     private async ValueTask<Exception?> ProcessAsync(RequestContext context, Http2ResponseFeature response, Http2LifetimeFeature lifetime)
     {
         Exception? error = null;
         try
         {
             await application.ProcessRequestAsync(context);
-            if (!lifetime.IsAborted)
+            if (!lifetime.IsAborted && context.Tunnel is null)
             {
                 await response.CompleteAsync();
             }

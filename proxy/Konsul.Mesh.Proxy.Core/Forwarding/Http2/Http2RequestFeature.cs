@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Konsul.Mesh.Http.Http2;
-using Konsul.Mesh.Transport.Streams;
+using Konsul.Mesh.Http.Streams;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -25,7 +25,7 @@ internal sealed class Http2RequestFeature
     private bool _expectsContinue;
 
     /// <param name="stream">Not owned.</param>
-    /// <param name="response">Sends 100 (Continue), and one direction of a tunnel.</param>
+    /// <param name="response">Sends 100 (Continue), and the headers that begin a tunnel.</param>
     /// <param name="lifetime">Notified when a read fails.</param>
     public Http2RequestFeature(Http2ServerStream stream, Http2ResponseFeature response, Http2LifetimeFeature lifetime)
     {
@@ -66,7 +66,7 @@ internal sealed class Http2RequestFeature
     public async ValueTask<Stream> AcceptAsync()
     {
         await _response.StartAsync();
-        return _body;
+        return new Http2TunnelStream(_stream);
     }
 
     public void Dispose()
@@ -104,13 +104,9 @@ internal sealed class Http2RequestFeature
         }
     }
 
-    /// <summary>Reads the request body and, after an extended CONNECT, writes the response body.</summary>
-    private sealed class BodyStream(Http2RequestFeature request) : DuplexStream
+    private sealed class BodyStream(Http2RequestFeature request) : ReadOnlyStream
     {
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
             request.ReadAsync(buffer, cancellationToken);
-
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-            request._response.Stream.WriteAsync(buffer, cancellationToken);
     }
 }

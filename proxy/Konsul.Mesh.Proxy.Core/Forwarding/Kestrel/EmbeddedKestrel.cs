@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
@@ -25,6 +26,7 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
     private readonly VirtualListenerFactory _transport = new();
     private readonly ServiceProvider _services = new ServiceCollection().BuildServiceProvider();
     private readonly KestrelServer _server;
+    private readonly RequestReporter _reporter;
     private readonly TimeProvider _time;
     private readonly CancellationToken _closing;
     private readonly Lock _lock = new();
@@ -32,9 +34,10 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
     private Task? _starting;
 
     /// <summary>Once <paramref name="closing"/> is canceled, connections end after their current requests.</summary>
-    public EmbeddedKestrel(ProxyEngineOptions options, TimeProvider time, ILoggerFactory loggers, CancellationToken closing)
+    public EmbeddedKestrel(
+        ProxyEngineOptions options, RequestReporter reporter, TimeProvider time, ILoggerFactory loggers, CancellationToken closing)
     {
-        (_time, _closing) = (time, closing);
+        (_reporter, _time, _closing) = (reporter, time, closing);
         var kestrel = new KestrelServerOptions
         {
             AddServerHeader = false,
@@ -69,27 +72,37 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         _server = new KestrelServer(Options.Create(kestrel), _transport, loggers);
     }
 
+    public UpgradedConnections Upgraded { get; } = new();
+
     /// <summary>Call it before the first connection.</summary>
     public void Use(IHttpApplication<RequestContext> application) => _application = application;
 
-    /// <summary>Takes ownership of the connection, and completes when it is over.</summary>
-    /// <returns>False if the client sent something that was not HTTP/1.x, which Kestrel answers by itself.</returns>
-    public async Task<bool> ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2)
+    /// <summary>Takes ownership of the connection, and completes when it is over or has been upgraded.</summary>
+    /// <returns>The tunnel of an upgraded connection, which the caller must run with <see cref="Upgraded"/>.</returns>
+    public async Task<Tunnel?> ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2)
     {
         using var affinity = new ConnectionAffinity(_time);
-        connection.Features.Set(state);
-        connection.Features.Set(affinity);
+        var requestLines = isHttp2 ? null : new RequestLineReader(connection);
+        var lent = new LentConnection(connection, requestLines ?? (IDuplexPipe)connection, Upgraded);
+        lent.Features.Set(state);
+        lent.Features.Set(affinity);
+        lent.Features.Set(requestLines);
         if (isHttp2)
         {
-            state.Drain = () => connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+            state.Drain = () => lent.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
         }
 
-        var requestLines = isHttp2 ? null : new RequestLineReader(connection);
-        connection.Transport = requestLines ?? (IDuplexPipe)connection;
-        var isAccepted = TryEnqueue(connection, isHttp2 ? _transport.Http2 : _transport.Http1);
+        var isAccepted = TryEnqueue(lent, isHttp2 ? _transport.Http2 : _transport.Http1);
         await _starting!;
-        await (isAccepted ? connection.Done : connection.DisposeAsync().AsTask());
-        return requestLines is not { HasUnparsedInput: true };
+        await (isAccepted ? lent.Returned : lent.DisposeAsync().AsTask());
+
+        // Kestrel has answered input that is not HTTP/1.x by itself.
+        if (requestLines is { HasUnparsedInput: true })
+        {
+            _reporter.RecordUnparsable(state);
+        }
+
+        return lent.Tunnel;
     }
 
     /// <summary>Waits for the open connections, and aborts those that are left at <paramref name="limit"/>.</summary>
@@ -97,6 +110,7 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
     {
         await PreventStartAsync();
         await _server.StopAsync(limit);
+        await Upgraded.StopAsync(limit);
     }
 
     public async ValueTask DisposeAsync()
@@ -107,7 +121,7 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
     }
 
     /// <summary>Under the lock, so that a stop finds either no connection or a server that will serve it.</summary>
-    private bool TryEnqueue(StreamConnection connection, VirtualListener listener)
+    private bool TryEnqueue(LentConnection connection, VirtualListener listener)
     {
         lock (_lock)
         {
@@ -137,7 +151,7 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
     private async Task AroundAsync(ConnectionContext connection, ConnectionDelegate serve)
     {
         // Otherwise the first request would open upstream connections on a different loop from later requests.
-        await new LoopSwitch(((StreamConnection)connection).Loop);
+        await new LoopSwitch(((LentConnection)connection).Connection.Loop);
 
         // Kestrel closes connections only when it stops, which waits for the fast path's last request. Register after Kestrel starts
         // reading, or a request that the fast path has already sent would be lost.

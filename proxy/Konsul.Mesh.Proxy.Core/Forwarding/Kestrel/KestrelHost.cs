@@ -33,7 +33,6 @@ internal sealed class KestrelHost : IAsyncDisposable
     private readonly ProxyEngineOptions _options;
     private readonly DrainState _drain;
     private readonly PendingConnections _pending;
-    private readonly RequestReporter _reporter;
     private readonly TimeProvider _time;
     private readonly PendingConnections _http1 = new();
 
@@ -52,8 +51,8 @@ internal sealed class KestrelHost : IAsyncDisposable
         ProxyEngineOptions options, DrainState drain, PendingConnections pending, RequestReporter reporter, TimeProvider time,
         ILoggerFactory loggers)
     {
-        (_options, _drain, _pending, _reporter, _time) = (options, drain, pending, reporter, time);
-        _kestrel = new EmbeddedKestrel(options, time, loggers, _closing.Token);
+        (_options, _drain, _pending, _time) = (options, drain, pending, time);
+        _kestrel = new EmbeddedKestrel(options, reporter, time, loggers, _closing.Token);
         _http2 = new Http2Host(loggers.CreateLogger<Http2Host>());
     }
 
@@ -71,22 +70,25 @@ internal sealed class KestrelHost : IAsyncDisposable
     /// </param>
     public async Task ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2, RequestPipeline? pipeline = null)
     {
-        using var counted = isHttp2 ? null : _http1.Add();
-        using var lane = isHttp2 || pipeline is null || !FastPathRequest.IsEnabled(_options) ? null
-            : new FastPathConnection(connection, state, pipeline, _fastPathOnly.Add());
-        connection.Interceptor = lane;
-        if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection)))
+        Tunnel? tunnel = null;
+        using (isHttp2 ? null : _http1.Add())
+        using (var lane = CreateFastPath(connection, state, isHttp2 ? null : pipeline))
         {
-            var isUnderstood = await _kestrel.ServeAsync(connection, state, isHttp2);
-            if (!isUnderstood)
+            connection.Interceptor = lane;
+            if (!_closing.IsCancellationRequested && (lane is null || await NeedsKestrelAsync(connection)))
             {
-                _reporter.RecordUnparsable(state);
+                tunnel = await _kestrel.ServeAsync(connection, state, isHttp2);
             }
-
-            return;
+            else
+            {
+                await connection.DisposeAsync();
+            }
         }
 
-        await connection.DisposeAsync();
+        if (tunnel is not null)
+        {
+            await _kestrel.Upgraded.RunAsync(tunnel, connection);
+        }
     }
 
     /// <summary>Serves an HTTP/2 connection without Kestrel, until it is over.</summary>
@@ -145,6 +147,9 @@ internal sealed class KestrelHost : IAsyncDisposable
             }
         }
     }
+
+    private FastPathConnection? CreateFastPath(StreamConnection connection, ConnectionState state, RequestPipeline? pipeline) =>
+        pipeline is null || !FastPathRequest.IsEnabled(_options) ? null : new(connection, state, pipeline, _fastPathOnly.Add());
 
     /// <summary>Waits in Kestrel's place while the fast path serves requests.</summary>
     /// <returns>False when the connection is over, was idle for too long, or is to be closed.</returns>

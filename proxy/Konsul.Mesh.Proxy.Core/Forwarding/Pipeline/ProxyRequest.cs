@@ -111,6 +111,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     public abstract bool IsUpgrade { get; }
 
+    /// <summary>Set once an upgrade has succeeded. A stage then leaves its counts to the tunnel instead of releasing them.</summary>
+    public virtual TunnelClaims? TunnelClaims => null;
+
     /// <summary>Whether a peer says that its client spoke HTTP/2.</summary>
     public abstract bool IsFromHttp2 { get; }
 

@@ -106,7 +106,15 @@ internal abstract class RequestPipeline(ForwardingServices services)
                 flow.IsSmall = bytes <= RequestFlow.SmallResponse;
             }
 
-            buffers.Admission.Leave(flow);
+            if (request.TunnelClaims is { } tunnel)
+            {
+                tunnel.KeepAdmission(buffers.Admission, flow);
+            }
+            else
+            {
+                buffers.Admission.Leave(flow);
+            }
+
             entry?.Release();
             request.Connection.Pending.Gated?.EndRequest();
         }

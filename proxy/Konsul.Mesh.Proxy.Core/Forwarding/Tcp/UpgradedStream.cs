@@ -4,17 +4,19 @@ using Konsul.Mesh.Transport.Connections;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 
 /// <summary>
-/// A client's connection after a 101. Kestrel's streams cannot be half-closed, so a relay uses the connection below them: it reads through
-/// a <see cref="HandoverRelayReader"/>, and writes once Kestrel's output has been flushed.
+/// A client's connection after a 101. A relay reads it through a <see cref="HandoverRelayReader"/>, and writes once Kestrel's output
+/// has been sent.
 /// </summary>
 /// <param name="connection">Not owned.</param>
-/// <param name="output">Kestrel's; not owned.</param>
-internal sealed class UpgradedStream(StreamConnection connection, Stream output) : WriteOnlyStream
+internal sealed class UpgradedStream(StreamConnection connection) : WriteOnlyStream
 {
     public StreamConnection Connection => connection;
 
-    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        output.WriteAsync(buffer, cancellationToken);
+    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        await FlushAsync(cancellationToken);
+        await connection.Stream.WriteAsync(buffer, cancellationToken);
+    }
 
     public override Task FlushAsync(CancellationToken cancellationToken) => connection.Written.WaitAsync(cancellationToken);
 }

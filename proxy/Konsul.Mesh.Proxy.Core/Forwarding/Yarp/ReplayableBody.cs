@@ -74,9 +74,6 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
         }
     }
 
-    /// <summary>Counts the bytes that the client has sent after an upgrade.</summary>
-    public void CountTunneled(long received) => Count += received;
-
     /// <summary>Puts back everything that was read before the first attempt, and disposes it once it has been read again.</summary>
     public void Unread(MemoryStream bytes)
     {

@@ -34,7 +34,7 @@ internal sealed class RequestContext : ProxyRequest
         _sender = sender;
         _lifetime = features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
         Carrier = features.Get<StreamConnection>();
-        _requestLines = Carrier?.Transport as RequestLineReader;
+        _requestLines = features.Get<RequestLineReader>();
         _affinity = features.GetRequiredFeature<ConnectionAffinity>();
         Body = new ReplayableBody(services.Options.RetryBufferBytes, services.Options.Buffers);
         Http = new DefaultHttpContext(features);
@@ -111,8 +111,13 @@ internal sealed class RequestContext : ProxyRequest
     /// <summary>Set when the client's target is forwarded in another form than <see cref="Target"/>.</summary>
     public OriginalTarget? OriginalTarget { get; private set; }
 
-    /// <summary>Set after a 101 response. The forwarder then calls <see cref="Upgrade.RelayAsync"/>.</summary>
-    public UpgradedContent? Tunnel { get; set; }
+    /// <summary>The upstream's connection, from its 101 until <see cref="Upgrade.AcceptAsync"/> takes it.</summary>
+    public UpgradedContent? Upgraded { get; set; }
+
+    /// <summary>Set once the client has its 101. The request's host must run it, and it reports the request when it ends.</summary>
+    public Tunnel? Tunnel { get; set; }
+
+    public override TunnelClaims? TunnelClaims => Tunnel?.Claims;
 
     /// <summary>The request body, buffered for retries.</summary>
     public ReplayableBody Body { get; }
@@ -161,13 +166,22 @@ internal sealed class RequestContext : ProxyRequest
 
     public void Leave()
     {
-        var grpcStatus = IsGrpc ? GrpcStatus.OfHeaders(Http.Response) : null;
-        End(Http.Response.StatusCode, grpcStatus, Body.Count, BytesSent, Services.Time.GetTimestamp());
-        Tunnel?.Dispose();
-        Tunnel = null;
+        var isTunneled = Tunnel is not null;
+        if (isTunneled)
+        {
+            (BeforeSend, OnStatus) = (null, null);
+        }
+        else
+        {
+            var grpcStatus = IsGrpc ? GrpcStatus.OfHeaders(Http.Response) : null;
+            End(Http.Response.StatusCode, grpcStatus, Body.Count, BytesSent, Services.Time.GetTimestamp());
+        }
+
+        Upgraded?.Dispose();
+        (Upgraded, Tunnel) = (null, null);
         (Compressor, Compressed, IsCompressionShed) = (null, null, false);
         Connection.RequestEnded(isCanceled: !IsResponseComplete && Http.RequestAborted.IsCancellationRequested);
-        if (Body.IsReceived)
+        if (Body.IsReceived && !isTunneled)
         {
             Carrier?.ExpectRequest();
             _requestLines?.ExpectRequest();

@@ -138,12 +138,12 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
         HeaderCopier.CopyResponse(fields, status, headers);
         var hasLength = headers.ContentLength is not null || status == StatusCodes.Status205ResetContent;
         RemoveForbiddenContent(response);
-        if (response.Content is UpgradedContent tunnel)
+        if (response.Content is UpgradedContent upgraded)
         {
             Upgrade.VerifyAccept(context.Http, response);
 
             // YARP disposes the response and returns.
-            (context.Tunnel, response.Content) = (tunnel, null);
+            (context.Upgraded, response.Content) = (upgraded, null);
             return false;
         }
 

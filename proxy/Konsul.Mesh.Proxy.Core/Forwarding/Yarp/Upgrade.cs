@@ -4,7 +4,6 @@ using System.Text;
 using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
-using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -12,8 +11,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
 /// <summary>
-/// Protocol upgrades. YARP forwards the request like any other, and the tunnel after a 101 runs here: YARP's own supports only WebSocket
-/// and SPDY, without a request body or half-close.
+/// Protocol upgrades. YARP forwards the request like any other, and a <see cref="Tunnel"/> follows the 101: YARP's own supports only
+/// WebSocket and SPDY, without a request body or half-close.
 /// </summary>
 internal static class Upgrade
 {
@@ -70,35 +69,29 @@ internal static class Upgrade
         }
     }
 
-    /// <summary>Sends the response to the client and copies both directions until each has ended.</summary>
+    /// <summary>Sends the response to the client, with the bytes that came behind it, and makes the request a tunnel.</summary>
     /// <param name="context">Has the headers of the 101.</param>
-    /// <param name="upstream">Disposed at the end.</param>
+    /// <param name="upstream">The tunnel takes it from the context. If the client has gone, it ends with the request.</param>
     /// <param name="idleTimeout">May be infinite.</param>
-    public static async Task RelayAsync(RequestContext context, UpgradedContent upstream, TimeSpan idleTimeout, TimeProvider time)
+    public static async Task AcceptAsync(RequestContext context, UpgradedContent upstream, TimeSpan idleTimeout, TimeProvider time)
     {
         var http = context.Http;
-        using var owned = upstream;
-        using var activity = new TunnelActivity(idleTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, activity.Idle);
         try
         {
             var client = await (IsWebSocketOverHttp2(http) ? AcceptStreamAsync(http) : SwitchProtocolsAsync(http));
             context.EndResponse();
-            await client.WriteAsync(upstream.Received, either.Token);
-            activity.AddSent(upstream.Received.Length);
-            await TcpRelay.BetweenAsync(client, upstream.Connection, context.Services.Options.Buffers, activity, either.Token);
-            (client as UpgradedStream)?.Connection.EndTunnel();
+            if (!upstream.Received.IsEmpty)
+            {
+                await client.Stream.WriteAsync(upstream.Received, client.Aborted);
+            }
+
+            context.BytesRelayed = upstream.Received.Length;
+            context.Tunnel = Tunnel.Replace(context, client, upstream.Connection, idleTimeout, time);
+            context.Upgraded = null;
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+        catch (Exception e) when (RelayEnd.IsConnectionError(e))
         {
             http.Abort();
-        }
-
-        context.Body.CountTunneled(activity.BytesReceived);
-        context.BytesRelayed = activity.BytesSent;
-        if (activity.Idle.IsCancellationRequested && context.Flag == ResponseFlag.None)
-        {
-            context.Flag = ResponseFlag.UT;
         }
     }
 
@@ -106,22 +99,24 @@ internal static class Upgrade
         offer.Contains("h2c", StringComparison.OrdinalIgnoreCase)
         || offer.Split('/')[0].Trim().ToUpperInvariant() is "H2" or "HTTP" or "TLS";
 
-    private static async Task<Stream> AcceptStreamAsync(HttpContext http)
+    private static async Task<TunnelClient> AcceptStreamAsync(HttpContext http)
     {
         http.Response.Headers.Remove("Upgrade");
         http.Response.Headers.Remove("Sec-WebSocket-Accept");
         http.Response.StatusCode = StatusCodes.Status200OK;
-        return await http.Features.GetRequiredFeature<IHttpExtendedConnectFeature>().AcceptAsync();
+        var stream = await http.Features.GetRequiredFeature<IHttpExtendedConnectFeature>().AcceptAsync();
+        var lifetime = http.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
+        return new TunnelClient(stream, lifetime.Abort, lifetime.RequestAborted);
     }
 
     /// <summary>Does not use <see cref="IHttpUpgradeFeature"/>, which Kestrel refuses for a request with a body.</summary>
-    private static async Task<Stream> SwitchProtocolsAsync(HttpContext http)
+    private static async Task<TunnelClient> SwitchProtocolsAsync(HttpContext http)
     {
         var response = http.Response;
         var carrier = http.Features.GetRequiredFeature<StreamConnection>();
         carrier.BeginTunnel();
         response.Headers.Connection = "Upgrade";
         await response.Body.FlushAsync();
-        return new UpgradedStream(carrier, response.Body);
+        return new TunnelClient(new UpgradedStream(carrier), carrier.Abort, carrier.ConnectionClosed);
     }
 }

@@ -10,7 +10,7 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
-/// <summary>The general path's sender: makes one attempt with YARP's forwarder, and runs the tunnel after an upgrade.</summary>
+/// <summary>The general path's sender: makes one attempt with YARP's forwarder, and passes a 101 on to the client.</summary>
 internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions options, TimeProvider time)
 {
     private readonly ForwarderConfigs _configs = new(options.RequestIdleTimeout);
@@ -22,9 +22,9 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
         var idleTimeout = app is null ? context.Attempts.Policy.IdleTimeout : TimeSpan.Zero;
         var config = _configs.For(context.RequestHeaders, isHttp1, options, idleTimeout);
         var error = await forwarder.SendAsync(http, prefix, invoker, config, context.Transformer, limit);
-        if (context.Tunnel is { } tunnel)
+        if (context.Upgraded is { } upgraded)
         {
-            await Upgrade.RelayAsync(context, tunnel, idleTimeout > TimeSpan.Zero ? idleTimeout : options.StreamIdleTimeout, time);
+            await Upgrade.AcceptAsync(context, upgraded, idleTimeout > TimeSpan.Zero ? idleTimeout : options.StreamIdleTimeout, time);
         }
 
         if (error == ForwarderError.None)
@@ -57,11 +57,17 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
     }
 
     /// <summary>An external service or a pinned connection gets HTTP/2 only if the service declares it or the request is gRPC.</summary>
-    private static (HttpMessageInvoker Invoker, bool IsHttp1) SelectClient(RequestContext context)
+    private (HttpMessageInvoker Invoker, bool IsHttp1) SelectClient(RequestContext context)
     {
         var (endpoint, link) = (context.Attempts.Endpoint, context.Attempts.Link);
         var isDirect = endpoint.Target.Outside is not null || context.Affinity is not null;
-        if (context.IsUpgrade || (isDirect && !link.AppNeedsHttp2(context.IsGrpc)))
+        var isUpgrade = context.IsUpgrade;
+        if (isUpgrade && !isDirect && options.UseKmux)
+        {
+            return (new HttpMessageInvoker(new UpgradeHandler(link)), true);
+        }
+
+        if (isUpgrade || (isDirect && !link.AppNeedsHttp2(context.IsGrpc)))
         {
             return (link.Http1, true);
         }
