@@ -140,6 +140,9 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes, BlockPool p
     {
         var content = new UpgradedContent(stream, Unread.ToArray());
         _block.Release();
+
+        // A relay reads the socket in its own way, so the last read would keep the request and its response for good.
+        (stream as LoopStream)?.ForgetReader();
         return content;
     }
 

@@ -61,6 +61,11 @@ internal sealed class InboundPipeline(
             return refused;
         }
 
+        if (UpgradeShares.AppliesTo(request) && !await UpgradeShares.TryChargeAsync(request))
+        {
+            return LocalReply.ShortOfMemory;
+        }
+
         if (request.Destination.Cluster is not null)
         {
             return await outbound.RunAsync(request);

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Proxy.Core.Clusters;
+using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Transport.Buffers;
 
@@ -12,6 +13,7 @@ internal sealed class TunnelClaims
 {
     private AdmissionQueue? _admission;
     private RequestFlow? _flow;
+    private GatedConnection? _gated;
     private CircuitBreaker? _circuit;
     private EndpointState? _endpoint;
     private PeerLink? _link;
@@ -19,10 +21,19 @@ internal sealed class TunnelClaims
     /// <summary>Attempts after the first.</summary>
     public int Retries { get; set; }
 
+    /// <summary>The tunnel's part of its peer's share of the memory; null if it has none.</summary>
+    public IDisposable? MemoryShare { get; init; }
+
     public bool HasCircuit => _circuit is not null;
 
     /// <summary>Takes over the request's admission, which bounds the number of tunnels under a memory limit.</summary>
-    public void KeepAdmission(AdmissionQueue admission, RequestFlow? flow) => (_admission, _flow) = (admission, flow);
+    /// <param name="gated">Keeps its slot, or each new tunnel could overtake the parked connections in turn.</param>
+    public void KeepAdmission(AdmissionQueue admission, RequestFlow? flow, GatedConnection? gated)
+    {
+        _admission = admission;
+        _flow = flow;
+        _gated = gated;
+    }
 
     /// <summary>Takes over one request and one connection of the circuit breaker.</summary>
     public void KeepCircuit(CircuitBreaker circuit) => _circuit = circuit;
@@ -37,6 +48,8 @@ internal sealed class TunnelClaims
         _link?.Release();
         _circuit?.EndRequest();
         _circuit?.EndConnection();
+        MemoryShare?.Dispose();
         _admission?.Leave(_flow);
+        _gated?.EndRequest();
     }
 }

@@ -25,9 +25,17 @@ internal sealed partial class PrefetchPipeReader
     {
         lock (_lock)
         {
-            var isDrained = !_receiving && !_finished && _unread.Bytes.IsEmpty;
-            _finished |= isDrained;
-            return isDrained;
+            if (_receiving || _finished || !_unread.Bytes.IsEmpty)
+            {
+                return false;
+            }
+
+            // No later read will replace what the last one has left here.
+            _finished = true;
+            _source.Reset();
+            _waiter = null;
+            _unread.Release();
+            return true;
         }
     }
 

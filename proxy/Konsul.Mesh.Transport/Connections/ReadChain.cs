@@ -122,7 +122,7 @@ internal sealed class ReadChain(BlockPool pool)
             segment.Release();
         }
 
-        _head = _tail = null;
+        _head = _tail = _spare = null;
     }
 
     private void Append(Block block)

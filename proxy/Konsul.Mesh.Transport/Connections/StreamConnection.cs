@@ -148,6 +148,15 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         _input.StopPrefetching();
     }
 
+    /// <summary>Frees <see cref="Output"/> once Kestrel has finished with an upgraded connection, unless it is still sending.</summary>
+    public void ReleaseOutput()
+    {
+        if (!IsWriting)
+        {
+            _output = null;
+        }
+    }
+
     /// <summary>Both directions of the tunnel have ended.</summary>
     public void EndTunnel() => _isRelaying = false;
 

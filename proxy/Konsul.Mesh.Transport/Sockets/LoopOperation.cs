@@ -92,6 +92,13 @@ internal abstract class LoopOperation : IValueTaskSource<int>, IValueTaskSource,
         Fail(null);
     }
 
+    /// <summary>Drops the reference to the last operation's awaiter, which must have taken its result.</summary>
+    public void ForgetAwaiter()
+    {
+        _source.Reset();
+        _waiter = null;
+    }
+
     public virtual SocketCall? Describe() => null;
 
     public bool TryBegin()

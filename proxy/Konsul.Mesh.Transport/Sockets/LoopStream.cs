@@ -103,6 +103,9 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     /// <summary>Sends the last bytes of the connection. FIN leaves in the same segment, which saves the peer a packet.</summary>
     public ValueTask WriteLastAsync(ReadOnlyMemory<byte> bytes) => _send.SendAllAsync(bytes, isLast: true, default);
 
+    /// <summary>Lets go of the last reader, which the stream would keep alive until its next read. No read may be in progress.</summary>
+    public void ForgetReader() => _receive.ForgetAwaiter();
+
     /// <summary>Sends what the kernel takes at once.</summary>
     /// <returns>The number of bytes sent.</returns>
     public ValueTask<int> SendSomeAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation = default) =>

@@ -78,7 +78,7 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
     public void Use(IHttpApplication<RequestContext> application) => _application = application;
 
     /// <summary>Takes ownership of the connection, and completes when it is over or has been upgraded.</summary>
-    /// <returns>The tunnel of an upgraded connection, which the caller must run with <see cref="Upgraded"/>.</returns>
+    /// <returns>The tunnel of an upgraded connection, which the caller must run and then remove from <see cref="Upgraded"/>.</returns>
     public async Task<Tunnel?> ServeAsync(StreamConnection connection, ConnectionState state, bool isHttp2)
     {
         using var affinity = new ConnectionAffinity(_time);

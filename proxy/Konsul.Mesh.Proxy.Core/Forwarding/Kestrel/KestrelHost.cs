@@ -85,9 +85,21 @@ internal sealed class KestrelHost : IAsyncDisposable
             }
         }
 
-        if (tunnel is not null)
+        if (tunnel is null)
         {
-            await _kestrel.Upgraded.RunAsync(tunnel, connection);
+            return;
+        }
+
+        // Kestrel and the fast path have left the connection, so their objects are free while the tunnel runs.
+        try
+        {
+            await new LoopSwitch(connection.Loop);
+            await tunnel.RunAsync();
+        }
+        finally
+        {
+            await connection.DisposeAsync();
+            _kestrel.Upgraded.Remove(tunnel);
         }
     }
 

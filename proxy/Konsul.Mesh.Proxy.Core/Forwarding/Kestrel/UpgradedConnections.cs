@@ -1,10 +1,8 @@
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
-using Konsul.Mesh.Transport.Connections;
-using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Kestrel;
 
-/// <summary>Runs the tunnels of the HTTP/1.1 connections that Kestrel has given back, and drains them when the proxy stops.</summary>
+/// <summary>Tracks the tunnels of the HTTP/1.1 connections that Kestrel has given back, and drains them when the proxy stops.</summary>
 internal sealed class UpgradedConnections
 {
     /// <summary>How long aborted tunnels get to finish, so that they are still logged. Kestrel waits as long for its requests.</summary>
@@ -23,22 +21,20 @@ internal sealed class UpgradedConnections
         }
     }
 
-    /// <summary>Relays a tunnel that was added, and closes its connection.</summary>
-    public async Task RunAsync(Tunnel tunnel, StreamConnection connection)
+    /// <summary>Called when the tunnel has ended and its connection is closed.</summary>
+    public void Remove(Tunnel tunnel)
     {
-        try
+        lock (_open)
         {
-            await new LoopSwitch(connection.Loop);
-            await tunnel.RunAsync();
-        }
-        finally
-        {
-            await connection.DisposeAsync();
-            Remove(tunnel);
+            _open.Remove(tunnel);
+            if (_isStopping && _open.Count == 0)
+            {
+                _drained.TrySetResult();
+            }
         }
     }
 
-    /// <summary>Called once Kestrel has stopped. Waits for the tunnels, and aborts those that are left at <paramref name="limit"/>.</summary>
+    /// <summary>Called once Kestrel has stopped. Waits for the tunnels, and aborts those left at <paramref name="limit"/>.</summary>
     public async Task StopAsync(CancellationToken limit)
     {
         lock (_open)
@@ -60,17 +56,5 @@ internal sealed class UpgradedConnections
         Array.ForEach(left, tunnel => tunnel.Abort());
         await _drained.Task.WaitAsync(AbortTimeout, TimeProvider.System, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    private void Remove(Tunnel tunnel)
-    {
-        lock (_open)
-        {
-            _open.Remove(tunnel);
-            if (_isStopping && _open.Count == 0)
-            {
-                _drained.TrySetResult();
-            }
-        }
     }
 }

@@ -108,15 +108,15 @@ internal abstract class RequestPipeline(ForwardingServices services)
 
             if (request.TunnelClaims is { } tunnel)
             {
-                tunnel.KeepAdmission(buffers.Admission, flow);
+                tunnel.KeepAdmission(buffers.Admission, flow, request.Connection.Pending.Gated);
             }
             else
             {
                 buffers.Admission.Leave(flow);
+                request.Connection.Pending.Gated?.EndRequest();
             }
 
             entry?.Release();
-            request.Connection.Pending.Gated?.EndRequest();
         }
     }
 }

@@ -11,14 +11,18 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 /// <param name="createDirect">Makes a reader for <see cref="StreamConnection.InputStream"/>.</param>
 internal sealed class HandoverRelayReader(StreamConnection connection, Func<IRelayReader> createDirect) : IRelayReader
 {
+    private Func<IRelayReader>? _createDirect = createDirect;
     private byte[] _prefetched = [];
     private IRelayReader? _direct;
 
     public ValueTask<int> ReadAsync(CancellationToken cancellation)
     {
-        if (_direct is null && connection.TryDetachInput())
+        if (_createDirect is not null && connection.TryDetachInput())
         {
-            (_direct, _prefetched) = (createDirect(), []);
+            _direct = _createDirect();
+            _createDirect = null;
+            _prefetched = [];
+            connection.ReleaseOutput();
         }
 
         return _direct?.ReadAsync(cancellation) ?? ReadPrefetchedAsync(cancellation);

@@ -117,6 +117,9 @@ internal sealed class RequestContext : ProxyRequest
     /// <summary>Set once the client has its 101. The request's host must run it, and it reports the request when it ends.</summary>
     public Tunnel? Tunnel { get; set; }
 
+    /// <summary>What an upgrade has taken of its peer's share of the memory. It ends with the tunnel, or else with the request.</summary>
+    public IDisposable? MemoryShare { get; set; }
+
     public override TunnelClaims? TunnelClaims => Tunnel?.Claims;
 
     /// <summary>The request body, buffered for retries.</summary>
@@ -173,12 +176,13 @@ internal sealed class RequestContext : ProxyRequest
         }
         else
         {
+            MemoryShare?.Dispose();
             var grpcStatus = IsGrpc ? GrpcStatus.OfHeaders(Http.Response) : null;
             End(Http.Response.StatusCode, grpcStatus, Body.Count, BytesSent, Services.Time.GetTimestamp());
         }
 
         Upgraded?.Dispose();
-        (Upgraded, Tunnel) = (null, null);
+        (Upgraded, Tunnel, MemoryShare) = (null, null, null);
         (Compressor, Compressed, IsCompressionShed) = (null, null, false);
         Connection.RequestEnded(isCanceled: !IsResponseComplete && Http.RequestAborted.IsCancellationRequested);
         if (Body.IsReceived && !isTunneled)

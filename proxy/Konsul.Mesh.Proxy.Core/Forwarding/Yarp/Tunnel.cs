@@ -52,9 +52,10 @@ internal sealed class Tunnel : IActiveRequest
         _isRetried = _cluster is not null && request.Attempts.HasRetried;
         _bytesReceived = request.Body.Count;
         _bytesSent = request.BytesSent;
+        Claims = new TunnelClaims { MemoryShare = request.MemoryShare };
     }
 
-    public TunnelClaims Claims { get; } = new();
+    public TunnelClaims Claims { get; }
 
     public bool IsOverdue { get; set; }
 
@@ -81,10 +82,12 @@ internal sealed class Tunnel : IActiveRequest
     public async Task RunAsync()
     {
         using var activity = new TunnelActivity(_idleTimeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(_client.Aborted, activity.Idle);
+        using var either = activity.Idle.CanBeCanceled
+            ? CancellationTokenSource.CreateLinkedTokenSource(_client.Aborted, activity.Idle)
+            : null;
         try
         {
-            await TcpRelay.BetweenAsync(_client.Stream, _upstream, _services.Options.Buffers, activity, either.Token);
+            await TcpRelay.BetweenAsync(_client.Stream, _upstream, _services.Options.Buffers, activity, either?.Token ?? _client.Aborted);
             (_client.Stream as UpgradedStream)?.Connection.EndTunnel();
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)

@@ -6,21 +6,29 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// <summary>Counts a tunnel's bytes and detects that it is idle. A message costs one timestamp, and does not reset a timer.</summary>
 internal sealed class TunnelActivity : IRelayTraffic, IDisposable
 {
-    private readonly CancellationTokenSource _idle = new();
     private readonly IdleTimer _idleTimer;
-    private readonly ITimer _timer;
+
+    /// <summary>Null without a timeout, as is <see cref="_timer"/>.</summary>
+    private readonly CancellationTokenSource? _idle;
+    private readonly ITimer? _timer;
 
     /// <param name="timeout">May be infinite.</param>
     public TunnelActivity(TimeSpan timeout, TimeProvider time)
     {
         _idleTimer = new IdleTimer(time);
+        if (timeout == Timeout.InfiniteTimeSpan)
+        {
+            return;
+        }
+
+        _idle = new CancellationTokenSource();
         _idleTimer.Start(timeout, time.GetTimestamp());
         _timer = time.CreateTimer(static a => ((TunnelActivity)a!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _timer.Change(timeout, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Canceled when nothing was relayed for the timeout.</summary>
-    public CancellationToken Idle => _idle.Token;
+    public CancellationToken Idle => _idle?.Token ?? CancellationToken.None;
 
     public long BytesReceived { get; private set; }
 
@@ -46,18 +54,18 @@ internal sealed class TunnelActivity : IRelayTraffic, IDisposable
     }
 
     /// <summary>The token's source stays undisposed, because a check may be running. It has no timer or wait handle.</summary>
-    public void Dispose() => _timer.Dispose();
+    public void Dispose() => _timer?.Dispose();
 
     private void Check()
     {
         var left = _idleTimer.TimeLeft();
         if (left > TimeSpan.Zero)
         {
-            _timer.Change(left, Timeout.InfiniteTimeSpan);
+            _timer!.Change(left, Timeout.InfiniteTimeSpan);
         }
         else
         {
-            _idle.Cancel();
+            _idle!.Cancel();
         }
     }
 }

@@ -166,7 +166,11 @@ public sealed class OpenTunnelTests : IAsyncLifetime
 
         Task AllowOnlyAsync(string role)
         {
-            var permission = new IntentionPermission { Action = "allow", Http = new() { Header = [new() { Name = "x-role", Exact = role }] } };
+            var permission = new IntentionPermission
+            {
+                Action = "allow",
+                Http = new() { Header = [new() { Name = "x-role", Exact = role }] },
+            };
             var intention = Sidecar.Deny("web", "api") with { Permissions = [permission] };
             return _api.MustApplyAsync(s => s with { Intentions = Sidecar.Policy("api", IntentionAction.Deny, intention) });
         }
@@ -231,7 +235,8 @@ public sealed class OpenTunnelTests : IAsyncLifetime
     private static WeakReference[] ObjectsOfTheRequestIn(Sidecar sidecar)
     {
         var request = PathsOf(sidecar.Engine).Connections.SelectMany(c => c.Requests.Snapshot()).OfType<RequestContext>().Single();
-        return [new(request), new(request.Http), new(request.Http.Features), new(request.RequestHeaders), new(request.Http.Response.Headers)];
+        var http = request.Http;
+        return [new(request), new(http), new(http.Features), new(request.RequestHeaders), new(http.Response.Headers)];
     }
 
     private static async Task AssertEchoesAsync(ClientWebSocket socket)
