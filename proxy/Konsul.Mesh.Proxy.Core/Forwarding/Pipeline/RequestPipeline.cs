@@ -106,9 +106,17 @@ internal abstract class RequestPipeline(ForwardingServices services)
                 flow.IsSmall = bytes <= RequestFlow.SmallResponse;
             }
 
-            buffers.Admission.Leave(flow);
+            if (request.TunnelClaims is { } tunnel)
+            {
+                tunnel.KeepAdmission(buffers.Admission, flow, request.Connection.Pending.Gated);
+            }
+            else
+            {
+                buffers.Admission.Leave(flow);
+                request.Connection.Pending.Gated?.EndRequest();
+            }
+
             entry?.Release();
-            request.Connection.Pending.Gated?.EndRequest();
         }
     }
 }
