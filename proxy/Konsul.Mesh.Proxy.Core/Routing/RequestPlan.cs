@@ -6,6 +6,6 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <param name="Steps">Additional route actions; null if the request is only forwarded.</param>
 internal readonly record struct RequestPlan(ClusterState Cluster, RoutePolicy Policy, RouteSteps? Steps = null)
 {
-    /// <summary>Whether the fast path supports its steps and its policy. It has no idle timeout per route.</summary>
-    public bool IsFast => Steps is null or { IsFast: true } && Policy.IdleTimeout <= TimeSpan.Zero;
+    /// <summary>Whether the fast path supports its steps.</summary>
+    public bool IsFast => Steps is null or { IsFast: true };
 }

@@ -116,9 +116,17 @@ internal sealed class FastPathRequest : FastPathRequestView
     {
         Lane = Lane.Fast;
         EndEdits();
-        var (options, now) = (Services.Options, app is null ? Attempts.Started : Services.Time.GetTimestamp());
-        Idle.Start(IsGrpc || Plain.Head.IsEventStream ? options.StreamIdleTimeout : options.RequestIdleTimeout, now);
-        return Sender.SendAsync(app, timeouts);
+        var now = app is null ? Attempts.Started : Services.Time.GetTimestamp();
+        var routeTimeout = app is null ? Attempts.Policy.IdleTimeout : TimeSpan.Zero;
+        if (routeTimeout > TimeSpan.Zero)
+        {
+            Idle.Start(routeTimeout, now);
+            return Sender.SendAsync(app, timeouts, new RouteIdleTimeout(Idle, routeTimeout, Services.Time, timeouts?.Attempt ?? default));
+        }
+
+        var isStream = IsGrpc || Plain.Head.IsEventStream;
+        Idle.Start(isStream ? Services.Options.StreamIdleTimeout : Services.Options.RequestIdleTimeout, now);
+        return Sender.SendAsync(app, timeouts, routeIdle: null);
     }
 
     protected override void AbortClient() => _client.Abort();

@@ -14,6 +14,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     private volatile Action? _cancelHedge;
     private volatile bool _isIdle;
     private RequestTimeouts? _timeouts;
+    private RouteIdleTimeout? _routeIdle;
     private int _wholeBodySent;
     private bool _isResponseAccepted;
 
@@ -24,7 +25,10 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
 
     public bool CanReplay => !_isResponseAccepted && (Upload?.CanReplay ?? _wholeBodySent <= request.Services.Options.RetryBufferBytes);
 
-    public bool IsTimedOut => _isIdle || _timeouts is { IsAttemptTimedOut: true };
+    public bool IsTimedOut => _isIdle || _timeouts is { IsAttemptTimedOut: true } || _routeIdle is { HasExpired: true };
+
+    /// <summary>Whether the route's idle timeout replaces those of the proxy.</summary>
+    public bool HasRouteIdleTimeout => _routeIdle is not null;
 
     public bool IsClientGone => client.Aborted.IsCancellationRequested || (Upload?.ClientFailure is not null && !IsMalformed);
 
@@ -36,10 +40,11 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     /// <summary>Only browsers get early hints: other clients may mistake a 103 for the final response.</summary>
     private ResponseWriter? Hints => request.Plain is { Head.Navigates: true, Method: "GET", HasBody: false } ? writer : null;
 
-    public async PooledTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)
+    /// <param name="routeIdle">Disposed when the attempt ends. Null for a route without an idle timeout.</param>
+    public async PooledTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts, RouteIdleTimeout? routeIdle)
     {
-        (_timeouts, _isIdle) = (timeouts, false);
-        var limit = timeouts?.Attempt ?? default;
+        (_timeouts, _routeIdle, _isIdle) = (timeouts, routeIdle, false);
+        var limit = routeIdle?.Token ?? timeouts?.Attempt ?? default;
         var registration = limit.UnsafeRegister(static s => ((FastPathSender)s!).Interrupt(), this);
         var hedge = app is null && Hints is null ? request.Attempts.Hedge : null;
         var (hasResponse, isResend) = (false, false);
@@ -89,6 +94,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
             }
 
             registration.Unregister();
+            routeIdle?.Dispose();
             return failure is null ? new(ForwarderError.None) { HasResponse = true } : Describe(failure, hasResponse);
         }
     }
@@ -103,6 +109,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     {
         Upload?.StopBuffering();
         (Upload, _timeouts, _wholeBodySent, _isResponseAccepted, _isIdle) = (null, null, 0, false, false);
+        _routeIdle = null;
     }
 
     private ValueTask<IUpstreamExchange> ConnectAsync(
@@ -160,6 +167,7 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
             exchange.Response = parsed.CopyTo(to, IsFromPeer);
         }
 
+        request.Idle.Touch();
         while (exchange.Response.WaitsForBody && !exchange.HasBodyBegun)
         {
             _timeouts?.ResponseStarted();

@@ -180,6 +180,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
     private void EndWrite()
     {
         _isWaitingForClient = false;
+        request.Idle.Touch();
         Message.Clear();
     }
 
@@ -243,7 +244,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
             Message.Append("Transfer-Encoding: chunked\r\n"u8);
         }
 
-        if (response.Head.IsEventStream)
+        if (response.Head.IsEventStream && !Sender.HasRouteIdleTimeout)
         {
             request.Idle.Start(request.Services.Options.StreamIdleTimeout, Time.GetTimestamp());
         }

@@ -62,13 +62,13 @@ public sealed class UnframedCallTests(InProcessFixture fixture)
         Assert.True(grpc.WasUnframed);
     }
 
-    /// <summary>Only the general path has a route's own idle timeout.</summary>
+    /// <summary>Only the general path edits the Date header.</summary>
     [Fact]
     public async Task Route_ThatNeedsTheGeneralPath_SendsCallsOnTheConnection()
     {
         await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed: true);
 
-        await RouteAsync(grpc, new { IdleTimeout = "1h" });
+        await RouteAsync(grpc, new { RequestHeaders = new { Remove = (string[])["date"] } });
 
         await Eventually.HoldsAsync("calls are framed", async () => await grpc.Call("hello") == "hello" && !grpc.WasUnframed);
     }

@@ -60,20 +60,19 @@ public sealed class HedgeTests : IAsyncDisposable
         Assert.Equal((1, 0), (_web.Metrics.Retries.Hedged(Api).Value, _web.Metrics.Retries.HedgesWon(Api).Value));
     }
 
-    /// <param name="idleHours">An idle timeout takes the route off the fast path.</param>
     [Theory]
-    [InlineData(0)]
-    [InlineData(1)]
-    public async Task Get_WhoseSidecarHangs_IsHedgedToAnInstanceWithoutOne(int idleHours)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Get_WhoseSidecarHangs_IsHedgedToAnInstanceWithoutOne(bool isOnGeneralPath)
     {
         await using var plain = await FakeApp.StartAsync(context => context.Response.WriteAsync("plain"));
         using var client = await StartAsync(Soon, (_, http) => Task.Delay(Timeout.Infinite, http.RequestAborted), TimeProvider.System);
         var unmeshed = new Model.Snapshots.Endpoint("plain", "127.0.0.1", plain.Port, 1) { IsPlaintext = true };
+        var share = isOnGeneralPath ? Forwarding.FastPath.LanePair.AllOnTheGeneralPath : Forwarding.FastPath.LanePair.All;
         await _web.MustApplyAsync(s => s with
         {
             Endpoints = s.Endpoints.SetItem(Api, [s.Endpoints[Api][0], unmeshed]),
-            RouteTables = s.RouteTables.SetItem(
-                Api, new RouteTable(Api, [s.RouteTables[Api].Rules[0] with { IdleTimeout = TimeSpan.FromHours(idleHours) }])),
+            RouteTables = s.RouteTables.SetItem(Api, new RouteTable(Api, [s.RouteTables[Api].Rules[0] with { Shares = [share] }])),
         });
 
         while (Volatile.Read(ref _requests) == 0)

@@ -1,3 +1,6 @@
+using System.Net;
+using System.Net.Sockets;
+using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
 using Konsul.Mesh.TestKit;
@@ -79,6 +82,51 @@ public sealed class FastPathIdleTimeoutTests
             from.End();
             await to.CompleteAsync(new string('a', 8));
         }
+    }
+
+    [Theory]
+    [InlineData(1, "text/plain")]
+    [InlineData(2, "text/plain")]
+    [InlineData(1, "text/event-stream")]
+    [InlineData(2, "text/event-stream")]
+    public async Task RouteTimeout_ReplacesThoseOfTheProxy_AndRestartsWithEachPart(int version, string type)
+    {
+        await using var run = await StartAsync(version);
+        await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All], IdleTimeout = 4 * Timeout });
+        var client = await run.SendAsync("GET /");
+        var app = await run.AcceptAsync(client);
+        app.Begin($"200 OK | content-type: {type}");
+
+        for (var parts = 1; parts <= 3; parts++)
+        {
+            app.Write("a");
+            await client.ReceiveAsync(new string('a', parts));
+            await run.PassAsync(3 * Timeout, run.WebTime);
+        }
+
+        Assert.False(client.HasEnded);
+        for (var i = 0; i < 20 && !client.HasEnded; i++)
+        {
+            await run.PassAsync(Timeout, run.WebTime);
+        }
+
+        Assert.False(await client.EndAsync());
+        Assert.Empty(run.UnexpectedFallbacks());
+    }
+
+    [Fact]
+    public async Task RouteTimeout_WhileTheUpstreamIsDialed_Gives504()
+    {
+        await using var run = await StartAsync(1);
+        using var silentPeer = new TcpListener(IPAddress.Loopback, 0);
+        silentPeer.Start();
+        await run.Pair.Web.SetEndpointsAsync("api", ("silent", ((IPEndPoint)silentPeer.LocalEndpoint).Port));
+        await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All], IdleTimeout = TimeSpan.FromSeconds(7) });
+        var client = await run.SendAsync("GET /");
+
+        await run.WebTime.FireAsync(TimeSpan.FromSeconds(7));
+
+        Assert.Equal(504, (await client.HeadAsync()).Status);
     }
 
     /// <summary>With one event loop, no request can overtake the end of the previous one and go to Kestrel.</summary>

@@ -21,6 +21,9 @@ internal sealed record LanePair(RawApp App, Sidecar Api, Sidecar Web, int Port) 
 
     public static RouteShare All { get; } = new(Cluster, RouteShare.Whole);
 
+    /// <summary>The same with an edit that the fast path leaves to the general path, and that changes no usual request.</summary>
+    public static RouteShare AllOnTheGeneralPath { get; } = All with { RequestHeaders = new() { Remove = ["date"] } };
+
     /// <summary>A fixed response that the fast path leaves to the general path, because its Content-Type is an edit.</summary>
     public static ServiceRouteResponse ResponseOnTheGeneralPath(int status, string body = "") => new()
     {

@@ -94,4 +94,25 @@ public sealed class SettingsComparisonTests
             Assert.Equal([$"{series} {expected}"], run.Pair.Web.MetricLines(series));
         }
     });
+
+    /// <summary>The general path times this with the system clock, and the fast path with the sidecar's.</summary>
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    public Task RouteIdleTimeout_OfASilentApp_Gives504(int version, bool isIngress) =>
+        LaneComparison.RunAsync(new(version) { IsIngress = isIngress, SourceAborts = true }, async run =>
+    {
+        var timeout = TimeSpan.FromSeconds(3);
+        await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All], IdleTimeout = timeout });
+        var client = await run.SendAsync("GET /");
+        var app = await run.AcceptAsync(client);
+
+        run.WebTime.Advance(timeout);
+
+        var response = await client.HeadAsync();
+        Assert.Equal((504, "UT"), (response.Status, response["x-konsul-response-flags"]));
+        await app.FailureAsync();
+    });
 }

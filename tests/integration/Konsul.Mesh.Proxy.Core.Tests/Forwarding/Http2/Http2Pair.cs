@@ -30,12 +30,8 @@ internal sealed class Http2Pair : IAsyncDisposable
     /// <summary>The proxy's own HTTP/2 server, and Kestrel's as the reference.</summary>
     public static TheoryData<Lane> Servers => [Lane.Fast, Lane.Pipeline];
 
-    /// <summary>A rule that forwards everything. Its idle timeout never expires, but keeps requests off the fast path.</summary>
-    public static RouteRule Forward { get; } = new()
-    {
-        Shares = [new RouteShare(Cluster, RouteShare.Whole)],
-        IdleTimeout = TimeSpan.FromDays(1),
-    };
+    /// <summary>A rule that forwards everything. Its edit changes no request, but keeps them off the fast path.</summary>
+    public static RouteRule Forward { get; } = new() { Shares = [FastPath.LanePair.AllOnTheGeneralPath] };
 
     public Sidecar Web { get; private set; } = null!;
 
