@@ -33,11 +33,9 @@ internal sealed class HeaderStep
             .Select(value => (value, Template: new HeaderTemplate(value))).Where(value => value.Template.HasVariables).ToDictionary();
         _templates = templates.Count > 0 ? templates : null;
         VariableHeaders = [.. _set.Concat(_add).Where(e => templates.ContainsKey(e.Value)).Select(e => e.Key)];
-        IsVerbatim = _templates is null && _remove.Concat(_set.Concat(_add).Select(e => e.Key))
-                .All(name => HttpSyntax.IsToken(name) && !Significant.Contains(name) && !HeaderRules.IsHopByHop(name))
-            && _set.Concat(_add).All(e => e.Value is [not ' ', ..] and [.., not ' ']
-                && !e.Value.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-            && !_remove.Concat(_add.Select(e => e.Key)).Contains("host", StringComparer.OrdinalIgnoreCase)
+        IsVerbatim = Array.TrueForAll(_remove, IsVerbatimName)
+            && _set.Concat(_add).All(e => IsVerbatimName(e.Key) && IsVerbatimValue(e.Value))
+            && !_remove.Concat(_add.Select(e => e.Key)).Concat(VariableHeaders).Contains("host", StringComparer.OrdinalIgnoreCase)
             && !_add.Select(e => e.Key).Contains("cookie", StringComparer.OrdinalIgnoreCase);
     }
 
@@ -68,6 +66,20 @@ internal sealed class HeaderStep
         {
             Bind(request)(headers);
         }
+    }
+
+    private static bool IsVerbatimName(string name) =>
+        HttpSyntax.IsToken(name) && !Significant.Contains(name) && !HeaderRules.IsHopByHop(name);
+
+    /// <summary>An expanded value is always a valid one. But the fast path has dropped the hop-by-hop headers before it expands.</summary>
+    private bool IsVerbatimValue(string value)
+    {
+        if (_templates?.GetValueOrDefault(value) is { } template)
+        {
+            return !HeaderValues.HeadersReadBy(template).Any(HeaderRules.IsHopByHop);
+        }
+
+        return value is [not ' ', ..] and [.., not ' '] && !value.AsSpan().ContainsAnyExceptInRange(' ', '~');
     }
 
     /// <summary>Expands all values before the first edit, so that one can copy a header that another removes.</summary>

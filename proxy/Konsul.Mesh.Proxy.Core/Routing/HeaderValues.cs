@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Net;
 using Konsul.Mesh.Model.Headers;
@@ -7,11 +8,35 @@ namespace Konsul.Mesh.Proxy.Core.Routing;
 /// <summary>Expands the variables of a header edit. What a client has sent is never expanded again.</summary>
 internal static class HeaderValues
 {
+    private const char Alternative = '?';
+
+    private static readonly SearchValues<char> ControlChars =
+        SearchValues.Create([.. Enumerable.Range(0, ' ').Where(c => c != '\t').Select(c => (char)c), '\x7f']);
+
+    /// <returns>
+    /// A field value as a client may send it (RFC 9110 section 5.5): without control characters, which could end the line, and without
+    /// whitespace at either end. The fast path writes it without any further check.
+    /// </returns>
     public static string Expand(HeaderTemplate template, IEditedRequest request)
     {
-        var value = string.Concat(template.Parts.Select(part => ValueOf(part.Variable, part.Text, request)));
-        return string.Concat(value.Where(c => c is not ((< ' ' and not '\t') or '\x7f'))).Trim(' ', '\t');
+        var value = "";
+        for (var i = 0; i < template.Parts.Count; i++)
+        {
+            var (variable, text) = template.Parts[i];
+            value += ValueOf(variable, text, request);
+        }
+
+        if (value.AsSpan().ContainsAny(ControlChars))
+        {
+            value = string.Concat(value.Where(c => !ControlChars.Contains(c)));
+        }
+
+        return value.Trim(' ', '\t');
     }
+
+    /// <summary>The names of the request headers that the template may copy.</summary>
+    public static IEnumerable<string> HeadersReadBy(HeaderTemplate template) =>
+        template.Parts.Where(part => part.Variable == HeaderVariable.RequestHeader).SelectMany(part => part.Text.Split(Alternative));
 
     private static string? ValueOf(HeaderVariable variable, string text, IEditedRequest request) => variable switch
     {
@@ -25,7 +50,7 @@ internal static class HeaderValues
         HeaderVariable.ServerName => request.ServerName,
         HeaderVariable.HostName => Environment.MachineName,
         HeaderVariable.RequestHeader =>
-            text.Split('?').Select(name => request.HeaderOrPseudoHeader(name).ToString()).FirstOrDefault(value => value.Length > 0),
+            text.Split(Alternative).Select(name => request.HeaderOrPseudoHeader(name).ToString()).FirstOrDefault(value => value.Length > 0),
         HeaderVariable.StartTime => Format(request.Now, text),
         _ => text,
     };

@@ -115,4 +115,53 @@ public sealed class SettingsComparisonTests
         Assert.Equal((504, "UT"), (response.Status, response["x-konsul-response-flags"]));
         await app.FailureAsync();
     });
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    public Task HeaderVariables_AreExpanded(int version, bool isIngress) =>
+        LaneComparison.RunAsync(new(version) { IsIngress = isIngress }, async run =>
+    {
+        await SetHeadersAsync(run, new()
+        {
+            ["x-client"] = "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%",
+            ["x-line"] = " %REQ(:method)% %REQ(:path)% %PROTOCOL% %REQUESTED_SERVER_NAME%",
+            ["x-copy"] = "%REQ(x-a?x-b)%",
+            ["x-twice"] = "%REQ(x-b)%%REQ(x-b)%",
+        });
+
+        var (client, app) = await run.ForwardAsync("GET /a?b | x-a: %PROTOCOL% | x-a: 2 | x-twice: forged");
+
+        // The copies make this head too large for the destination's fast path.
+        run.AllowFallback(inSource: false);
+        await run.ForwardAsync($"POST / | x-b: {LaneRun.Body(6000)}", LaneRun.Body(100_000), responseBody: LaneRun.Body(100_000));
+
+        foreach (var head in new[] { client.Head!, app.Head! })
+        {
+            Assert.Equal(("127.0.0.1", "%PROTOCOL%,2", null), (head["x-client"], head["x-copy"], head["x-twice"]));
+            Assert.StartsWith("GET /a?b HTTP/", head["x-line"], StringComparison.Ordinal);
+        }
+    });
+
+    [Theory]
+    [InlineData("x-copy", "%REQ(connection)%")]
+    [InlineData("host", "%REQ(x-tenant)%")]
+    public Task HeaderVariable_ThatReadsAHopByHopHeaderOrSetsTheHost_FallsBack(string name, string value) =>
+        LaneComparison.RunAsync(new(), async run =>
+    {
+        await SetHeadersAsync(run, new() { [name] = value });
+
+        run.AllowFallback(inDestination: false);
+        var (_, app) = await run.ForwardAsync("GET / | connection: keep-alive | x-tenant: keep-alive");
+
+        Assert.Equal("keep-alive", app.Head![name]);
+    });
+
+    private static Task SetHeadersAsync(LaneRun run, Dictionary<string, string> headers)
+    {
+        var edits = new HeaderModifiers { Set = headers.ToImmutableSortedDictionary() };
+        return run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All with { RequestHeaders = edits, ResponseHeaders = edits }] });
+    }
 }
