@@ -35,6 +35,7 @@ internal sealed class RequestDispatcher(
         }
 
         context.Enter(contextFeatures);
+        context.MirrorSample = (context.Carrier?.Interceptor as FastPathConnection)?.TakeMirrorSample();
         context.Trace = StartTrace(context);
         return context;
     }

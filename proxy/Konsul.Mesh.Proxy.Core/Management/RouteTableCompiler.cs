@@ -82,7 +82,8 @@ internal static class RouteTableCompiler
         }
 
         var shares = new (int, RequestPlan)[rule.Shares.Length];
-        var mirrors = rule.Mirrors.IsEmpty ? null : rule.Mirrors.Select(copy => new MirrorStep(clusters[copy.Cluster], copy)).ToArray();
+        MirrorStep[] copies = [.. rule.Mirrors.Select(copy => new MirrorStep(clusters[copy.Cluster], copy))];
+        var mirrors = copies.Length == 0 ? null : new MirrorSet(copies);
         var rewrite = RewriteStep.Of(rule);
         var upTo = 0;
         for (var i = 0; i < shares.Length; i++)

@@ -50,10 +50,17 @@ internal sealed class OutboundPipeline(
         : loader.LoadAsync(HostOf(request));
 
     /// <summary>The routes of a service that is not loaded may need the general path.</summary>
-    public override FallbackReason? NeedsGeneralPath(ProxyRequest request) =>
-        MayNeedLoading(request) || request.Destination.Routes?.IsFast(request, areHeadersFinal: true) is false
-            ? FallbackReason.Route
-            : null;
+    public override FallbackReason? NeedsGeneralPath(ProxyRequest request)
+    {
+        if (MayNeedLoading(request))
+        {
+            return FallbackReason.Route;
+        }
+
+        var rule = request.Destination.Routes?.FindUnlessFast(request, areHeadersFinal: true);
+        var isNeeded = rule is not null && (!rule.HasFastPlans || RequestMirror.NeedsGeneralPath(rule.Mirrors, request));
+        return isNeeded ? FallbackReason.Route : null;
+    }
 
     public override PooledTask<LocalReply?> RunAsync(ProxyRequest request) => RunAsync(request, filter: null);
 
@@ -167,7 +174,7 @@ internal sealed class OutboundPipeline(
         }
 
         steps.RequestHeaders?.Apply(request.EditHeaders(), request);
-        if (steps.Mirrors is { } copies)
+        if (steps.Mirrors is { } copies && RequestMirror.Copies(copies, request))
         {
             await MirrorAsync(request, plan, filter, copies);
             return null;
@@ -180,7 +187,7 @@ internal sealed class OutboundPipeline(
         filter is null ? sender.SendAsync(request, plan.Policy) : FilterAsync(request, plan, filter);
 
     /// <summary>A method of its own, so that only a mirrored request allocates the closure.</summary>
-    private Task MirrorAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter, MirrorStep[] copies) =>
+    private Task MirrorAsync(ProxyRequest request, RequestPlan plan, SendFilter? filter, MirrorSet copies) =>
         mirrors.ForwardAndMirrorAsync(request, copies, () => SendAsync(request, plan, filter));
 
     private async PooledTask<LocalReply?> FilterAsync(ProxyRequest request, RequestPlan plan, SendFilter filter)

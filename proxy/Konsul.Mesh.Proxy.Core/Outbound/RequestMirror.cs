@@ -20,13 +20,22 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metrics, TimeProvider time, ILogger log)
 {
     /// <summary>
-    /// Gives the client the response from <paramref name="send"/>, and then sends the copies. <see cref="MirrorStep.NeedsGeneralPath"/>
-    /// keeps the request off the fast path.
+    /// Draws the request's sample, because only a request that is copied needs its <c>HttpContext</c> and its body stream. Ask this after
+    /// all other reasons to fall back.
     /// </summary>
-    public async Task ForwardAndMirrorAsync(ProxyRequest request, MirrorStep[] mirrors, Func<PooledTask<LocalReply?>> send)
+    /// <param name="mirrors">Null for a rule without any.</param>
+    public static bool NeedsGeneralPath(MirrorSet? mirrors, ProxyRequest request) =>
+        mirrors is not null && (request.IsResentIfDeclined || mirrors.Copies(SampleOf(request, mirrors)));
+
+    /// <summary>A request that has stayed on the fast path was found not to be copied.</summary>
+    public static bool Copies(MirrorSet mirrors, ProxyRequest request) =>
+        GeneralPath.Serves(request) && mirrors.Copies(SampleOf(request, mirrors));
+
+    /// <summary>Gives the client the response from <paramref name="send"/>, and then sends the copies.</summary>
+    public async Task ForwardAndMirrorAsync(ProxyRequest request, MirrorSet mirrors, Func<PooledTask<LocalReply?>> send)
     {
         var context = GeneralPath.Require(request, "Mirroring");
-        var waiting = new Queue<MirrorStep>(Upgrade.IsRequested(context) ? [] : mirrors.Where(TryEnter));
+        var waiting = new Queue<MirrorStep>(Upgrade.IsRequested(context) ? [] : mirrors.Taking(SampleOf(request, mirrors)).Where(TryEnter));
         try
         {
             var body = waiting.Count > 0 ? RecordBody(context, waiting.Max(mirror => mirror.Rules.MaxBodyBytes)) : null;
@@ -56,6 +65,8 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
             }
         }
     }
+
+    private static int SampleOf(ProxyRequest request, MirrorSet mirrors) => request.MirrorSample ??= mirrors.DrawSample();
 
     private static string NameOf(MirrorStep mirror) => mirror.Cluster.Model.Config.Name;
 
@@ -89,14 +100,9 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         return copy;
     }
 
-    /// <summary>If the mirror takes the request, it holds one of its places until <see cref="MirrorStep.Leave"/>.</summary>
+    /// <summary>If the mirror has a place for the request, the request holds it until <see cref="MirrorStep.Leave"/>.</summary>
     private bool TryEnter(MirrorStep mirror)
     {
-        if (!mirror.Takes())
-        {
-            return false;
-        }
-
         var hasPlace = mirror.TryEnter();
         if (!hasPlace)
         {

@@ -16,11 +16,10 @@ internal sealed record RouteSteps
 
     public HeaderStep? ResponseHeaders { get; init; }
 
-    public MirrorStep[]? Mirrors { get; init; }
+    public MirrorSet? Mirrors { get; init; }
 
-    /// <summary>Whether the fast path can apply them all.</summary>
-    public bool IsFast => !MirrorStep.NeedsGeneralPath(Mirrors)
-        && Response is not { IsVerbatim: false }
+    /// <summary>Whether the fast path can apply them all to a request that is not mirrored.</summary>
+    public bool IsFast => Response is not { IsVerbatim: false }
         && Rewrite is not { IsVerbatim: false }
         && RequestHeaders is not { IsVerbatim: false }
         && ResponseHeaders is not { IsVerbatim: false };

@@ -31,9 +31,10 @@ internal sealed class RouteTableModel(RuleModel[] rules, RouteTableModel? fallba
 
     private IEnumerable<PathRule> PathRules => rules.Select(rule => rule.Paths).Concat(fallback?.PathRules ?? []);
 
-    /// <summary>Whether the fast path supports every rule that may take the request.</summary>
+    /// <summary>The first rule that may take the request, if it has requests that the fast path does not support.</summary>
     /// <param name="areHeadersFinal">False when the request's headers may be edited before it is routed.</param>
-    public bool IsFast(IRoutedRequest request, bool areHeadersFinal) => _isAlwaysFast || Find(request, areHeadersFinal).IsFast;
+    public RuleModel? FindUnlessFast(IRoutedRequest request, bool areHeadersFinal) =>
+        !_isAlwaysFast && Find(request, areHeadersFinal) is { IsFast: false } rule ? rule : null;
 
     public RuleModel Match(IRoutedRequest request) => Find(request, areHeadersFinal: true);
 

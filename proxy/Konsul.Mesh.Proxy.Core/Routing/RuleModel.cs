@@ -18,10 +18,13 @@ internal sealed class RuleModel(PathRule paths, (int UpTo, RequestPlan Plan)[] s
 
     public GatewayPolicyModel? Edge => edge;
 
-    /// <summary>Whether the fast path supports every request that it takes.</summary>
-    public bool IsFast { get; } = edge is not { IsAlwaysFast: false } && Array.TrueForAll(shares, static s => s.Plan.IsFast);
+    /// <summary>Those of all its shares; null for none.</summary>
+    public MirrorSet? Mirrors { get; } = shares[0].Plan.Steps?.Mirrors;
 
-    /// <summary>The same, apart from <see cref="Edge"/>.</summary>
+    /// <summary>Whether the fast path supports every request that it takes.</summary>
+    public bool IsFast => HasFastPlans && Mirrors is null && edge is not { IsAlwaysFast: false };
+
+    /// <summary>The same, apart from <see cref="Edge"/> and <see cref="Mirrors"/>.</summary>
     public bool HasFastPlans { get; } = Array.TrueForAll(shares, static s => s.Plan.IsFast);
 
     public IEnumerable<ClusterState> Targets => shares.Where(s => s.Plan.Steps?.Response is null).Select(s => s.Plan.Cluster);

@@ -25,5 +25,8 @@ internal sealed class WeylSequence(uint step)
     }
 
     /// <summary>Whether the next value falls within the percentage.</summary>
-    public bool Takes(double percent) => percent > 0 && (percent >= 100 || Next() < percent / 100 * RouteShare.Whole);
+    public bool Takes(double percent) => percent > 0 && (percent >= 100 || IsWithin(Next(), percent));
+
+    /// <param name="value">From <see cref="Next"/>.</param>
+    public static bool IsWithin(int value, double percent) => value < percent / 100 * RouteShare.Whole;
 }

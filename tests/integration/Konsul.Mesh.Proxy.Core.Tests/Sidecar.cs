@@ -179,6 +179,17 @@ internal sealed class Sidecar : IAsyncDisposable
         return Port($"upstream:{destination}");
     }
 
+    /// <summary>Adds an HTTP upstream whose one instance has no sidecar.</summary>
+    /// <returns>Its cluster.</returns>
+    public async Task<string> AddUnmeshedUpstreamAsync(string destination, int port)
+    {
+        var cluster = $"{destination}.default.dc1";
+        var instance = new Model.Snapshots.Endpoint(destination, "127.0.0.1", port, 1) { IsPlaintext = true };
+        await AddUpstreamAsync(destination, ServiceProtocol.Http);
+        await MustApplyAsync(s => s with { Endpoints = s.Endpoints.SetItem(cluster, [instance]) });
+        return cluster;
+    }
+
     public Task SetEndpointsAsync(string destination, params (string Id, int Port)[] endpoints) =>
         MustApplyAsync(s => s with { Endpoints = s.Endpoints.SetItem($"{destination}.default.dc1", Endpoints(endpoints)) });
 

@@ -46,6 +46,7 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
     private ITimer? _gathering;
     private Http1RequestBody? _body;
     private FallbackReason _declined = FallbackReason.Pipelined;
+    private int? _declinedSample;
 
     /// <summary>A copy of a head that spans blocks, or that is consumed before the request ends.</summary>
     private IMemoryOwner<byte>? _head;
@@ -99,6 +100,7 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
         var head = isWhole || _head is not null ? received[..plain.Head.Read] : CopyHead(bytes.Slice(0, plain.Head.Read));
         if (request.TryStart(plain, head) is { } refusal)
         {
+            _declinedSample = request.MirrorSample;
             return Decline(refusal);
         }
 
@@ -120,6 +122,14 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
         _kestrelDeadline = now + (long)(_options.ClientKeepAlive.TotalSeconds / 20 * _time.TimestampFrequency);
         (var reason, _declined) = (_declined, FallbackReason.Pipelined);
         return reason;
+    }
+
+    /// <summary>The mirror sample of the request that Kestrel begins, if the fast path has drawn it.</summary>
+    public int? TakeMirrorSample()
+    {
+        var sample = _declinedSample;
+        _declinedSample = null;
+        return sample;
     }
 
     /// <summary>The connection has ended.</summary>

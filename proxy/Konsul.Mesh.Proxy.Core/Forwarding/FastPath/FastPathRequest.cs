@@ -48,6 +48,7 @@ internal sealed class FastPathRequest : FastPathRequestView
     /// <returns>Null when the head is plain so far but incomplete.</returns>
     public bool? TryParse(ReadOnlySpan<byte> bytes, bool hasHttp2Body, out PlainRequest plain, out FallbackReason reason)
     {
+        MirrorSample = null;
         var isPlain = PlainRequest.TryCopy(bytes, hasHttp2Body, Message, out plain, out reason);
         if (isPlain is true && plain.Head.Read > Math.Min(Services.Options.MaxRequestHeadBytes, Services.Options.MaxRequestLineBytes))
         {

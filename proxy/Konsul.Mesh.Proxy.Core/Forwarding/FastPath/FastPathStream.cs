@@ -27,6 +27,9 @@ internal sealed class FastPathStream : IFastPathClient, IRequestBodyReader
 
     public ReadOnlySpan<byte> Trailers => _stream!.Trailers.Span;
 
+    /// <summary>That of the request that it has just declined.</summary>
+    public int? MirrorSample => _request.MirrorSample;
+
     /// <returns>Null when it has taken the stream.</returns>
     public FallbackReason? TryServe(Http2ServerStream stream)
     {

@@ -26,13 +26,16 @@ internal sealed class FastPathStreams : IDisposable
     public Action RequestClose { get; }
 
     /// <returns>False when the stream is left to the general path.</returns>
-    public bool TryServe(Http2ServerStream stream)
+    /// <param name="mirrorSample">For the general path, if it has been drawn.</param>
+    public bool TryServe(Http2ServerStream stream, out int? mirrorSample)
     {
+        mirrorSample = null;
         FallbackReason? reason = !FastPathRequest.IsEnabled(_options) ? FallbackReason.Connection
             : stream.Scheme is not ("http" or "https") ? FallbackReason.RequestLine
             : null;
         if (reason is null && Rent() is var fast && (reason = fast.TryServe(stream)) is not null)
         {
+            mirrorSample = fast.MirrorSample;
             Return(fast);
         }
 

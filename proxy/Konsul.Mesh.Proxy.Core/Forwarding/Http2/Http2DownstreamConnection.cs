@@ -122,9 +122,9 @@ internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificatio
 
     private void Serve(Http2ServerStream stream)
     {
-        if (!_fastPath.TryServe(stream))
+        if (!_fastPath.TryServe(stream, out var mirrorSample))
         {
-            _ = _fallback.RunAsync(stream);
+            _ = _fallback.RunAsync(stream, mirrorSample);
         }
     }
 }

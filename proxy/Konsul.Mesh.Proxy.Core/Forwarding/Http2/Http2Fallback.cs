@@ -24,7 +24,7 @@ internal sealed class Http2Fallback(
     private readonly ConnectionAffinity _affinity = new(time);
 
     /// <summary>Serves the request and disposes the stream. Never throws.</summary>
-    public async Task RunAsync(Http2ServerStream stream)
+    public async Task RunAsync(Http2ServerStream stream, int? mirrorSample)
     {
         try
         {
@@ -32,6 +32,7 @@ internal sealed class Http2Fallback(
             var response = new Http2ResponseFeature(stream, lifetime, time);
             using var request = new Http2RequestFeature(stream, response, lifetime);
             var context = application.CreateContext(CreateFeatures(request, response, lifetime));
+            context.MirrorSample = mirrorSample;
             var error = await ProcessAsync(context, response, lifetime);
             application.DisposeContext(context, error);
         }

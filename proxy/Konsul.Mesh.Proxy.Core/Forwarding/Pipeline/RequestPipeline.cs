@@ -26,7 +26,7 @@ internal abstract class RequestPipeline(ForwardingServices services)
     /// <summary>Has no side effects.</summary>
     public abstract RequestDestination Resolve(ProxyRequest request);
 
-    /// <summary>Has no side effects.</summary>
+    /// <summary>Has no side effects, except that it may draw the request's <see cref="ProxyRequest.MirrorSample"/>.</summary>
     /// <returns>Null when the fast path supports every stage that may apply to the request.</returns>
     public abstract FallbackReason? NeedsGeneralPath(ProxyRequest request);
 

@@ -22,7 +22,7 @@ internal sealed class UnframedClient : IFastPathClient, IThreadPoolWorkItem
         _owner = owner;
         _connection = connection;
         _services = pipeline.Services;
-        _request = new FastPathRequest(this, connection, pipeline);
+        _request = new FastPathRequest(this, connection, pipeline) { IsResentIfDeclined = true };
         _head = new MessageBuffer(_services.Options.Buffers);
     }
 

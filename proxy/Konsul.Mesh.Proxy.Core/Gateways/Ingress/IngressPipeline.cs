@@ -70,7 +70,7 @@ internal sealed class IngressPipeline(
             || ResponseCache.NeedsGeneralPath(cache, request, service)
             || service is { RequestHeaders.IsVerbatim: false } or { ResponseHeaders.IsVerbatim: false }
             || ((_edge.HasDefaults || service.Edge is not null) && _edge.NeedsGeneralPath(service.Edge, request))
-            || (request.Destination.Routes is { } routes && !IsFast(routes, request));
+            || (request.Destination.Routes?.FindUnlessFast(request, areHeadersFinal: false) is { } rule && NeedsGeneralPath(rule, request));
         return isNeeded ? FallbackReason.Route : null;
     }
 
@@ -249,10 +249,14 @@ internal sealed class IngressPipeline(
         return outbound.RunAsync(request, filter, route);
     }
 
-    /// <summary>A rule that needs the general path only for its edge policy may not need it for this request.</summary>
-    private bool IsFast(RouteTableModel routes, ProxyRequest request) => routes.IsFast(request, areHeadersFinal: false)
-        || (routes.HasEdge && routes.Find(request, areHeadersFinal: false) is { HasFastPlans: true, Matcher.UsesHeaders: false } rule
-            && !_edge.NeedsGeneralPath(rule.Edge, request));
+    /// <summary>
+    /// A rule that needs the general path only for its edge policy or its mirrors may not need it for this request. That cannot be told for
+    /// a rule that matches on headers, because it is not yet known to be the request's rule.
+    /// </summary>
+    private bool NeedsGeneralPath(RuleModel rule, ProxyRequest request) => !rule.HasFastPlans
+        || rule.Matcher.UsesHeaders
+        || (rule.Edge is not null && _edge.NeedsGeneralPath(rule.Edge, request))
+        || RequestMirror.NeedsGeneralPath(rule.Mirrors, request);
 
     /// <summary>A Gateway's rejection counts toward the backend that the request was for.</summary>
     private static LocalReply Refuse(ProxyRequest request, IngressService service, LocalReply reply)

@@ -1,11 +1,14 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.GrpcComparisonTests;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
@@ -157,6 +160,43 @@ public sealed class SettingsComparisonTests
         var (_, app) = await run.ForwardAsync("GET / | connection: keep-alive | x-tenant: keep-alive");
 
         Assert.Equal("keep-alive", app.Head![name]);
+    });
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    public Task Mirrors_GetTheirShares_AndOnlyCopiedRequestsFallBack(int version, bool isIngress) =>
+        LaneComparison.RunAsync(new(version) { IsIngress = isIngress }, async run =>
+    {
+        const int Requests = 60;
+        ConcurrentQueue<string> copies = [];
+        await using var shadow = await FakeApp.StartAsync(async http =>
+            copies.Enqueue($"{http.Request.Path} {await new StreamReader(http.Request.Body).ReadToEndAsync()}"));
+        var cluster = await run.Pair.Web.AddUnmeshedUpstreamAsync("shadow", shadow.Port);
+        double[] percents = [5, 20];
+        await run.Pair.RouteAsync(
+            new RouteRule { Shares = [LanePair.All], Mirrors = [.. percents.Select(percent => new RouteMirror(cluster, percent))] });
+        var shares = Array.ConvertAll(percents, percent => (Percent: percent, Sequence: new WeylSequence(WeylSequence.Mirror)));
+
+        List<string> expected = [];
+        for (var i = 0; i < Requests; i++)
+        {
+            // Every seventh request falls back for a reason of its own, and must be drawn exactly once too.
+            var isUnusual = i % 7 == 6;
+            var count = shares.Count(share => share.Sequence.Takes(share.Percent));
+            expected.AddRange(Enumerable.Repeat($"/{i} body", count));
+            if (count > 0 || isUnusual)
+            {
+                run.AllowFallback(inDestination: false);
+            }
+
+            await run.ForwardAsync($"POST /{i} | content-length: #{(isUnusual ? " | x-forwarded-client-cert: a" : "")}", "body");
+        }
+
+        await Eventually.TrueAsync(() => copies.Count >= expected.Count, () => $"{copies.Count} copies have arrived");
+        Assert.Equal(expected.Order(), copies.Order());
     });
 
     private static Task SetHeadersAsync(LaneRun run, Dictionary<string, string> headers)
