@@ -22,7 +22,7 @@ internal sealed class GatewayPolicyModel(EdgePolicy policy, FileSecrets files)
     public IReadOnlyList<ExternalCheck>? Checks { get; } = policy.Authorizer is { } authorizer ? [ExternalCheck.Of(authorizer)] : null;
 
     /// <summary>Whether none of its requests needs the general path.</summary>
-    public bool IsAlwaysFast => policy is { Authorizer: null, Compress: not true, MaxRequestBytes: null or 0 };
+    public bool IsAlwaysFast => policy is { Authorizer: null, MaxRequestBytes: null or 0 };
 
     public static GatewayPolicyModel? Of(EdgePolicy? policy, FileSecrets files) => policy is null ? null : new(policy, files);
 

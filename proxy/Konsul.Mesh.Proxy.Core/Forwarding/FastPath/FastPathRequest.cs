@@ -185,6 +185,7 @@ internal sealed class FastPathRequest : FastPathRequestView
         Message.Clear();
         End(_response.Status, _response.HeadGrpcStatus, Sender.BytesReceived, BytesRelayed ?? 0, now);
         ForgetEdits();
+        Compressor = null;
         Sender.Reset();
         _response.Reset();
         Connection.RequestEnded(isCanceled: Flag == ResponseFlag.DC);

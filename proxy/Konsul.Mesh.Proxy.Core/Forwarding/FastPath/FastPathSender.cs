@@ -184,9 +184,14 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
             Upload?.StopBuffering();
         }
 
+        if (_isResponseAccepted && request.Compressor is { } compressor && writer.NegotiateCompression(exchange))
+        {
+            return writer.RelayAsync(exchange, compressor);
+        }
+
         if (Upload is { IsComplete: false } || exchange is not Http1UpstreamExchange http1 || !http1.TryPeekWholeBody(out var body))
         {
-            return _isResponseAccepted ? writer.RelayAsync(exchange) : default;
+            return _isResponseAccepted ? writer.RelayAsync(exchange, compressor: null) : default;
         }
 
         if (_isResponseAccepted)

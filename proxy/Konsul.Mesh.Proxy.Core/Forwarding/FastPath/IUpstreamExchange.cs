@@ -2,20 +2,14 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 
 /// <summary>The upstream side of a fast path request. Failures surface as <see cref="IOException"/> or a cancellation.</summary>
 /// <remarks>Disposing frees the connection or stream, and aborts whatever has not ended.</remarks>
-internal interface IUpstreamExchange : IDisposable
+internal interface IUpstreamExchange : IResponseBodyReader, IDisposable
 {
     bool IsHttp2 { get; }
 
     /// <summary>Set by the sender once it has parsed the head.</summary>
     ref PlainResponse Response { get; }
 
-    /// <summary>About how many bytes of the response body the next read may return.</summary>
-    long SizeHint { get; }
-
-    /// <summary>Whether the response body has been read to its end. Not while a read is pending.</summary>
-    bool HasEnded { get; }
-
-    /// <summary>Field lines, valid once <see cref="HasEnded"/>.</summary>
+    /// <summary>Field lines, valid once the body has ended.</summary>
     ReadOnlySpan<byte> Trailers { get; }
 
     ValueTask WriteAsync(MessageBuffer message, bool isEnd);
@@ -41,9 +35,6 @@ internal interface IUpstreamExchange : IDisposable
     /// <summary>Consumes the head.</summary>
     /// <param name="keepsUploading">Whether the request body may outlast the response.</param>
     void BeginBody(bool keepsUploading);
-
-    /// <summary>Reads the response body. An empty buffer waits for data or the end.</summary>
-    ValueTask<int> ReadAsync(Memory<byte> buffer);
 
     /// <summary>Fails whatever is pending. From any thread, and harmless once the exchange has ended.</summary>
     void Abort();

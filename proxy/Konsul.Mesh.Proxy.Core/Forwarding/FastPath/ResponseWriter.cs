@@ -78,28 +78,54 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         HasUnsentEnd = true;
     }
 
+    /// <summary>Applies the compression rules to the head in the request's buffer.</summary>
+    /// <returns>Whether it has a body that should be compressed.</returns>
+    public bool NegotiateCompression(IUpstreamExchange exchange)
+    {
+        ref readonly var response = ref exchange.Response;
+        var framing = FramingOf(exchange);
+        long? length = framing == BodyFraming.Chunked || response.Head.Length < 0 ? null : response.Head.Length;
+        var mayHaveTrailers = !client.IsHttp2 && SendsTrailers(exchange, framing);
+        if (!CompressionRules.Negotiate(request, response.Status, length, mayHaveTrailers, Message))
+        {
+            return false;
+        }
+
+        var hasBody = framing != BodyFraming.None;
+        if (!hasBody)
+        {
+            CompressionRules.DescribeCompressed(Message);
+        }
+
+        return hasBody;
+    }
+
     /// <summary>Completes a response whose head is in the request's buffer.</summary>
     public void PrepareWhole(IUpstreamExchange exchange, ReadOnlySpan<byte> body)
     {
-        EndResponseHead(exchange, body.IsEmpty);
+        EndResponseHead(exchange, body.IsEmpty, isCompressed: false);
         Message.Append(body);
         ref readonly var response = ref exchange.Response;
         (Status, HeadGrpcStatus, request.BytesRelayed, HasUnsentEnd) = (response.Status, response.Head.GrpcStatus, body.Length, true);
     }
 
     /// <summary>Relays a response whose head is in the request's buffer, and flags the request if it breaks after it has started.</summary>
+    /// <param name="compressor">Null unless the body should be compressed.</param>
     /// <returns>The upstream's failure if the client can still get a local reply instead.</returns>
-    public async PooledTask<Exception?> RelayAsync(IUpstreamExchange exchange)
+    public async PooledTask<Exception?> RelayAsync(IUpstreamExchange exchange, ResponseCompressor? compressor)
     {
         var (hasStarted, length) = (false, 0L);
 
         // An error means that the upstream does not want the rest. A gRPC call ends with its response.
         var upload = Sender.Upload is { IsComplete: false } && exchange.Response.Status < 400 && !request.IsGrpc ? Sender.Upload : null;
+        using var gzip = compressor is null ? null : new GzipResponseBody(exchange, compressor, request.Services.Options.Buffers);
+        var body = gzip ?? (IResponseBodyReader)exchange;
         try
         {
             exchange.BeginBody(keepsUploading: upload is not null);
-            var more = exchange.ReadAsync(Memory<byte>.Empty);
-            var (framing, sendsTrailers) = EndResponseHead(exchange, more.IsCompletedSuccessfully && exchange.HasEnded);
+            var isCompressed = gzip is not null && await gzip.StartAsync();
+            var more = body.ReadAsync(Memory<byte>.Empty);
+            var (framing, sendsTrailers) = EndResponseHead(exchange, more.IsCompletedSuccessfully && body.HasEnded, isCompressed);
             var isChunked = framing == BodyFraming.Chunked && !client.IsHttp2;
             while (true)
             {
@@ -114,20 +140,20 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
                 try
                 {
                     await more;
-                    if (exchange.HasEnded)
+                    if (body.HasEnded)
                     {
                         Message.BeginTrailers(isChunked);
                         request.TrailingGrpcStatus = CopyTrailers(exchange.Trailers, sendsTrailers);
                         break;
                     }
 
-                    var count = await exchange.ReadAsync(Message.GetBodyMemory(exchange.SizeHint, isChunked));
+                    var count = await body.ReadAsync(Message.GetBodyMemory(body.SizeHint, isChunked));
 
                     // An HTTP/2 app may send data after HEAD, 204 or 304, which an HTTP/1.1 client would take for its next response.
                     count = framing == BodyFraming.None ? 0 : count;
                     Message.AdvanceBody(count, isChunked);
                     (length, hasStarted) = (length + count, hasStarted || count > 0);
-                    more = exchange.ReadAsync(Memory<byte>.Empty);
+                    more = body.ReadAsync(Memory<byte>.Empty);
                 }
                 catch (Exception e) when (IsFailure(e) && hasStarted && framing == BodyFraming.Chunked && CanSendGrpcStatus(exchange))
                 {
@@ -167,7 +193,8 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         }
 
         (Status, HeadGrpcStatus) = (exchange.Response.Status, exchange.Response.Head.GrpcStatus);
-        (request.BytesRelayed, _isWaitingForClient) = (length, false);
+        request.BytesRelayed = gzip?.SourceLength ?? length;
+        _isWaitingForClient = false;
         return null;
     }
 
@@ -213,27 +240,43 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         }
     }
 
-    /// <summary>Applies the header edits, and adds what Kestrel would: a missing reason or date, and the framing.</summary>
-    private (BodyFraming Framing, bool SendsTrailers) EndResponseHead(IUpstreamExchange exchange, bool isEmpty)
+    /// <summary>The framing toward the client, unless the body is compressed or turns out to be empty.</summary>
+    private BodyFraming FramingOf(IUpstreamExchange exchange)
     {
         ref readonly var response = ref exchange.Response;
-        var (framing, head) = (response.Framing == BodyFraming.UntilClose ? BodyFraming.Chunked : response.Framing, request.Plain.Head);
+
+        // HTTP/2 allows both a Content-Length and trailers. HTTP/1.1 does not, and the trailers matter more.
+        var losesLength = exchange.IsHttp2 && !client.IsHttp2 && response.Head.Length >= 0
+            && (request.IsGrpc || response.Head.AnnouncesTrailers)
+            && request.Plain.Method != "HEAD" && response.Status != StatusCodes.Status304NotModified;
+        return losesLength || response.Framing == BodyFraming.UntilClose ? BodyFraming.Chunked : response.Framing;
+    }
+
+    private bool SendsTrailers(IUpstreamExchange exchange, BodyFraming framing) => client.IsHttp2
+        || (framing == BodyFraming.Chunked && TrailerContent.AreWanted(
+            exchange.Response.Head.AnnouncesTrailers, request.Plain.Head.WantsTrailers, request.Connection.IsLink && request.IsFromHttp2));
+
+    /// <summary>Applies the header edits, and adds what Kestrel would: a missing reason or date, and the framing.</summary>
+    private (BodyFraming Framing, bool SendsTrailers) EndResponseHead(IUpstreamExchange exchange, bool isEmpty, bool isCompressed)
+    {
+        ref readonly var response = ref exchange.Response;
         if (Message.Written.Span[PlainResponse.ReasonAt] == '\r' && !client.IsHttp2)
         {
             Message.Replace(PlainResponse.ReasonAt, PlainResponse.ReasonAt, ReasonPhrases.GetReasonPhrase(response.Status));
         }
 
-        if (exchange.IsHttp2 && !client.IsHttp2 && response.Head.Length >= 0 && (head.IsGrpc || response.Head.AnnouncesTrailers)
-            && request.Plain.Method != "HEAD" && response.Status != StatusCodes.Status304NotModified)
+        var framing = FramingOf(exchange);
+        var sendsTrailers = SendsTrailers(exchange, framing);
+        if (isCompressed)
         {
-            // HTTP/2 allows both a Content-Length and trailers. HTTP/1.1 does not, and the trailers matter more.
-            Message.Remove("Content-Length");
+            CompressionRules.DescribeCompressed(Message);
             framing = BodyFraming.Chunked;
         }
+        else if (framing == BodyFraming.Chunked && response.Head.Length >= 0)
+        {
+            Message.Remove("Content-Length");
+        }
 
-        var sendsTrailers = client.IsHttp2 || (framing == BodyFraming.Chunked
-            && TrailerContent.AreWanted(
-                response.Head.AnnouncesTrailers, head.WantsTrailers, request.Connection.IsLink && head.IsFromHttp2));
         if (framing == BodyFraming.Chunked && isEmpty && (client.IsHttp2 || !sendsTrailers))
         {
             Message.Append("Content-Length: 0\r\n"u8);
@@ -250,7 +293,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         }
 
         // While an upload outlasts its response, another client's request on the same kmux stream would wait behind it.
-        EndHead(response.Head.HasDate, closes: request.Connection.IsLink && Sender.Upload is { IsReceived: false } && !head.IsGrpc);
+        EndHead(response.Head.HasDate, closes: request.Connection.IsLink && Sender.Upload is { IsReceived: false } && !request.IsGrpc);
         return (framing, sendsTrailers);
     }
 

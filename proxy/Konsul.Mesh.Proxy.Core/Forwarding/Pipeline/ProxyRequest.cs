@@ -82,6 +82,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Gets the status of the upstream's response before the client does.</summary>
     public Action<int>? OnStatus { get; set; }
 
+    /// <summary>Null unless the response may be compressed.</summary>
+    public ResponseCompressor? Compressor { get; set; }
+
     /// <summary>The request's JWTs; set once its permissions have been evaluated.</summary>
     public RequestTokens? Tokens { get; private set; }
 

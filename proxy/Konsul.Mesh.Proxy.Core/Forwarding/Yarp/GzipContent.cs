@@ -1,7 +1,9 @@
-using System.IO.Compression;
 using System.Net;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Http.Streams;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Proxy.Core.HttpRules;
+using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
@@ -10,6 +12,34 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 internal sealed class GzipContent(HttpContent content, Action released) : StreamedContent<HttpContent>(content)
 {
     private Action? _released = released;
+
+    /// <summary>Edits the headers of a response that has not started.</summary>
+    /// <returns>The compressed body; null to send it as it is.</returns>
+    public static GzipContent? For(RequestContext context, HttpContent body)
+    {
+        if (context.Compressor is not { } compressor)
+        {
+            return null;
+        }
+
+        var response = context.Http.Response;
+        var headers = new HeaderDictionaryEditor(response.Headers);
+        var mayHaveTrailers = response.Headers.TransferEncoding.Count > 0;
+        if (!CompressionRules.Negotiate(context, response.StatusCode, response.ContentLength, mayHaveTrailers, headers))
+        {
+            return null;
+        }
+
+        var isHead = HttpMethods.IsHead(context.Method);
+        context.IsCompressionShed = !isHead && !compressor.TryEnter();
+        if (context.IsCompressionShed)
+        {
+            return null;
+        }
+
+        CompressionRules.DescribeCompressed(headers);
+        return isHead ? null : new GzipContent(body, compressor.Leave);
+    }
 
     protected override async Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) =>
         new Body(await Source.ReadAsStreamAsync(cancellationToken));
@@ -22,9 +52,6 @@ internal sealed class GzipContent(HttpContent content, Action released) : Stream
         base.Dispose(disposing);
     }
 
-    /// <summary>
-    /// Flushes the compressor after each read of the app's body, so a slow response reaches the client as early as it would uncompressed.
-    /// </summary>
     private sealed class Body : ReadOnlyStream
     {
         private const int ChunkBytes = 16 * 1024;
@@ -32,17 +59,14 @@ internal sealed class GzipContent(HttpContent content, Action released) : Stream
         private readonly Stream _source;
         private readonly byte[] _chunk = new byte[ChunkBytes];
         private readonly MemoryStream _compressed = new();
-        private readonly GZipStream _gzip;
+        private readonly GzipEncoder _gzip;
         private bool _hasEnded;
 
         public Body(Stream source)
         {
             _source = source;
-            _gzip = new GZipStream(_compressed, new ZLibCompressionOptions { CompressionLevel = 2 }, leaveOpen: true);
+            _gzip = new GzipEncoder(_compressed);
         }
-
-        /// <summary>RFC 1952: the header, an empty final block, and a checksum and length of zero.</summary>
-        private static ReadOnlySpan<byte> EmptyMember => [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 0xFF, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
@@ -75,21 +99,7 @@ internal sealed class GzipContent(HttpContent content, Action released) : Stream
             {
                 _compressed.SetLength(0);
                 _hasEnded = count == 0;
-                if (_hasEnded)
-                {
-                    _gzip.Dispose();
-                    if (_compressed.Length == 0)
-                    {
-                        // GZipStream writes nothing at all for an empty body, which is not valid gzip.
-                        _compressed.Write(EmptyMember);
-                    }
-                }
-                else
-                {
-                    _gzip.Write(_chunk, 0, count);
-                    _gzip.Flush();
-                }
-
+                _gzip.Write(_chunk.AsSpan(0, count), isLast: _hasEnded);
                 _compressed.Position = 0;
             }
         }

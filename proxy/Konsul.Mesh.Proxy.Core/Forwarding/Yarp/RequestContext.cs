@@ -85,10 +85,7 @@ internal sealed class RequestContext : ProxyRequest
     /// </summary>
     public Func<HttpContent, HttpContent>? OnResponse { get; set; }
 
-    /// <summary>Null unless the response may be compressed.</summary>
-    public ResponseCompressor? Compressor { get; set; }
-
-    /// <summary>The body that <see cref="Compressor"/> has made. The request ends its claim, whatever becomes of the response.</summary>
+    /// <summary>The compressed body. The request ends its claim, whatever becomes of the response.</summary>
     public GzipContent? Compressed
     {
         get;

@@ -160,7 +160,7 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
         }
 
         // Before the cache, which then stores each variant ready to send.
-        context.Compressed = context.Compressor?.Compress(context, response.Content);
+        context.Compressed = GzipContent.For(context, response.Content);
         response.Content = context.Compressed ?? response.Content;
         response.Content = context.OnResponse?.Invoke(response.Content) ?? response.Content;
         if (Buffers.IsLimited && headers.ContentLength is null or > BlockPool.SmallBlock)

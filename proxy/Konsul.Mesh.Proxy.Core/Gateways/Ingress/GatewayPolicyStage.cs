@@ -18,11 +18,10 @@ internal sealed class GatewayPolicyStage(ProxyEngineOptions options)
     /// <summary>Whether the stage applies to requests without a policy.</summary>
     public bool HasDefaults { get; } = options.MaxRequestBytes > 0 || options.CompressesResponses;
 
-    /// <summary>Only the general path counts a body of unknown length, compresses, or shows an authorizer the body.</summary>
+    /// <summary>Only the general path counts a body of unknown length, or shows an authorizer the body.</summary>
     public bool NeedsGeneralPath(GatewayPolicyModel? policy, ProxyRequest request) =>
         ExternalAuthorizer.NeedsGeneralPath(policy?.Checks, request)
-        || (LimitOf(policy) > 0 && request.BodyLength is null)
-        || (Compresses(policy) && ResponseCompressor.IsAcceptedBy(request));
+        || (LimitOf(policy) > 0 && request.BodyLength is null);
 
     /// <returns>Null if the request may go on.</returns>
     public LocalReply? Apply(GatewayPolicyModel? policy, ProxyRequest request)
@@ -41,9 +40,9 @@ internal sealed class GatewayPolicyStage(ProxyEngineOptions options)
         if (GeneralPath.ContextOf(request) is { } context)
         {
             context.Body.MaxBytes = limit > 0 ? limit : long.MaxValue;
-            context.Compressor = Compresses(policy) ? _compressor : null;
         }
 
+        request.Compressor = Compresses(policy) ? _compressor : null;
         return null;
     }
 

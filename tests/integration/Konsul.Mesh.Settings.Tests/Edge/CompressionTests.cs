@@ -1,6 +1,6 @@
 using System.IO.Compression;
 using Konsul.Mesh.Proxy.Core.Configuration;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Settings.Tests.Harness;
 using Konsul.Mesh.TestKit;
 using Microsoft.AspNetCore.Http;

@@ -14,6 +14,9 @@ public class IngressComparisonTests
         "x-forwarded-for: 192.0.2.1, 192.0.2.2 | X-Forwarded-For: 192.0.2.3 | x_forwarded_for: 192.0.2.4 | x-forwarded-proto: ftp | "
         + "forwarded: for=a | x-real-ip: 192.0.2.5 | x_real_ip: 192.0.2.6 | x-forwarded-host: a | x-forwarded-port: 1";
 
+    private const string GetGzip = "GET / | accept-encoding: br, gzip";
+    private const string Html = "200 OK | content-type: text/html; charset=utf-8";
+
     private static readonly IngressHost Api = new("api.example.com", LanePair.Cluster);
 
     protected virtual int Client => 1;
@@ -173,6 +176,93 @@ public class IngressComparisonTests
             }
         });
     }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public Task Compression_OfWholeAndStreamedBodies(int appVersion) => LaneComparison.RunAsync(Compressing(appVersion), async run =>
+    {
+        const string Described = "etag: \"1\" | accept-ranges: bytes | content-digest: a | vary: Cookie";
+        foreach (var length in new[] { 1024, 5000, 70_000, 1_000_000 })
+        {
+            foreach (var framing in new[] { " | content-length: #", "" })
+            {
+                var head = await FetchAsync(run, GetGzip, $"{Html} | {Described}{framing}", Body(length));
+                Assert.Equal(("gzip", "W/\"1\""), (head["content-encoding"], head["etag"]));
+                Assert.Equal((null, null, null), (head["content-length"], head["accept-ranges"], head["content-digest"]));
+            }
+        }
+
+        await FetchAsync(run, GetGzip, $"{Html} | x-odd: \u00e4", Body(5000));
+        await FetchAsync(run, GetGzip, Html, Body(5000), trailers: "x-sum: 1");
+        await FetchAsync(run, $"{GetGzip} | te: trailers", Html, Body(5000), trailers: "x-sum: 1");
+    });
+
+    [Fact]
+    public Task Compression_LeavesOtherResponsesAlone() => LaneComparison.RunAsync(Compressing(), async run =>
+    {
+        (string Request, string Response, int Length, string? Vary)[] cases =
+        [
+            (GetGzip, $"{Html} | content-length: #", 1023, null),
+            (GetGzip, $"{Html} | cache-control: public, No-Transform", 5000, null),
+            (GetGzip, $"{Html} | x-accel-buffering: no", 5000, null),
+            (GetGzip, $"{Html} | content-encoding: br", 5000, null),
+            (GetGzip, $"{Html} | trailer: x-sum", 5000, null),
+            (GetGzip, "200 OK | content-type: text/event-stream", 5000, null),
+            (GetGzip, "200 OK | content-type: image/png", 5000, null),
+            (GetGzip, "206 Partial Content | content-type: text/html", 5000, null),
+            ("GET /", $"{Html} | content-length: #", 2000, "Accept-Encoding"),
+            ("GET / | accept-encoding: gzip;q=0, *", Html, 5000, "Accept-Encoding"),
+        ];
+        foreach (var (request, response, length, vary) in cases)
+        {
+            var (client, _) = await run.ForwardAsync(request, response: response, responseBody: Body(length));
+            Assert.Equal(vary, client.Head!["vary"]);
+        }
+    });
+
+    [Fact]
+    public Task Compression_OfAResponseWithoutABody_DescribesTheClientsCopy() => LaneComparison.RunAsync(Compressing(), async run =>
+    {
+        const string NotModified = "304 Not Modified | etag: \"1\"";
+        var head = await FetchAsync(run, "HEAD / | accept-encoding: gzip", $"{Html} | content-length: 5000", "");
+        var compressed = await FetchAsync(run, $"{GetGzip} | if-none-match: W/\"1\"", NotModified, "");
+        var plain = await FetchAsync(run, $"{GetGzip} | if-none-match: \"1\"", NotModified, "");
+        var unasked = await FetchAsync(run, "GET / | if-none-match: \"1\"", NotModified, "");
+
+        Assert.Equal("\"1\"", unasked["etag"]);
+        Assert.Equal(("gzip", null), (head["content-encoding"], head["content-length"]));
+        Assert.Equal(("W/\"1\"", "Accept-Encoding", "\"1\""), (compressed["etag"], compressed["vary"], plain["etag"]));
+    });
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(" | content-length: 3000")]
+    public Task Compression_HoldsNothingBack_AndHidesNoFailure(string framing) => LaneComparison.RunAsync(Compressing(), async run =>
+    {
+        var client = await run.SendAsync(GetGzip);
+        var app = await run.AcceptAsync(client);
+
+        app.Begin(Html + framing, "first");
+        await client.ReceiveContentAsync("first");
+        app.Write("second");
+        await client.ReceiveContentAsync("firstsecond");
+        app.Abort();
+
+        Assert.False(await client.EndAsync());
+    });
+
+    private static async Task<Message> FetchAsync(LaneRun run, string request, string response, string body, string trailers = "")
+    {
+        var client = await run.SendAsync(request);
+        (await run.AcceptAsync(client)).Send(response, body, trailers);
+        Assert.True(await client.EndAsync());
+        await client.ReceiveContentAsync(body);
+        return client.Head!;
+    }
+
+    private LaneSetup Compressing(int appVersion = 1) =>
+        new(Client, appVersion) { IsIngress = true, Options = o => o with { CompressesResponses = true } };
 
     private static Task LimitAsync(LaneRun run, int perClient)
     {

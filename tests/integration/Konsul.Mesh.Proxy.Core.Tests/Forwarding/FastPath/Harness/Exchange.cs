@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.IO.Compression;
 using System.Text;
 using Konsul.Mesh.TestKit;
 
@@ -29,6 +31,10 @@ internal abstract class Exchange
 
     /// <summary>The gRPC status, from the trailers or from the head of a trailers-only response.</summary>
     public string? GrpcStatus => Head?["grpc-status"] ?? new Message(Trailers?.Replace(Separator, "\r\n") ?? "", "")["grpc-status"];
+
+    /// <summary>The body so far, without its gzip coding if it has one. A generated message may only claim to have it.</summary>
+    private string Content =>
+        Head?["content-encoding"] == "gzip" && _body is ['\u001f', '\u008b', ..] ? Gunzip() : _body.ToString();
 
     /// <summary>Sends a whole message in one write. A '#' as the content length stands for the length of the body.</summary>
     public void Send(string head, string body = "", string trailers = "") =>
@@ -67,6 +73,16 @@ internal abstract class Exchange
         }
     }
 
+    /// <summary>The same for a body that may be compressed.</summary>
+    public async Task ReceiveContentAsync(string contentSoFar)
+    {
+        await UntilAsync($"{contentSoFar.Length} bytes", () => (_body.Length > 1 && Content.Length >= contentSoFar.Length) || HasEnded);
+        lock (_lock)
+        {
+            Assert.Equal(Digest(contentSoFar), Digest(Content));
+        }
+    }
+
     /// <summary>Waits for the end of the message, which must be complete and have this body.</summary>
     public async Task CompleteAsync(string body)
     {
@@ -101,7 +117,7 @@ internal abstract class Exchange
     {
         lock (_lock)
         {
-            var end = Trailers is null ? $"({Failure ?? "open"})" : $"{Digest(_body.ToString())}{Separator}{Trailers}";
+            var end = Trailers is null ? $"({Failure ?? "open"})" : $"{Digest(Content)}{Separator}{Trailers}";
             return string.Concat(_heads.Select(h => string.Join(Separator, h.ToString().Split(Separator).Select(Digest)))) + end;
         }
     }
@@ -113,6 +129,20 @@ internal abstract class Exchange
 
     private static string Digest(string text) =>
         text.Length <= 300 ? text : $"{text[..30]}...{text.Length}:{text.GetHashCode(StringComparison.Ordinal):x}";
+
+    private string Gunzip()
+    {
+        var bytes = Encoding.Latin1.GetBytes(_body.ToString());
+        using var reader = new StreamReader(new GZipStream(new MemoryStream(bytes), CompressionMode.Decompress), Encoding.Latin1);
+        var content = reader.ReadToEnd();
+        if (Trailers is not null)
+        {
+            // GZipStream accepts a stream that lacks its end, whose last field is the length.
+            Assert.Equal(content.Length, BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(^sizeof(int)..)));
+        }
+
+        return content;
+    }
 
     private void Change(Action change)
     {

@@ -1,0 +1,25 @@
+namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+
+/// <summary>Limits the responses that keep a <see cref="GzipEncoder"/> while they wait for the app or the client. Thread-safe.</summary>
+internal sealed class ResponseCompressor
+{
+    /// <summary>Further responses pass as they are.</summary>
+    public const int MaxConcurrent = 64;
+
+    private int _open;
+
+    /// <summary>If it succeeds, <see cref="Leave"/> must follow.</summary>
+    public bool TryEnter()
+    {
+        var open = Interlocked.Increment(ref _open);
+        if (open <= MaxConcurrent)
+        {
+            return true;
+        }
+
+        Leave();
+        return false;
+    }
+
+    public void Leave() => Interlocked.Decrement(ref _open);
+}
