@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Logging;
+using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Microsoft.Extensions.Logging;
 
@@ -15,10 +16,12 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>
 /// Request mirroring. The copies are sent after the original request has completed and their responses are discarded. The number and size
-/// of copies are limited.
+/// of copies are limited, and so is the memory of all of them together.
 /// </summary>
-internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metrics, TimeProvider time, ILogger log)
+internal sealed class RequestMirror(IdentityState identity, BufferBudget buffers, MirrorMetrics metrics, TimeProvider time, ILogger log)
 {
+    private readonly MirrorMemory _memory = new(buffers);
+
     /// <summary>
     /// Draws the request's sample, because only a request that is copied needs its <c>HttpContext</c> and its body stream. Ask this after
     /// all other reasons to fall back.
@@ -36,17 +39,17 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
     {
         var context = GeneralPath.Require(request, "Mirroring");
         var waiting = new Queue<MirrorStep>(Upgrade.IsRequested(context) ? [] : mirrors.Taking(SampleOf(request, mirrors)).Where(TryEnter));
+        var body = waiting.Count > 0 ? RecordBody(context, waiting.Max(mirror => mirror.Rules.MaxBodyBytes)) : null;
+        List<Task> sending = [];
         try
         {
-            var body = waiting.Count > 0 ? RecordBody(context, waiting.Max(mirror => mirror.Rules.MaxBodyBytes)) : null;
             await context.RespondAsync(send());
             context.Trace?.Inject(context.EditHeaders());
             while (waiting.TryPeek(out var mirror))
             {
-                var isKept = body is null || (body.IsWhole && body.Kept.Length <= mirror.Rules.MaxBodyBytes);
-                if (isKept)
+                if (TrySend(mirror, context, body) is { } sent)
                 {
-                    _ = SendAsync(mirror, Copy(context, body), context.IsGrpc, context.TraceId);
+                    sending.Add(sent);
                 }
                 else
                 {
@@ -63,32 +66,37 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
             {
                 unsent.Leave();
             }
+
+            if (body is not null)
+            {
+                _ = ReleaseAfterAsync(sending, body);
+            }
         }
+    }
+
+    private static async Task ReleaseAfterAsync(List<Task> sending, MirroredBody body)
+    {
+        await Task.WhenAll(sending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        body.Release();
     }
 
     private static int SampleOf(ProxyRequest request, MirrorSet mirrors) => request.MirrorSample ??= mirrors.DrawSample();
 
     private static string NameOf(MirrorStep mirror) => mirror.Cluster.Model.Config.Name;
 
-    /// <returns>Null for a request without a body.</returns>
-    private static MirroredBody? RecordBody(RequestContext context, int limit)
+    /// <summary>About what a copy holds besides its body: the strings of its head, and a connection or a stream.</summary>
+    private static long CostOfCopy(RequestContext context)
     {
-        if (!context.Body.Exists)
-        {
-            return null;
-        }
-
-        var body = new MirroredBody(context.Http.Request.Body, limit, context.Services.Options.Buffers);
-        context.Http.Request.Body = body;
-        return body;
+        var headChars = context.RawTarget.Length + context.RequestHeaders.Sum(header => header.Key.Length + header.Value.ToString().Length);
+        return BufferBudget.SocketCost + (sizeof(char) * headChars);
     }
 
     /// <summary>The request as it was forwarded.</summary>
-    private static HttpRequestMessage Copy(RequestContext context, MirroredBody? body)
+    private static HttpRequestMessage Copy(RequestContext context, HttpContent? body)
     {
         var copy = new HttpRequestMessage(HttpMethod.Parse(context.Method), RequestTarget.OriginOf(PeerLink.PeerPrefix))
         {
-            Content = body is null ? null : new ReadOnlyMemoryContent(body.Kept),
+            Content = body,
         };
         var fields = HeaderCopier.CopyRequest(context.RequestHeaders, copy);
         if (HeaderRules.WantsTrailers(context.RequestHeaders))
@@ -98,6 +106,19 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
 
         copy.SetSendOptions(new SendOptions { Fields = fields, PathAndQuery = context.RawTarget });
         return copy;
+    }
+
+    /// <returns>Null for a request without a body.</returns>
+    private MirroredBody? RecordBody(RequestContext context, int limit)
+    {
+        if (!context.Body.Exists)
+        {
+            return null;
+        }
+
+        var body = new MirroredBody(context.Http.Request.Body, limit, buffers, _memory);
+        context.Http.Request.Body = body;
+        return body;
     }
 
     /// <summary>If the mirror has a place for the request, the request holds it until <see cref="MirrorStep.Leave"/>.</summary>
@@ -112,7 +133,23 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         return hasPlace;
     }
 
-    private async Task SendAsync(MirrorStep mirror, HttpRequestMessage copy, bool isGrpc, string? traceId)
+    /// <returns>Null if the body is incomplete or too large for the mirror, or if memory is short.</returns>
+    private Task? TrySend(MirrorStep mirror, RequestContext context, MirroredBody? body)
+    {
+        var content = body?.TryCreateCopy();
+        var isBodyKept = body is null || (content is not null && body.KeptBytes <= mirror.Rules.MaxBodyBytes);
+        if (!isBodyKept)
+        {
+            return null;
+        }
+
+        var copy = Copy(context, content);
+        var cost = CostOfCopy(context);
+        return _memory.TryReserve(cost) ? SendAsync(mirror, copy, cost, context.IsGrpc, context.TraceId) : null;
+    }
+
+    /// <param name="reserved">The memory to release when it ends.</param>
+    private async Task SendAsync(MirrorStep mirror, HttpRequestMessage copy, long reserved, bool isGrpc, string? traceId)
     {
         using var limit = new CancellationTokenSource(mirror.Rules.Timeout, time);
         try
@@ -129,6 +166,7 @@ internal sealed class RequestMirror(IdentityState identity, MirrorMetrics metric
         finally
         {
             copy.Dispose();
+            _memory.Release(reserved);
             mirror.Leave();
         }
     }

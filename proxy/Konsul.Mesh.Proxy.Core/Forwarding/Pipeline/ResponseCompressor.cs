@@ -1,7 +1,10 @@
+using Konsul.Mesh.Transport.Buffers;
+
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
 /// <summary>Limits the responses that keep a <see cref="GzipEncoder"/> while they wait for the app or the client. Thread-safe.</summary>
-internal sealed class ResponseCompressor
+/// <param name="budget">Must have room for the state of all those encoders together.</param>
+internal sealed class ResponseCompressor(BufferBudget budget)
 {
     /// <summary>Further responses pass as they are.</summary>
     public const int MaxConcurrent = 64;
@@ -12,7 +15,7 @@ internal sealed class ResponseCompressor
     public bool TryEnter()
     {
         var open = Interlocked.Increment(ref _open);
-        if (open <= MaxConcurrent)
+        if (open <= MaxConcurrent && budget.HasRoomFor((long)open * GzipEncoder.StateBytes))
         {
             return true;
         }

@@ -13,7 +13,7 @@ internal sealed class GatewayPolicyStage(ProxyEngineOptions options)
 {
     private static readonly LocalReply Denied = new(StatusCodes.Status403Forbidden, ResponseFlag.INT, "access denied");
 
-    private readonly ResponseCompressor _compressor = new();
+    private readonly ResponseCompressor _compressor = new(options.Buffers);
 
     /// <summary>Whether the stage applies to requests without a policy.</summary>
     public bool HasDefaults { get; } = options.MaxRequestBytes > 0 || options.CompressesResponses;

@@ -152,10 +152,16 @@ public abstract class LimitedProxyTestBase(int mebibytes = 64) : IAsyncLifetime
         var services = new[] { new { Name = "api", Hosts = (string[])["app"] } };
         var listeners = new[] { new { Port = port, Protocol = "http", TLS = new { Enabled = true }, Services = services } };
         await Mesh.Server.PutAsync("/v1/config", new { Kind = "ingress-gateway", Name = "way-in", Listeners = listeners });
+        await StartLimitedGatewayAsync(options);
+        return port;
+    }
+
+    /// <summary>Starts the ingress gateway way-in.</summary>
+    protected async Task StartLimitedGatewayAsync(params string[] options)
+    {
         string[] role = ["--kind", "ingress", "--service", "way-in", "--listen", "127.0.0.1", .. options];
         await Mesh.Keep(await SidecarProcess.StartGatewayFromAsync(Limited, "way-in", Mesh.Folder, Mesh.Server.GrpcAddress, role))
             .WaitUntilReadyAsync();
-        return port;
     }
 
     /// <returns>Its port for api.</returns>
