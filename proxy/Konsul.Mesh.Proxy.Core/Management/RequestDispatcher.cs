@@ -36,6 +36,7 @@ internal sealed class RequestDispatcher(
         }
 
         context.Enter(contextFeatures);
+        context.MirrorSample = (context.Carrier?.Interceptor as FastPathConnection)?.TakeMirrorSample();
         context.Trace = StartTrace(context);
         return context;
     }

@@ -48,6 +48,7 @@ internal sealed class FastPathRequest : FastPathRequestView
     /// <returns>Null when the head is plain so far but incomplete.</returns>
     public bool? TryParse(ReadOnlySpan<byte> bytes, bool hasHttp2Body, out PlainRequest plain, out FallbackReason reason)
     {
+        MirrorSample = null;
         var isPlain = PlainRequest.TryCopy(bytes, hasHttp2Body, Message, out plain, out reason);
         if (isPlain is true && plain.Head.Read > Math.Min(Services.Options.MaxRequestHeadBytes, Services.Options.MaxRequestLineBytes))
         {
@@ -116,9 +117,17 @@ internal sealed class FastPathRequest : FastPathRequestView
     {
         Lane = Lane.Fast;
         EndEdits();
-        var (options, now) = (Services.Options, app is null ? Attempts.Started : Services.Time.GetTimestamp());
-        Idle.Start(IsGrpc || Plain.Head.IsEventStream ? options.StreamIdleTimeout : options.RequestIdleTimeout, now);
-        return Sender.SendAsync(app, timeouts);
+        var now = app is null ? Attempts.Started : Services.Time.GetTimestamp();
+        var routeTimeout = app is null ? Attempts.Policy.IdleTimeout : TimeSpan.Zero;
+        if (routeTimeout > TimeSpan.Zero)
+        {
+            Idle.Start(routeTimeout, now);
+            return Sender.SendAsync(app, timeouts, new RouteIdleTimeout(Idle, routeTimeout, Services.Time, timeouts?.Attempt ?? default));
+        }
+
+        var isStream = IsGrpc || Plain.Head.IsEventStream;
+        Idle.Start(isStream ? Services.Options.StreamIdleTimeout : Services.Options.RequestIdleTimeout, now);
+        return Sender.SendAsync(app, timeouts, routeIdle: null);
     }
 
     protected override void AbortClient() => _client.Abort();
@@ -176,6 +185,7 @@ internal sealed class FastPathRequest : FastPathRequestView
         Message.Clear();
         End(_response.Status, _response.HeadGrpcStatus, Sender.BytesReceived, BytesRelayed ?? 0, now);
         ForgetEdits();
+        Compressor = null;
         Sender.Reset();
         _response.Reset();
         Connection.RequestEnded(isCanceled: Flag == ResponseFlag.DC);

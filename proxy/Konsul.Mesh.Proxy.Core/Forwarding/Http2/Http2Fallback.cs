@@ -25,12 +25,12 @@ internal sealed class Http2Fallback(
     private readonly ConnectionAffinity _affinity = new(time);
 
     /// <summary>Serves the request and disposes the stream. Never throws.</summary>
-    public async Task RunAsync(Http2ServerStream stream)
+    public async Task RunAsync(Http2ServerStream stream, int? mirrorSample)
     {
         try
         {
             using var lifetime = new Http2LifetimeFeature(stream);
-            if (await ServeAsync(stream, lifetime) is { } tunnel)
+            if (await ServeAsync(stream, lifetime, mirrorSample) is { } tunnel)
             {
                 await tunnel.RunAsync();
                 lifetime.OnResponseComplete();
@@ -51,11 +51,12 @@ internal sealed class Http2Fallback(
 
     /// <summary>A method of its own, so that a tunnel does not keep the request's objects.</summary>
     /// <returns>The tunnel that follows an extended CONNECT; null if the response has ended.</returns>
-    private async PooledTask<Tunnel?> ServeAsync(Http2ServerStream stream, Http2LifetimeFeature lifetime)
+    private async PooledTask<Tunnel?> ServeAsync(Http2ServerStream stream, Http2LifetimeFeature lifetime, int? mirrorSample)
     {
         var response = new Http2ResponseFeature(stream, lifetime, time);
         using var request = new Http2RequestFeature(stream, response, lifetime);
         var context = application.CreateContext(CreateFeatures(request, response, lifetime));
+        context.MirrorSample = mirrorSample;
         var error = await ProcessAsync(context, response, lifetime);
         var tunnel = context.Tunnel;
         application.DisposeContext(context, error);

@@ -43,6 +43,12 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     public RequestDestination Destination { get; set; }
 
+    /// <summary>Decides which mirrors get a copy; null until it is drawn. A request that falls back takes it along.</summary>
+    public int? MirrorSample { get; set; }
+
+    /// <summary>Whether the request, if declined, is sent anew and loses its <see cref="MirrorSample"/>.</summary>
+    public bool IsResentIfDeclined { get; init; }
+
     /// <summary>Set once the request has been routed; null for a request to the local app.</summary>
     public ClusterState? Cluster { get; set; }
 
@@ -75,6 +81,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     /// <summary>Gets the status of the upstream's response before the client does.</summary>
     public Action<int>? OnStatus { get; set; }
+
+    /// <summary>Null unless the response may be compressed.</summary>
+    public ResponseCompressor? Compressor { get; set; }
 
     /// <summary>The request's JWTs; set once its permissions have been evaluated.</summary>
     public RequestTokens? Tokens { get; private set; }

@@ -1,11 +1,14 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Headers;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.Harness;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 using static Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath.GrpcComparisonTests;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
@@ -94,4 +97,111 @@ public sealed class SettingsComparisonTests
             Assert.Equal([$"{series} {expected}"], run.Pair.Web.MetricLines(series));
         }
     });
+
+    /// <summary>The general path times this with the system clock, and the fast path with the sidecar's.</summary>
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    public Task RouteIdleTimeout_OfASilentApp_Gives504(int version, bool isIngress) =>
+        LaneComparison.RunAsync(new(version) { IsIngress = isIngress, SourceAborts = true }, async run =>
+    {
+        var timeout = TimeSpan.FromSeconds(3);
+        await run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All], IdleTimeout = timeout });
+        var client = await run.SendAsync("GET /");
+        var app = await run.AcceptAsync(client);
+
+        run.WebTime.Advance(timeout);
+
+        var response = await client.HeadAsync();
+        Assert.Equal((504, "UT"), (response.Status, response["x-konsul-response-flags"]));
+        await app.FailureAsync();
+    });
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    public Task HeaderVariables_AreExpanded(int version, bool isIngress) =>
+        LaneComparison.RunAsync(new(version) { IsIngress = isIngress }, async run =>
+    {
+        await SetHeadersAsync(run, new()
+        {
+            ["x-client"] = "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%",
+            ["x-line"] = " %REQ(:method)% %REQ(:path)% %PROTOCOL% %REQUESTED_SERVER_NAME%",
+            ["x-copy"] = "%REQ(x-a?x-b)%",
+            ["x-twice"] = "%REQ(x-b)%%REQ(x-b)%",
+        });
+
+        var (client, app) = await run.ForwardAsync("GET /a?b | x-a: %PROTOCOL% | x-a: 2 | x-twice: forged");
+
+        // The copies make this head too large for the destination's fast path.
+        run.AllowFallback(inSource: false);
+        await run.ForwardAsync($"POST / | x-b: {LaneRun.Body(6000)}", LaneRun.Body(100_000), responseBody: LaneRun.Body(100_000));
+
+        foreach (var head in new[] { client.Head!, app.Head! })
+        {
+            Assert.Equal(("127.0.0.1", "%PROTOCOL%,2", null), (head["x-client"], head["x-copy"], head["x-twice"]));
+            Assert.StartsWith("GET /a?b HTTP/", head["x-line"], StringComparison.Ordinal);
+        }
+    });
+
+    [Theory]
+    [InlineData("x-copy", "%REQ(connection)%")]
+    [InlineData("host", "%REQ(x-tenant)%")]
+    public Task HeaderVariable_ThatReadsAHopByHopHeaderOrSetsTheHost_FallsBack(string name, string value) =>
+        LaneComparison.RunAsync(new(), async run =>
+    {
+        await SetHeadersAsync(run, new() { [name] = value });
+
+        run.AllowFallback(inDestination: false);
+        var (_, app) = await run.ForwardAsync("GET / | connection: keep-alive | x-tenant: keep-alive");
+
+        Assert.Equal("keep-alive", app.Head![name]);
+    });
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    public Task Mirrors_GetTheirShares_AndOnlyCopiedRequestsFallBack(int version, bool isIngress) =>
+        LaneComparison.RunAsync(new(version) { IsIngress = isIngress }, async run =>
+    {
+        const int Requests = 60;
+        ConcurrentQueue<string> copies = [];
+        await using var shadow = await FakeApp.StartAsync(async http =>
+            copies.Enqueue($"{http.Request.Path} {await new StreamReader(http.Request.Body).ReadToEndAsync()}"));
+        var cluster = await run.Pair.Web.AddUnmeshedUpstreamAsync("shadow", shadow.Port);
+        double[] percents = [5, 20];
+        await run.Pair.RouteAsync(
+            new RouteRule { Shares = [LanePair.All], Mirrors = [.. percents.Select(percent => new RouteMirror(cluster, percent))] });
+        var shares = Array.ConvertAll(percents, percent => (Percent: percent, Sequence: new WeylSequence(WeylSequence.Mirror)));
+
+        List<string> expected = [];
+        for (var i = 0; i < Requests; i++)
+        {
+            // Every seventh request falls back for a reason of its own, and must be drawn exactly once too.
+            var isUnusual = i % 7 == 6;
+            var count = shares.Count(share => share.Sequence.Takes(share.Percent));
+            expected.AddRange(Enumerable.Repeat($"/{i} body", count));
+            if (count > 0 || isUnusual)
+            {
+                run.AllowFallback(inDestination: false);
+            }
+
+            await run.ForwardAsync($"POST /{i} | content-length: #{(isUnusual ? " | x-forwarded-client-cert: a" : "")}", "body");
+        }
+
+        await Eventually.TrueAsync(() => copies.Count >= expected.Count, () => $"{copies.Count} copies have arrived");
+        Assert.Equal(expected.Order(), copies.Order());
+    });
+
+    private static Task SetHeadersAsync(LaneRun run, Dictionary<string, string> headers)
+    {
+        var edits = new HeaderModifiers { Set = headers.ToImmutableSortedDictionary() };
+        return run.Pair.RouteAsync(new RouteRule { Shares = [LanePair.All with { RequestHeaders = edits, ResponseHeaders = edits }] });
+    }
 }
