@@ -46,5 +46,10 @@ internal static class SidecarParts
         new("upstreams", [], UpstreamFigures.RunAsync) { OwnLimits = LimitsNote.Unlimited },
         new("regex-routes", ["nginx", "wrk"], RegexRouteFigures.RunAsync),
         .. BalancerFigures.Parts,
+        new("websockets", [], WebSocketFigures.RunAsync),
+        new("route-settings", ["nginx", "wrk"], RouteSettingFigures.RunAsync),
+        new("gzip", ["nginx", "wrk"], GzipFigures.RunAsync),
+        new("jwt-users", ["nginx", "wrk"], JwtUserFigures.RunAsync),
+        new("quotas", ["nginx", "redis-server"], QuotaFigures.RunAsync),
     ];
 }
