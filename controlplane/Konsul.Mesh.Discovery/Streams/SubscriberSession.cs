@@ -15,6 +15,9 @@ internal sealed class SubscriberSession(uint maxResourceBytes = 0)
     /// <summary>The most body bytes per response; the rest follows after the ACK. Well below gRPC's 4 MiB message limit.</summary>
     private const int MaxResponseBytes = 1 << 20;
 
+    /// <summary>A proxy decodes a response whole, and small resources take many times their size then.</summary>
+    private const int MaxResponseResources = 1024;
+
     private readonly TypeSubscription[] _types = [.. ResourceKinds.InOrder.Select(type => new TypeSubscription(type))];
     private long _nonce;
 
@@ -104,6 +107,7 @@ internal sealed class SubscriberSession(uint maxResourceBytes = 0)
     private List<Resource> Page(List<EncodedResource> missing)
     {
         var bytes = 0;
-        return [.. missing.Select(r => r.WireFor(maxResourceBytes)).TakeWhile((r, i) => (bytes += r.Body.Length) <= MaxResponseBytes || i == 0)];
+        var candidates = missing.Take(MaxResponseResources).Select(r => r.WireFor(maxResourceBytes));
+        return [.. candidates.TakeWhile((r, i) => (bytes += r.Body.Length) <= MaxResponseBytes || i == 0)];
     }
 }

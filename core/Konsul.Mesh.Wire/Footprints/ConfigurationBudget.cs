@@ -12,7 +12,7 @@ public sealed record ConfigurationBudget(long MemoryLimit, long BaseBytes)
 
     /// <summary>Sixteenths of the limit that the process may reach.</summary>
     private const int OrdinaryShare = 12;
-    private const int EssentialShare = 14;
+    private const int EssentialShare = 13;
 
     public static ConfigurationBudget Unlimited { get; } = new(0, 0);
 

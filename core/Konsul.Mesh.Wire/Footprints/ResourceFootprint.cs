@@ -20,6 +20,8 @@ public static class ResourceFootprint
     /// <summary>The load statistics and dial target of an endpoint in use, beside the resources that list it.</summary>
     internal const int PerEndpoint = 640;
 
+    /// <summary>Its name, its version and its places in the proxy's tables.</summary>
+    private const int PerResource = 768;
     private const int PerByte = 6;
     private const int PerString = 96;
     private const int PerMessage = 224;
@@ -53,7 +55,7 @@ public static class ResourceFootprint
             ResourceType.TrustBundle => PerStatefulPart * CountRoots(message),
             _ => 0,
         };
-        return ((long)PerByte * body.Length) + OfField(message, depth: 0) + extra;
+        return PerResource + ((long)PerByte * body.Length) + OfField(message, depth: 0) + extra;
     }
 
     /// <summary>The encoding does not say whether a field is a string or a message. What reads as a message counts as one.</summary>

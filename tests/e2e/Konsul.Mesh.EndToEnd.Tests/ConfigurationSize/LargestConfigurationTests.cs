@@ -69,11 +69,11 @@ public sealed class LargestConfigurationTests(ITestOutputHelper output) : IAsync
         }
     }
 
-    /// <summary>The ring is at its largest, and is built again at each change.</summary>
+    /// <summary>The ring has the most points for each instance, and is built again at each change.</summary>
     [Theory]
     [InlineData("round_robin", 10_000)]
     [InlineData("maglev", 1000)]
-    [InlineData("ring_hash", 300)]
+    [InlineData("ring_hash", 200)]
     public async Task Instances_AreHeldOrRefused(string policy, int count)
     {
         var service = CappedMesh.Others[0];

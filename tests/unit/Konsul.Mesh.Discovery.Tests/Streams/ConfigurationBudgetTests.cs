@@ -67,13 +67,13 @@ public sealed class ConfigurationBudgetTests : IAsyncLifetime
         await Eventually.TrueAsync(() => Nack is not null, () => State);
 
         _mesh.Intend("other", "web", IntentionAction.Deny);
-        for (var i = 0; i < 600; i++)
+        for (var i = 0; i < 300; i++)
         {
             _mesh.Register("s0", 8000, id: $"s0-{i}", node: $"n{2 + (i / 200)}");
         }
 
         await Eventually.TrueAsync(() => State.Intentions!.Intentions.Length == 1, () => State);
-        await Eventually.TrueAsync(() => _proxy!.Snapshot.Endpoints["s0.default.dc1"].Length == 601, () => State);
+        await Eventually.TrueAsync(() => _proxy!.Snapshot.Endpoints["s0.default.dc1"].Length == 301, () => State);
     }
 
     [Fact]
