@@ -14,10 +14,11 @@ internal static class IntentionsTranslator
 {
     public static Intentions Translate(StateView view, string service, bool defaultAllow)
     {
-        var common = Intention.PatternsOf(service).Select(pattern => JwtOf(view, pattern)).FirstOrDefault(jwt => jwt is not null);
+        // Finding an entry assembles all of its sources, so it must not be done once for each.
+        var jwts = Intention.PatternsOf(service).Distinct().ToDictionary(pattern => pattern, pattern => JwtOf(view, pattern));
+        var common = Intention.PatternsOf(service).Select(pattern => jwts[pattern]).FirstOrDefault(jwt => jwt is not null);
         var otherwise = defaultAllow ? common : null;
-        var intentions =
-            view.Intentions.ForDestination(service).Select(i => RequireJwt(i, JwtOf(view, i.DestinationName), otherwise)).ToList();
+        var intentions = view.Intentions.ForDestination(service).Select(i => RequireJwt(i, jwts[i.DestinationName], otherwise)).ToList();
         if (common is not null)
         {
             // Callers allowed only by the default policy must present a JWT too.
