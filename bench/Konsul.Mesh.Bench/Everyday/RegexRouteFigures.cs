@@ -123,7 +123,8 @@ internal sealed class RegexRouteFigures(PartRun run, int appPort, CancellationTo
         return new JsonObject { ["Kind"] = "service-router", ["Name"] = pair.Service, ["Routes"] = new JsonArray([.. routes, last]) };
     }
 
-    private sealed record Pair(string Service, string Field, Func<int, string> Path, Uri Address, KonsulSidecar Caller, KonsulSidecar Callee)
+    private sealed record Pair(
+        string Service, string Field, Func<int, string> Path, Uri Address, KonsulSidecar Caller, KonsulSidecar Callee)
         : IAsyncDisposable
     {
         public async ValueTask DisposeAsync()

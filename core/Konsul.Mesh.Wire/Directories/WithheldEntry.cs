@@ -14,7 +14,7 @@ public static class WithheldEntry
     /// <summary>A server sends the same entry to many proxies.</summary>
     private static readonly ConditionalWeakTable<DirectoryEntry, DirectoryEntry> Known = [];
 
-    /// <summary>Leaves out the route table if that is most of the entry, so that endpoints stay current, and otherwise all resources.</summary>
+    /// <summary>Leaves out the route table if that is most of the entry, so that endpoints stay current, or else all resources.</summary>
     public static DirectoryEntry Of(DirectoryEntry entry) => Known.GetValue(entry, Create);
 
     /// <summary>What the entry needs: its bytes, and room to load and replace it.</summary>

@@ -11,7 +11,7 @@ public sealed class RuleIndexTests
     private static readonly string[] Segments = ["/", "/", "/a", "/A", "/k", "/K", "/ab", "b", "/%41"];
     private static readonly string[] PatternParts = [.. Segments, "?", "+", ".*", "(/.*)?", "[aé]", "|/b", "(?i)", "^", "[0-9]*"];
 
-    /// <summary>The last two are the Kelvin sign, which RE2 takes for a k, and a letter that a class may have beside one of ASCII.</summary>
+    /// <summary>The last two are the Kelvin sign, which RE2 takes for a k, and a letter that a class may have beside ASCII.</summary>
     private static readonly string[] PathParts = [.. Segments, "1", "/\u212A", "é"];
 
     [Fact]

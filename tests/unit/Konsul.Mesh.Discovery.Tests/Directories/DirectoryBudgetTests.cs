@@ -91,7 +91,8 @@ public sealed class DirectoryBudgetTests : IAsyncDisposable
     }
 
     private void Respond(string service, int bytes) => _mesh.Configure(
-        $$$"""'Kind':'service-router','Name':'{{{service}}}','Namespace':'prod','Routes':[{'Response':{'StatusCode':200,'Body':'{{{new string('w', bytes)}}}'}}]""");
+        $$$"""'Kind':'service-router','Name':'{{{service}}}','Namespace':'prod',"""
+        + $$$"""'Routes':[{'Response':{'StatusCode':200,'Body':'{{{new string('w', bytes)}}}'}}]""");
 
     private async Task<TestProxy> StartAsync()
     {

@@ -23,13 +23,15 @@ public sealed class ConfigurationBudgetTests : IAsyncLifetime
 
     private DiscoveryState State => _proxy!.Client.State;
 
-    private string? Nack => _server.Service.ConnectedProxies.SelectMany(p => p.Types).Select(t => t.LastNackError).FirstOrDefault(e => e is not null);
+    private string? Nack =>
+        _server.Service.ConnectedProxies.SelectMany(p => p.Types).Select(t => t.LastNackError).FirstOrDefault(e => e is not null);
 
     public async ValueTask InitializeAsync()
     {
         _mesh.Configure("""{"Kind":"proxy-defaults","Name":"global","Config":{"protocol":"http"}}""");
         Array.ForEach(Upstreams, service => _mesh.Register(service, 8000));
-        _mesh.Register("web", 8000, upstreams: [.. Upstreams.Select((name, i) => new Upstream { DestinationName = name, LocalBindPort = 9000 + i })]);
+        var upstreams = Upstreams.Select((name, i) => new Upstream { DestinationName = name, LocalBindPort = 9000 + i });
+        _mesh.Register("web", 8000, upstreams: [.. upstreams]);
         _server = await TestServer.StartAsync(_mesh);
     }
 
@@ -158,7 +160,8 @@ public sealed class ConfigurationBudgetTests : IAsyncLifetime
         _proxy!.Snapshot.RouteTables.GetValueOrDefault($"{service}.default.dc1")?.Rules[0].Response!.Body.Length;
 
     private void Respond(string service, int bytes) => _mesh.Configure(
-        $$$"""{"Kind":"service-router","Name":"{{{service}}}","Routes":[{"Response":{"StatusCode":200,"Body":"{{{new string('w', bytes)}}}"}}]}""");
+        $$$"""{"Kind":"service-router","Name":"{{{service}}}","""
+        + $$$""" "Routes":[{"Response":{"StatusCode":200,"Body":"{{{new string('w', bytes)}}}"}}]}""");
 
     private async Task StartAsync(ConfigurationBudget budget, bool isCached = false, bool waits = true)
     {
