@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
@@ -11,12 +12,18 @@ namespace Konsul.Mesh.Model.Text.Patterns;
 /// of NFA states that the text so far leads to, and a transition is computed when a text first takes it. Characters that the pattern cannot
 /// tell apart share a column of the table.
 /// <para>
-/// The texts decide how many states there are, so all patterns of the process share one budget. When it is spent, all states are dropped.
+/// The texts decide how many states there are, so all patterns of the process share one budget, and each may take a part of it. A text that
+/// needs more is left to the NFA. A full cache is dropped only after the NFA has done much work in its place, because states that are
+/// built and dropped with every request are garbage that outruns the collector.
 /// </para>
 /// </remarks>
 internal sealed class LazyDfa
 {
     private const long MaxCacheBytes = 2 << 20;
+    private const long MaxPatternBytes = MaxCacheBytes / 8;
+
+    /// <summary>A full cache is dropped once it has left this many characters to the NFA.</summary>
+    private const long MissedCharactersPerDrop = 16 << 20;
 
     /// <summary>Of a state's objects and its entry in the dictionary, without the elements of its arrays.</summary>
     private const int StateOverhead = 160;
@@ -32,6 +39,7 @@ internal sealed class LazyDfa
     private readonly Dictionary<Position, State> _states = [];
     private readonly Lock _lock = new();
     private readonly State _start;
+    private long _bytes;
 
     private LazyDfa(NfaRegex nfa, Cache cache)
     {
@@ -45,17 +53,20 @@ internal sealed class LazyDfa
         _columns = GroupCharacters(nfa);
         _columnCount = _columns.Max() + 1;
         _start = new State(new Position([0], FollowsWord: false), _columnCount);
-        cache.Add(_columns.Length + (4 * StateOverhead));
+
+        // The cache keeps the NFA alive after its route is gone.
+        cache.Add(_columns.Length + (4 * StateOverhead) + nfa.Bytes);
     }
+
+    private bool IsFull => Volatile.Read(ref _bytes) > MaxPatternBytes || _cache.IsFull;
 
     /// <param name="nfa">Compiled to match the whole text.</param>
     /// <returns>Null if the cache has run out of room, so that the NFA has to decide.</returns>
     public static bool? TryMatch(NfaRegex nfa, string text)
     {
         var cache = Volatile.Read(ref _current);
-        var dfa = cache.Automata.GetOrAdd(nfa, static (pattern, owner) => new LazyDfa(pattern, owner), cache);
-        var isMatch = dfa.Run(text);
-        if (cache.IsFull)
+        var isMatch = cache.AutomatonOf(nfa)?.Run(text);
+        if (isMatch is null && cache.IsFull && cache.AddMissed(text.Length) > MissedCharactersPerDrop)
         {
             Interlocked.CompareExchange(ref _current, new Cache(), cache);
         }
@@ -92,7 +103,7 @@ internal sealed class LazyDfa
             if (next is null)
             {
                 steps += _nfa.States;
-                if (_cache.IsFull || steps > NfaRegex.DefaultSteps)
+                if (IsFull || steps > NfaRegex.DefaultSteps)
                 {
                     return null;
                 }
@@ -117,7 +128,9 @@ internal sealed class LazyDfa
             if (!_states.TryGetValue(position, out var known))
             {
                 _states[position] = known = new State(position, _columnCount);
-                _cache.Add(StateOverhead + (_columnCount * IntPtr.Size) + (position.NfaStates.Length * sizeof(int)));
+                var bytes = StateOverhead + (_columnCount * IntPtr.Size) + (position.NfaStates.Length * sizeof(int));
+                _bytes += bytes;
+                _cache.Add(bytes);
             }
 
             return known;
@@ -189,12 +202,20 @@ internal sealed class LazyDfa
 
     private sealed class Cache
     {
+        private readonly ConcurrentDictionary<NfaRegex, LazyDfa> _automata = [];
         private long _bytes;
-
-        public ConditionalWeakTable<NfaRegex, LazyDfa> Automata { get; } = [];
+        private long _missed;
 
         public bool IsFull => Volatile.Read(ref _bytes) > MaxCacheBytes;
 
-        public void Add(int bytes) => Interlocked.Add(ref _bytes, bytes);
+        /// <returns>Null if there is no room for another.</returns>
+        public LazyDfa? AutomatonOf(NfaRegex nfa) => IsFull
+            ? _automata.GetValueOrDefault(nfa)
+            : _automata.GetOrAdd(nfa, static (pattern, cache) => new LazyDfa(pattern, cache), this);
+
+        public void Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
+
+        /// <returns>All characters that it has left to the NFA.</returns>
+        public long AddMissed(int characters) => Interlocked.Add(ref _missed, characters);
     }
 }

@@ -14,6 +14,10 @@ public sealed class NfaRegex
     /// <summary>For one match of a stored pattern against a request's text.</summary>
     public const long DefaultSteps = 10_000_000;
 
+    private const int BytesPerCharacter = 200;
+    private const int BytesPerState = 48;
+    private const int BytesPerDotNetClass = 2048;
+
     private static readonly CharacterClass AsciiWord = new(Re2NamedClasses.Perl('w')!);
     private static readonly Lazy<CharacterClass> UnicodeWord = new(() => DotNetParser.ClassOf(@"[\w\u200C\u200D]", RegexOptions.None));
 
@@ -30,6 +34,8 @@ public sealed class NfaRegex
         nfa.Finish(parsed.Emit, isWhole);
         (_program, _classes, _groups) = ([.. nfa.Program], [.. nfa.Classes], captures ? parsed.Groups : []);
         Syntax = syntax;
+        var inDotNet = syntax == PatternSyntax.DotNet ? Classes * BytesPerDotNetClass : 0;
+        Bytes = (pattern.Length * BytesPerCharacter) + (States * BytesPerState) + inDotNet;
     }
 
     public PatternSyntax Syntax { get; }
@@ -41,6 +47,9 @@ public sealed class NfaRegex
 
     /// <summary>Distinct literal characters and character classes.</summary>
     public int Classes => _classes.Length;
+
+    /// <inheritdoc cref="EstimateBytes"/>
+    internal long Bytes { get; }
 
     internal ReadOnlySpan<NfaInstruction> Program => _program;
 
@@ -68,14 +77,9 @@ public sealed class NfaRegex
     /// <summary>About the most memory that a compiled pattern and a match against it take.</summary>
     public static long EstimateBytes(string pattern)
     {
-        const int PerCharacter = 200;
-        const int PerState = 48;
-        const int PerDotNetClass = 2048;
         try
         {
-            var nfa = Of(pattern);
-            var inDotNet = nfa.Syntax == PatternSyntax.DotNet ? nfa.Classes * PerDotNetClass : 0;
-            return (pattern.Length * PerCharacter) + (nfa.States * PerState) + inDotNet;
+            return Of(pattern).Bytes;
         }
         catch (FormatException)
         {

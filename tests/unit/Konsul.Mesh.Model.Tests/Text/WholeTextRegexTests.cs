@@ -41,7 +41,7 @@ public sealed class WholeTextRegexTests
         Assert.InRange(matched, 500, int.MaxValue);
     }
 
-    /// <summary>The DFA of this pattern has two million states, so these texts fill the cache several times.</summary>
+    /// <summary>The DFA of this pattern has two million states, so these texts soon use up its part of the cache.</summary>
     [Fact]
     public void IsMatch_TextsThatKeepFindingNewStates_AreDecidedCorrectly()
     {
@@ -53,6 +53,22 @@ public sealed class WholeTextRegexTests
             var text = string.Concat(random.GetItems<char>("ab", 1000));
             Assert.Equal(text[^21] == 'a', regex.IsMatch(text));
         }
+    }
+
+    /// <summary>States that are built and dropped for every request are garbage that outruns the collector.</summary>
+    [Theory]
+    [InlineData(".*[0-9][0-9a-f]{31};.*")]
+    [InlineData(".*a.{20}z")]
+    public void IsMatch_TextsThatKeepFindingNewStates_StopAllocating(string pattern)
+    {
+        var regex = SafeRegex.CompileWhole(pattern);
+        var random = new Random(104);
+        var cookies = Enumerable.Range(0, 100).Select(_ => random.GetHexString(4096, lowercase: true)).ToList();
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        Assert.DoesNotContain(cookies, regex.IsMatch);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 16 << 20);
     }
 
     [Theory]
