@@ -6,7 +6,8 @@ namespace Konsul.Mesh.Discovery.Streams;
 
 /// <summary>
 /// A stream's subscription to one resource type. At most one response is in flight, and its versions count as held once it is ACKed. A
-/// NACKed resource is not resent until it changes.
+/// NACKed resource is not resent until it changes. The proxy may have kept any part of a response that it rejected, so the change is sent
+/// even if it goes back to the version that was ACKed last.
 /// </summary>
 internal sealed class TypeSubscription(ResourceType type)
 {
@@ -56,6 +57,7 @@ internal sealed class TypeSubscription(ResourceType type)
             _everything &= name != "*";
             _names.Remove(name);
             _held.Remove(name);
+            _refused.Remove(name);
         }
 
         return _names.Count <= MaxNames && _held.Count <= MaxNames;
@@ -117,13 +119,14 @@ internal sealed class TypeSubscription(ResourceType type)
     /// <summary>Subscribed resources that the proxy lacks or has in another version, except versions that it rejected.</summary>
     public IEnumerable<EncodedResource> Missing(ResourceSet wanted) => wanted.Of(type).Values
         .Where(r => (_everything || _names.Contains(r.Name)) && !(r.IsPlaceholder && _held.ContainsKey(r.Name))
-            && _held.GetValueOrDefault(r.Name) != r.Version && _refused.GetValueOrDefault(r.Name) != r.Version);
+            && LastSentVersion(r.Name) != r.Version);
 
     /// <summary>The names of resources to remove from the proxy.</summary>
     public IEnumerable<string> Surplus(ResourceSet wanted)
     {
         var resources = wanted.Of(type);
-        return _held.Keys.Where(name => !resources.ContainsKey(name) && _refused.GetValueOrDefault(name) != "");
+        var sent = _held.Keys.Concat(_refused.Keys.Where(name => !_held.ContainsKey(name)));
+        return sent.Where(name => !resources.ContainsKey(name) && LastSentVersion(name) != "");
     }
 
     /// <summary>Builds a response and marks it as in flight.</summary>
@@ -136,6 +139,9 @@ internal sealed class TypeSubscription(ResourceType type)
         Sent++;
         return response;
     }
+
+    /// <returns>Empty if it was a removal, and null if there was none.</returns>
+    private string? LastSentVersion(string name) => _refused.GetValueOrDefault(name) ?? _held.GetValueOrDefault(name);
 
     private void Hold(DeltaResponse answered)
     {
