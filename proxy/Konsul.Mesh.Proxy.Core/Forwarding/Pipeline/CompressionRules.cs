@@ -22,10 +22,14 @@ internal static class CompressionRules
     /// <returns>Whether it should be compressed. <see cref="DescribeCompressed"/> follows if it then is.</returns>
     public static bool Negotiate(ProxyRequest request, int status, long? length, bool mayHaveTrailers, IHeaderEditor response)
     {
-        if (status == StatusCodes.Status304NotModified && ConfirmsCompressedCopy(request, response))
+        if (status == StatusCodes.Status304NotModified)
         {
+            // A cache replaces its stored Vary with this one, and the response does not say whether its body was compressible.
             AddVary(response);
-            DropByteHeaders(response);
+            if (ConfirmsCompressedCopy(request, response))
+            {
+                DropByteHeaders(response);
+            }
         }
 
         if (length < MinBytes || mayHaveTrailers || !IsCompressible(status, response))

@@ -75,7 +75,8 @@ public sealed class CompressionTests(Apps apps) : EdgeMesh(apps)
 
         var isCompressed = etag.StartsWith('W');
         Assert.Equal(etag, $"{response.Headers.ETag}");
-        Assert.Equal((isCompressed, isCompressed), (response.Headers.AcceptRanges.Count == 0, response.Headers.Vary.Count == 1));
+        Assert.Equal(isCompressed, response.Headers.AcceptRanges.Count == 0);
+        Assert.Equal(["Accept-Encoding"], response.Headers.Vary);
     }
 
     [Fact]
