@@ -33,7 +33,6 @@ internal sealed class RegexRouteFigures(PartRun run, int appPort, CancellationTo
 
     private async Task<IReadOnlyList<FigureRow>> MeasureAsync()
     {
-        await run.Server.PutAsync("config", JsonNode.Parse(KonsulPair.HttpDefaults), cancel);
         await using var prefixes = await StartAsync("prefixes", "PathPrefix", route => $"/api/v3/carts{route}/");
         await using var regexes = await StartAsync("regexes", "PathRegex", route => $"/api/v3/carts{route}/[0-9]+/items(/.*)?");
         var prefixPeak = await PeakDuringEditsAsync(prefixes);
@@ -66,6 +65,8 @@ internal sealed class RegexRouteFigures(PartRun run, int appPort, CancellationTo
     {
         var port = FreePorts.Next();
         var caller = $"to-{service}";
+        var defaults = new JsonObject { ["Kind"] = "service-defaults", ["Name"] = service, ["Protocol"] = "http" };
+        await run.Server.PutAsync("config", defaults, cancel);
         await run.Server.RegisterAsync(service, service, appPort, [], cancel);
         await run.Server.RegisterAsync(caller, caller, FreePorts.Next(), [(service, port)], cancel);
         var callee = await StartSidecarAsync(service);
