@@ -25,18 +25,38 @@ internal sealed class Allowance(ConfigurationBudget budget, Footprint held)
 
     /// <param name="replaced">The footprint of the version in force.</param>
     /// <returns>Null, or why it does not fit.</returns>
-    public string? Admit(ResourceType type, string name, Footprint wanted, long replaced)
+    public string? Admit(ResourceType type, string name, Footprint wanted, long replaced) =>
+        Admit(new Shortfall(type, name, wanted, replaced));
+
+    /// <summary>A table that does not grow is built again for a change of endpoints, and so may use their part of the budget.</summary>
+    /// <returns>Null, or why it does not fit.</returns>
+    public string? AdmitHashTable(string cluster, long bytes, long replaced)
+    {
+        var type = bytes > replaced ? ResourceType.Cluster : ResourceType.Endpoints;
+        return Admit(new Shortfall(type, cluster, Footprint.OfOne(bytes), replaced) { IsHashTable = true });
+    }
+
+    /// <returns>The reason.</returns>
+    public string Refuse(Shortfall shortfall)
+    {
+        Refused = shortfall;
+        return Shortfall.Explain([shortfall], held + _admitted, budget)!;
+    }
+
+    /// <param name="candidate">What is refused if it does not fit.</param>
+    private string? Admit(Shortfall candidate)
     {
         if (!budget.IsLimited)
         {
             return null;
         }
 
+        var (type, _, wanted, replaced) = candidate;
         var after = held.Without(replaced) + _admitted + wanted;
         var grows = wanted.Total > replaced || _admitted.Total > 0;
         if (grows && after.Peak > budget.CapacityFor(type))
         {
-            return Refuse(new Shortfall(type, name, wanted, replaced));
+            return Refuse(candidate);
         }
 
         if (_admitted.Total == 0)
@@ -55,12 +75,5 @@ internal sealed class Allowance(ConfigurationBudget budget, Footprint held)
         }
 
         return null;
-    }
-
-    /// <returns>The reason.</returns>
-    public string Refuse(Shortfall shortfall)
-    {
-        Refused = shortfall;
-        return Shortfall.Explain([shortfall], held + _admitted, budget)!;
     }
 }

@@ -7,6 +7,9 @@ namespace Konsul.Mesh.Wire.Footprints;
 /// <param name="BaseBytes">What the process takes without a configuration or traffic.</param>
 public sealed record ConfigurationBudget(long MemoryLimit, long BaseBytes)
 {
+    /// <summary>The reason of a NACK for lack of memory begins with this.</summary>
+    public const string NeedsMore = "This configuration needs a memory limit of";
+
     /// <summary>Limits are suggested in steps of this size.</summary>
     private const long LimitStep = 16 << 20;
 

@@ -10,6 +10,11 @@ internal sealed record Shortfall(ResourceType Type, string Name, Footprint Wante
     /// <summary>How many resources it stands for.</summary>
     public int Count { get; init; } = 1;
 
+    /// <summary>Whether it is the table that the named cluster's Maglev or ring hash policy needs.</summary>
+    public bool IsHashTable { get; init; }
+
+    private string Kind => IsHashTable ? "hash table of" : Type == ResourceType.Directory ? "service" : ResourceKinds.Label(Type);
+
     /// <summary>Names the largest of the refused resources, and the limit at which all of them would fit.</summary>
     /// <returns>Null if there are none.</returns>
     public static string? Explain(IReadOnlyCollection<Shortfall> refused, Footprint held, ConfigurationBudget budget)
@@ -20,10 +25,9 @@ internal sealed record Shortfall(ResourceType Type, string Name, Footprint Wante
         }
 
         var whole = refused.Aggregate(held, (sum, next) => sum.Without(next.Replaced) + next.Wanted);
-        var kind = largest.Type == ResourceType.Directory ? "service" : ResourceKinds.Label(largest.Type);
         var count = refused.Sum(shortfall => shortfall.Count);
         var others = count > 1 ? $" and {count - 1} more" : "";
-        return $"This configuration needs a memory limit of {budget.LimitFor(whole.Peak) >> 20} MiB, "
-            + $"and the proxy has {budget.MemoryLimit >> 20} MiB. It has no room for the {kind} \"{largest.Name}\"{others}.";
+        return $"{ConfigurationBudget.NeedsMore} {budget.LimitFor(whole.Peak) >> 20} MiB, "
+            + $"and the proxy has {budget.MemoryLimit >> 20} MiB. It has no room for the {largest.Kind} \"{largest.Name}\"{others}.";
     }
 }

@@ -20,9 +20,9 @@ public sealed record ProxyConfiguration
     /// <summary>The names of the config entry revisions that the proxy has applied, newest first.</summary>
     public ImmutableArray<string> Revisions { get; internal init; } = [];
 
-    internal ResourceStore Resources { get; init; } = ResourceStore.None;
+    public ConfigurationBudget Budget { get; internal init; } = ConfigurationBudget.Unlimited;
 
-    internal ConfigurationBudget Budget { get; init; } = ConfigurationBudget.Unlimited;
+    internal ResourceStore Resources { get; init; } = ResourceStore.None;
 
     /// <summary>Of all that it holds, if there is a budget.</summary>
     internal Footprint Footprint => !Budget.IsLimited ? default : Loaded.Values.Aggregate(

@@ -28,8 +28,6 @@ internal sealed record ResourceStore
     /// <summary>Of its resources, and of what the proxy builds for its clusters. Zero without a memory limit.</summary>
     public Footprint Footprint { get; private init; }
 
-    private Footprint HashTables { get; init; }
-
     private long EndpointState { get; init; }
 
     public ImmutableSortedDictionary<string, StoredResource> Of(ResourceType type) =>
@@ -115,11 +113,10 @@ internal sealed record ResourceStore
         }
 
         // What the proxy builds for a cluster follows from the cluster and its endpoints together, so it is known only now.
-        var measured = applied.Measure(out var largestTable);
+        var measured = applied.Measure();
         var newEndpoints = new Footprint(measured.EndpointState - EndpointState, 0);
-        var newTables = measured.HashTables.Without(HashTables.Total);
         var refusal = newEndpoints.Total > 0 ? allowance.Admit(ResourceType.Endpoints, touched.First(), newEndpoints, replaced: 0) : null;
-        refusal ??= newTables.Total > 0 ? allowance.Admit(ResourceType.Cluster, largestTable, newTables, replaced: 0) : null;
+        refusal ??= AdmitHashTables(ClustersOf(type, touched), applied, allowance);
         next = refusal is null ? measured : this;
         return refusal;
     }
@@ -155,25 +152,47 @@ internal sealed record ResourceStore
         return this with { _byType = byType, Endpoints = endpoints.ToImmutable(), EmptyReasons = reasons.ToImmutable() };
     }
 
-    /// <param name="largestTable">The name of the cluster that has it.</param>
-    private ResourceStore Measure(out string largestTable)
+    private static IEnumerable<string> ClustersOf(ResourceType type, HashSet<string> names) => type switch
     {
-        largestTable = "";
+        ResourceType.Cluster => names,
+        ResourceType.Endpoints => names.Select(EndpointParts.ClusterOf).Distinct(StringComparer.Ordinal),
+        _ => [],
+    };
+
+    /// <summary>Any change of a cluster or of its endpoints builds its table again, beside the old one.</summary>
+    private string? AdmitHashTables(IEnumerable<string> changed, ResourceStore next, Allowance allowance)
+    {
+        foreach (var cluster in changed)
+        {
+            var bytes = next.HashTableBytes(cluster);
+            if (bytes > 0 && allowance.AdmitHashTable(cluster, bytes, HashTableBytes(cluster)) is { } refusal)
+            {
+                return refusal;
+            }
+        }
+
+        return null;
+    }
+
+    private long HashTableBytes(string name) => TryModel<Cluster>(ResourceType.Cluster, name, out var cluster)
+        ? HashTableSize.Bytes(cluster.Balancing, Endpoints.GetValueOrDefault(name, []).Length)
+        : 0;
+
+    private ResourceStore Measure()
+    {
         var tables = default(Footprint);
         var endpointState = 0L;
         foreach (var (name, cluster) in Models<Cluster>(ResourceType.Cluster))
         {
             var endpoints = Endpoints.GetValueOrDefault(name, []).Length;
             endpointState += (long)endpoints * ResourceFootprint.PerEndpoint;
-            var bytes = HashTableSize.Bytes(cluster.Balancing, endpoints);
-            largestTable = bytes > tables.Largest ? name : largestTable;
-            tables += Footprint.OfOne(bytes);
+            tables += Footprint.OfOne(HashTableSize.Bytes(cluster.Balancing, endpoints));
         }
 
         var resources = _byType.Values.SelectMany(ofType => ofType.Values);
         var built = tables + new Footprint(endpointState, 0);
         var footprint = resources.Aggregate(built, (sum, resource) => sum + Footprint.OfOne(resource.Footprint));
-        return this with { HashTables = tables, EndpointState = endpointState, Footprint = footprint };
+        return this with { EndpointState = endpointState, Footprint = footprint };
     }
 
     /// <summary>A cluster that is reached as a target of another service lacks what only its own discovery chain decides.</summary>
@@ -192,7 +211,7 @@ internal sealed record ResourceStore
     ImmutableArray<Endpoint>> Join(ImmutableSortedDictionary<string, StoredResource>.Builder held, HashSet<string> touched)
     {
         var next = Endpoints.ToBuilder();
-        foreach (var cluster in touched.Select(EndpointParts.ClusterOf).Distinct(StringComparer.Ordinal))
+        foreach (var cluster in ClustersOf(ResourceType.Endpoints, touched))
         {
             if (Find(cluster) is not { } whole)
             {

@@ -20,12 +20,12 @@ internal static class ConfigDump
         var tables = new SortedDictionary<string, RouteTableDump>(StringComparer.Ordinal);
         foreach (var (name, read) in unloaded.Where(c => c.Read().RouteTable is not null))
         {
-            tables[name] = new RouteTableDump(() => read().RouteTable!);
+            tables[name] = new RouteTableDump(() => read().RouteTable!, discovery.Configuration.Budget);
         }
 
         foreach (var (name, table) in snapshot.RouteTables)
         {
-            tables[name] = new RouteTableDump(() => table);
+            tables[name] = new RouteTableDump(() => table, discovery.Configuration.Budget);
         }
 
         return new ConfigDumpPage(

@@ -127,9 +127,14 @@ internal sealed class CappedMesh : IAsyncDisposable
         return last?.Nack;
     }
 
-    public async Task<HttpResponseMessage> CallAsync(string service, string path = "/")
+    public async Task<HttpResponseMessage> CallAsync(string service, string path = "/", string? cookie = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://127.0.0.1:{_port}{path}") { Headers = { Host = service } };
+        if (cookie is not null)
+        {
+            request.Headers.Add("Cookie", cookie);
+        }
+
         return await _client.SendAsync(request);
     }
 

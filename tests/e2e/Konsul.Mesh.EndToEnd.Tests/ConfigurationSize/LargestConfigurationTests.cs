@@ -91,6 +91,41 @@ public sealed class LargestConfigurationTests(ITestOutputHelper output) : IAsync
         await _mesh.AssertServesAsync();
     }
 
+    /// <summary>The larger count is refused. A new instance changes the table of every subset that the proxy holds.</summary>
+    [Theory]
+    [InlineData(70)]
+    [InlineData(150)]
+    public async Task InstancesOfManyHashTables_ComeAndGo(int subsets)
+    {
+        var service = CappedMesh.Others[0];
+        await _mesh.AddSidecarAsync();
+        await WriteAsync(LargeEntries.OfUpstream["subsets with maglev"], service, subsets, edition: 1);
+
+        for (var instance = 1; instance <= 5; instance++)
+        {
+            Report($"instance {instance}", await _mesh.ChangeAsync(() => _mesh.RegisterAsync(service, instance)));
+            await _mesh.AssertServesAsync();
+        }
+    }
+
+    /// <summary>Nearly every character of these cookies leads to a state of the pattern's DFA that no earlier one has.</summary>
+    [Fact]
+    public async Task APatternWithMillionsOfStates_AndRandomCookies_AreServed()
+    {
+        var match = new { HTTP = new { Header = new[] { new { Name = "Cookie", Regex = ".*[0-9][0-9a-f]{31};.*" } } } };
+        await _mesh.WriteAsync(LargeEntries.Router("api", [new { Match = match, Response = new { StatusCode = 418 } }]));
+        await _mesh.AddSidecarAsync();
+        var random = new Random(104);
+
+        for (var call = 0; call < 300; call++)
+        {
+            using var response = await _mesh.CallAsync("api", cookie: random.GetHexString(4096, lowercase: true));
+            Assert.True(response.IsSuccessStatusCode);
+        }
+
+        await _mesh.AssertServesAsync();
+    }
+
     /// <summary>Writes the largest entry and an edit of it. Then fills the proxy with smaller ones, and edits each of those.</summary>
     private async Task FillAndEditAsync(LargeEntries entries)
     {

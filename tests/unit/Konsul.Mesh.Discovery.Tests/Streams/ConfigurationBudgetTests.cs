@@ -93,6 +93,49 @@ public sealed class ConfigurationBudgetTests : IAsyncLifetime
         await Eventually.TrueAsync(() => Nack is null && State.Shortfall is null, () => State);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Update_IsTakenBack_TheRefusalEndsOnTheSameStream(bool hadTable)
+    {
+        if (hadTable)
+        {
+            Respond("s0", 10);
+        }
+
+        await StartAsync(Budget);
+        Respond("s0", 600_000);
+        await Eventually.TrueAsync(() => Nack is not null, () => State);
+
+        if (hadTable)
+        {
+            Respond("s0", 10);
+        }
+        else
+        {
+            _mesh.Configure("""{"Kind":"service-router","Name":"s0","Routes":[]}""");
+        }
+
+        await Eventually.TrueAsync(() => Nack is null && State.Shortfall is null, () => State);
+        Assert.Equal(0, State.Disconnects);
+    }
+
+    /// <summary>Each table is built again beside its old version, and all of them at once would not fit.</summary>
+    [Fact]
+    public async Task NewInstance_InManyHashTables_IsAppliedInParts()
+    {
+        const int Subsets = 18;
+        UseMaglev(Subsets);
+        await StartAsync(Budget);
+        var snapshotsBefore = _proxy!.Snapshots.Count;
+
+        _mesh.Register("s0", 8000, id: "s0-new", node: "n2");
+
+        await Eventually.TrueAsync(() => _proxy.Snapshot.Endpoints.Count(cluster => cluster.Value.Length == 2) > Subsets, () => State);
+        Assert.InRange(_proxy.Snapshots.Count - snapshotsBefore, 2, Subsets + 1);
+        Assert.Equal(0, State.Rejected);
+    }
+
     /// <summary>All tables come in one response, because they have changed while the proxy was away.</summary>
     [Fact]
     public async Task Update_FitsOnlyOneTableAtATime_IsAccepted()
@@ -113,16 +156,15 @@ public sealed class ConfigurationBudgetTests : IAsyncLifetime
     public async Task Update_HashTablesWouldNotFit_IsRefused()
     {
         await StartAsync(Budget);
-        var subsets = Enumerable.Range(0, 50).Select(i => $"v{i}").ToList();
-        var defined = string.Join(',', subsets.Select(name => $"\"{name}\":{{}}"));
-        var routes = string.Join(',', subsets.Select(name => $$$"""{"Destination":{"ServiceSubset":"{{{name}}}"}}"""));
 
-        _mesh.Configure($$$"""{"Kind":"service-resolver","Name":"s0","Subsets":{ {{{defined}}} },"LoadBalancer":{"Policy":"maglev"}}""");
-        _mesh.Configure($$"""{"Kind":"service-router","Name":"s0","Routes":[{{routes}}]}""");
+        UseMaglev(subsetCount: 50);
 
         await Eventually.TrueAsync(() => Nack is not null, () => State);
+        Assert.Contains("the hash table of \"v", Nack, StringComparison.Ordinal);
         Assert.Empty(_proxy!.Snapshot.RouteTables);
         Assert.InRange(_proxy.Snapshot.Clusters.Count, Upstreams.Length, Upstreams.Length + 32);
+        _mesh.Register("s0", 8000, id: "s0-new", node: "n2");
+        await Eventually.TrueAsync(() => _proxy.Snapshot.Endpoints["s0.default.dc1"].Length == 2, () => State);
     }
 
     [Fact]
@@ -158,6 +200,15 @@ public sealed class ConfigurationBudgetTests : IAsyncLifetime
 
     private int? BodyOf(string service) =>
         _proxy!.Snapshot.RouteTables.GetValueOrDefault($"{service}.default.dc1")?.Rules[0].Response!.Body.Length;
+
+    private void UseMaglev(int subsetCount)
+    {
+        var subsets = Enumerable.Range(0, subsetCount).Select(i => $"v{i}").ToList();
+        var defined = string.Join(',', subsets.Select(name => $"\"{name}\":{{}}"));
+        var routes = string.Join(',', subsets.Select(name => $$$"""{"Destination":{"ServiceSubset":"{{{name}}}"}}"""));
+        _mesh.Configure($$$"""{"Kind":"service-resolver","Name":"s0","Subsets":{ {{{defined}}} },"LoadBalancer":{"Policy":"maglev"}}""");
+        _mesh.Configure($$"""{"Kind":"service-router","Name":"s0","Routes":[{{routes}}]}""");
+    }
 
     private void Respond(string service, int bytes) => _mesh.Configure(
         $$$"""{"Kind":"service-router","Name":"{{{service}}}","""

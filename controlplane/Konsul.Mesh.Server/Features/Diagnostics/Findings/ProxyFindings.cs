@@ -2,6 +2,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
@@ -36,9 +37,15 @@ internal sealed class ProxyFindings(MeshFacts facts)
     {
         foreach (var group in proxies.GroupBy(p => facts.StreamOf(p)?.NackError ?? "").Where(g => g.Key.Length > 0))
         {
-            yield return Finding.Error(
-                $"{facts.Names(group)} rejected an update and keeps its previous configuration: {group.Key}",
-                "Correct the cause, such as a port that is in use. `konsulctl proxy diff` shows what the proxy lacks.");
+            var lacksMemory = group.Key.StartsWith(ConfigurationBudget.NeedsMore, StringComparison.Ordinal);
+            yield return lacksMemory
+                ? Finding.Error(
+                    $"{facts.Names(group)} rejected an update: {group.Key}",
+                    "Raise the proxy's memory limit, or make that service's entries smaller. "
+                    + "Until then a running proxy keeps what it had, and a new one is not ready.")
+                : Finding.Error(
+                    $"{facts.Names(group)} rejected an update and keeps its previous configuration: {group.Key}",
+                    "Correct the cause, such as a port that is in use. `konsulctl proxy diff` shows what the proxy lacks.");
         }
 
         if (proxies.Where(p => facts.StreamOf(p) is { } stream && stream.Sent > stream.Responded).ToList() is [_, ..] stale)
