@@ -51,7 +51,8 @@ public sealed class CallPrediction
             foreach (var matcher in permissions.Matchers)
             {
                 var rule = new Rule(matcher.Allows, matcher.Methods, []);
-                if ((request.Method.Length > 0 && !rule.Accepts(request.Method)) || matcher.Remaining(request) is not { } conditions)
+                var isForOtherMethods = request.Method.Length > 0 && !rule.Accepts(request.Method);
+                if (isForOtherMethods || matcher.Remaining(request, permissions.Matchers) is not { } conditions)
                 {
                     continue;
                 }

@@ -11,6 +11,7 @@ namespace Konsul.Mesh.Model.Authorization;
 /// <summary>
 /// A compiled L7 permission. If a request has several possible interpretations, an allow must match all of them and a deny any one,
 /// so differences in how applications parse it cannot bypass the policy. Deny paths are matched case-insensitively.
+/// What an allow itself spells, such as the <c>%2F</c> in <c>/api/queues/%2F/</c>, is not interpreted.
 /// </summary>
 internal sealed class PermissionMatcher
 {
@@ -44,10 +45,11 @@ internal sealed class PermissionMatcher
     /// <summary>Empty for any.</summary>
     public ImmutableArray<string> Methods => _methods;
 
+    /// <param name="all">The permissions of its intention.</param>
     /// <exception cref="RegexMatchTimeoutException">A pattern timed out, so the result is unknown.</exception>
-    public bool Matches(PermissionRequest request) =>
-        (_methods.IsEmpty || _methods.Contains(request.Method))
-        && (_path is null || MatchesPath(_path, request.Paths))
+    public bool Matches(PermissionRequest request, ImmutableArray<PermissionMatcher> all) =>
+        Accepts(request.Method)
+        && (_path is null || MatchesPath(_path, request, all))
         && _headers.All(h => Allows
             ? request.Header(h.Name).All(h.Holds)
             : request.Header(h.Name).Any(h.Holds) || request.Members(h.Name).Any(h.Holds))
@@ -57,11 +59,9 @@ internal sealed class PermissionMatcher
     /// <summary><see cref="Matches"/> apart from the method, for a request whose headers and tokens are unknown.</summary>
     /// <returns>Null if it cannot match; otherwise the conditions on which a match still depends.</returns>
     /// <exception cref="RegexMatchTimeoutException">A pattern took too long.</exception>
-    public RequestCondition[]? Remaining(PartialRequest request)
+    public RequestCondition[]? Remaining(PartialRequest request, ImmutableArray<PermissionMatcher> all)
     {
-        var path = _path is null ? true
-            : request.IsPrefix ? _path.MatchesAll(request.Path)
-            : MatchesPath(_path, PathReadings.Decoded(request.Path));
+        var path = PredictPath(request, all);
         if (path == false)
         {
             return null;
@@ -79,15 +79,86 @@ internal sealed class PermissionMatcher
             JsonSerializer.Serialize(new IntentionJwt { Providers = tokens }, ConfigEntryJson.Default.IntentionJwt);
     }
 
-    private bool MatchesPath(PathMatcher rule, IReadOnlyList<string> paths)
+    private bool Accepts(string method) => _methods.IsEmpty || _methods.Contains(method);
+
+    /// <returns>Null if the match depends on what is unknown about the request.</returns>
+    private bool? PredictPath(PartialRequest request, ImmutableArray<PermissionMatcher> all)
     {
+        if (_path is null)
+        {
+            return true;
+        }
+
+        if (request.IsPrefix)
+        {
+            return _path.MatchesAll(request.Path);
+        }
+
+        if (SpellsRedactedParameters(request.Path))
+        {
+            return null;
+        }
+
+        // A deny for some methods may keep an allow from matching an ambiguous path.
+        var paths = PathReadings.Decoded(request.Path);
+        var mayDependOnMethod = request.Method.Length == 0 && paths.Count > 1;
+        var methods = mayDependOnMethod ? IntentionHttpMatch.KnownMethods.Add("") : [request.Method];
+        var results = methods.Select(method => MatchesPath(_path, new PermissionRequest(method, paths), all)).Distinct().ToList();
+        return results.Count == 1 ? results[0] : null;
+    }
+
+    /// <summary>A proxy reports /cart;jsessionid=1 as "/cart;", from which nobody can tell whether a rule names its parameters.</summary>
+    private bool SpellsRedactedParameters(string path)
+    {
+        var isRedacted = path.EndsWith(';') || path.Contains(";/", StringComparison.Ordinal);
+        var untilParameters = path[..(path.IndexOf(';') + 1)];
+        return isRedacted && (_http!.PathExact + _http.PathPrefix).StartsWith(untilParameters, StringComparison.OrdinalIgnoreCase);
+    }
+
+    private bool MatchesPath(PathMatcher rule, PermissionRequest request, ImmutableArray<PermissionMatcher> all)
+    {
+        var paths = request.Paths;
         var couldBeAnyPath = paths.Count > PathReadings.Limit;
         if (couldBeAnyPath)
         {
             return !Allows || rule.MatchesAll("/") == true;
         }
 
-        return Allows ? rule.Matches(paths[0]) && paths.Skip(1).All(rule.MatchesDecoded) : paths.Any(rule.MatchesDecoded);
+        if (!Allows)
+        {
+            return MatchesAnyReading(rule, request);
+        }
+
+        return rule.Matches(paths[0]) && (paths.Skip(1).All(rule.MatchesDecoded) || AllowsAsSpelled(rule, request, all));
+    }
+
+    /// <summary>A literal path is also compiled fully decoded. A pattern is not, so it needs the readings that keep an escape.</summary>
+    private static bool MatchesAnyReading(PathMatcher rule, PermissionRequest request)
+    {
+        var needsEscapes = rule.IsPattern && request.Paths.Count > 1;
+        return request.Paths.Any(path => rule.MatchesDecoded(path) || rule.MatchesRespelled(path))
+            || (needsEscapes && request.Readings.Any(rule.MatchesReading));
+    }
+
+    /// <summary>Whether the path leaves the rule only by the rule's own spelling, and hides nothing from a deny.</summary>
+    private static bool AllowsAsSpelled(PathMatcher rule, PermissionRequest request, ImmutableArray<PermissionMatcher> all)
+    {
+        var spelled = rule.SpelledReadings(request.Paths[0]).Select(reading => new PathReading(reading.Path)).ToList();
+        return spelled.Count > 0 && !all.Any(other => other.DeniesOnlyAReading(request, spelled));
+    }
+
+    /// <summary>
+    /// If a deny matches the path as it is written, the author has seen the overlap, and the order of the permissions decides. If it
+    /// matches only another reading, it holds wherever it stands. Its headers and tokens are taken to match, which fails closed.
+    /// </summary>
+    private bool DeniesOnlyAReading(PermissionRequest request, List<PathReading> spelled)
+    {
+        if (Allows || !Accepts(request.Method) || _path is null || _path.Matches(request.Paths[0]))
+        {
+            return false;
+        }
+
+        return MatchesAnyReading(_path, request) || spelled.Exists(_path.MatchesReading);
     }
 
     private bool HasAny(ImmutableArray<IntentionJwtProvider> tokens, PermissionRequest request) => tokens.IsEmpty || tokens.Any(t => Has(t, request.Tokens(t.Name)));

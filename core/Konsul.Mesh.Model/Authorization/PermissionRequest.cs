@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Headers;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.Authorization;
 
@@ -27,6 +28,9 @@ public sealed class PermissionRequest(string method, params IReadOnlyList<string
     public string Method => method;
 
     public IReadOnlyList<string> Paths => paths;
+
+    /// <summary>The readings from which <see cref="Paths"/> were decoded.</summary>
+    internal IReadOnlyList<PathReading> Readings => field ??= [.. PathReadings.Escaped(paths[0]).Select(path => new PathReading(path))];
 
     public void AddHeader(string name, string value)
     {

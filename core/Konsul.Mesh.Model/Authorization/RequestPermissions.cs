@@ -39,7 +39,7 @@ public sealed class RequestPermissions
         {
             foreach (var test in _tests)
             {
-                if (test.Matches(request))
+                if (test.Matches(request, _tests))
                 {
                     return test.Allows;
                 }

@@ -61,14 +61,18 @@ public sealed class RouteMatcher
         }
     }
 
+    /// <summary>Whether it matches the path as it is written or as an app may read it, so that "//login" counts as /login.</summary>
+    public bool MatchesAnyReading(IRoutedRequest request) =>
+        Matches(request) || (!PathReadings.IsPlain(request.Path) && MatchesAmbiguous(request));
+
     /// <summary>Like <see cref="Matches"/>, with another path in place of the request's, as written or decoded.</summary>
-    /// <param name="reading">From <see cref="PathReadings.Escaped"/>.</param>
-    /// <param name="decoded">The same without escapes.</param>
-    public bool MatchesReading(IRoutedRequest request, string reading, string decoded)
+    /// <param name="restricts">Whether a match counts against the request, so that it is safe to match more.</param>
+    internal bool MatchesReading(IRoutedRequest request, PathReading reading, bool restricts = false)
     {
         try
         {
-            return (_path.Matches(reading) || _path.MatchesDecoded(decoded)) && HoldsApartFromPath(request);
+            var matchesPath = _path.MatchesReading(reading) || (restricts && _path.MatchesRespelled(reading.Decoded));
+            return matchesPath && HoldsApartFromPath(request);
         }
         catch (RegexMatchTimeoutException)
         {
@@ -76,16 +80,25 @@ public sealed class RouteMatcher
         }
     }
 
-    /// <summary>Whether it matches the path as it is written or as an app may read it, so that "//login" counts as /login.</summary>
-    public bool MatchesAnyReading(IRoutedRequest request) =>
-        Matches(request) || (!PathReadings.IsPlain(request.Path) && MatchesAmbiguous(request));
+    /// <summary>See <see cref="PathMatcher.SpelledReadings"/>. A pattern that takes too long has none.</summary>
+    internal IReadOnlyList<SpelledPath.Reading> SpelledReadings(string path)
+    {
+        try
+        {
+            return _path.SpelledReadings(path);
+        }
+        catch (RegexMatchTimeoutException)
+        {
+            return [];
+        }
+    }
 
     private bool MatchesAmbiguous(IRoutedRequest request)
     {
         var readings = PathReadings.Escaped(request.Path);
         return readings.Count > PathReadings.Limit
             ? HoldsApartFromPath(request)
-            : readings.Any(reading => MatchesReading(request, reading, Uri.UnescapeDataString(reading)));
+            : readings.Any(reading => MatchesReading(request, new PathReading(reading), restricts: true));
     }
 
     private bool HoldsApartFromPath(IRoutedRequest request)

@@ -17,6 +17,8 @@ namespace Konsul.Mesh.Model.Routing;
 /// "/app/files/..%2Fadmin" fails: the app may read it as /admin, and the reading "/app/admin" is not forwarded as that.
 /// </item>
 /// </list>
+/// A rule may itself spell something ambiguous, such as /api/queues/%2F/ (<see cref="SpelledPath"/>). The readings that no rule takes are
+/// then its own. So are those of a rule that takes the written path too, such as /api/, because the matched rule is an exception to it.
 /// </remarks>
 /// <param name="rules">In the order in which they are tried. The last one takes every request.</param>
 public sealed class PathGuard(IEnumerable<PathRule> rules)
@@ -49,43 +51,57 @@ public sealed class PathGuard(IEnumerable<PathRule> rules)
             return false;
         }
 
-        var reachable = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var reading in requested.Concat(SplitReadings(request, matched, requested)))
-        {
-            if (IsExcluded(request, reading, matched, isFromOutside))
-            {
-                return false;
-            }
-
-            if (matched.Rewrite(reading) is { } rewritten)
-            {
-                // If a plain path becomes an ambiguous one, that is the doing of the rule's author.
-                var results = PathReadings.IsPlain(reading) ? PathReadings.Escaped(rewritten) : [rewritten];
-                reachable.UnionWith(results.Select(PathReadings.MergeSlashes));
-            }
-        }
-
-        // A rewrite may drop a slash at its joint. That cannot hide anything, because the reading with merged slashes is checked too.
-        return received.Skip(1).Select(PathReadings.MergeSlashes).All(reachable.Contains);
-    }
-
-    /// <summary>Whether the rule that takes a reading would not give it to the app as the matched rule does.</summary>
-    private bool IsExcluded(IRoutedRequest request, string reading, PathRule matched, bool isFromOutside)
-    {
-        var decoded = Uri.UnescapeDataString(reading);
-        var owner = rules.FirstOrDefault(rule => rule.Matcher.MatchesReading(request, reading, decoded));
-        if (owner == matched)
+        var spelled = matched.Matcher.SpelledReadings(request.Path);
+        List<string> readings = [.. requested.Union(spelled.Select(reading => reading.Path), StringComparer.Ordinal)];
+        readings.AddRange([.. SplitReadings(request, matched, readings)]);
+        if (readings.Any(reading => IsExcluded(request, new PathReading(reading), matched, isFromOutside, isSpelled: spelled.Count > 0)))
         {
             return false;
         }
 
-        if (owner is not { Forwards: true } || owner.Definition.Edge?.RestrictsAccess() == true)
+        // A rewrite may drop a slash at its joint. That cannot hide anything, because the reading with merged slashes is checked too.
+        return !matched.Rewrites || Reachable(matched, readings, spelled).IsSupersetOf(received.Skip(1).Select(PathReadings.MergeSlashes));
+    }
+
+    /// <summary>What the rule makes of the readings, with slashes merged.</summary>
+    private static HashSet<string> Reachable(PathRule matched, List<string> readings, IReadOnlyList<SpelledPath.Reading> spelled)
+    {
+        var reachable = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var reading in readings)
+        {
+            if (matched.Rewrite(reading) is not { } rewritten)
+            {
+                continue;
+            }
+
+            // If the client added nothing ambiguous, every reading of the result is the doing of the rule's author.
+            var isByAuthor = PathReadings.IsUnambiguous(reading) || spelled.Any(own => own.Path == reading && own.IsAmbiguousOnlyByRule);
+            var results = isByAuthor ? PathReadings.Escaped(rewritten) : [rewritten];
+            reachable.UnionWith(results.Select(PathReadings.MergeSlashes));
+        }
+
+        return reachable;
+    }
+
+    /// <summary>Whether the rule that takes a reading would not give it to the app as the matched rule does.</summary>
+    /// <param name="isSpelled">Whether the matched rule spells something ambiguous, and the rest of the path stays within it.</param>
+    private bool IsExcluded(IRoutedRequest request, PathReading reading, PathRule matched, bool isFromOutside, bool isSpelled)
+    {
+        var owner = rules.FirstOrDefault(
+            rule => rule.Matcher.MatchesReading(request, reading, restricts: rule.Restricts && rule != matched));
+        var isOverridden = isSpelled && (owner is null || owner.Matcher.Matches(request));
+        if (owner == matched || isOverridden)
+        {
+            return false;
+        }
+
+        if (owner is null || owner.Restricts)
         {
             return true;
         }
 
-        var climbsOut = request.Path.Contains("..", StringComparison.Ordinal) && !matched.Matcher.MatchesReading(request, reading, decoded);
-        var isForwardedAlike = matched.ForwardsLike(owner) && AreAlike(owner.Rewrite(reading), matched.Rewrite(reading));
+        var climbsOut = request.Path.Contains("..", StringComparison.Ordinal) && !matched.Matcher.MatchesReading(request, reading);
+        var isForwardedAlike = matched.ForwardsLike(owner) && AreAlike(owner.Rewrite(reading.Escaped), matched.Rewrite(reading.Escaped));
         return (isFromOutside || climbsOut) && !isForwardedAlike;
     }
 
@@ -97,7 +113,7 @@ public sealed class PathGuard(IEnumerable<PathRule> rules)
         from reading in readings
         let forwarded = matched.Rewrite(reading)
         let split = forwarded is null ? null : SplitAtRewrite(reading, forwarded)
-        where split is not null && matched.Matcher.MatchesReading(request, split, split)
+        where split is not null && matched.Matcher.MatchesReading(request, new PathReading(split))
         where AreAlike(matched.Rewrite(split), forwarded)
         select split;
 

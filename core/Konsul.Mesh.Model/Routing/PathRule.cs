@@ -18,6 +18,9 @@ public sealed class PathRule(RouteRule rule)
     /// <summary>Whether it forwards any request, as opposed to responding to all itself.</summary>
     public bool Forwards { get; } = !rule.Shares.IsEmpty && rule.Fault is not { AbortPercent: >= 100 };
 
+    /// <summary>Whether it forwards no request, or only those of some clients.</summary>
+    public bool Restricts => !Forwards || rule.Edge?.RestrictsAccess() == true;
+
     public bool Rewrites { get; } = rule is { RegexRewrite: not null } or { PathRewrite: not "" } or { PrefixRewrite: not "" };
 
     /// <summary>Whether the rule's author, and not the client, has chosen the path that the app receives.</summary>
@@ -35,7 +38,7 @@ public sealed class PathRule(RouteRule rule)
         var matched = rule.Match?.LiteralPath() ?? "";
         var rewritten = _regex is null ? RequestPath.Rewrite(path, matched, rule.PrefixRewrite) : _regex.Apply(path);
         var replacement = rule.RegexRewrite?.Substitution ?? rule.PrefixRewrite;
-        if (rewritten is null || (HasDotSegment(rewritten) && !HasDotSegment(path) && !HasDotSegment(replacement)))
+        if (rewritten is null || GainsDotSegment(path, replacement, rewritten))
         {
             return null;
         }
@@ -60,8 +63,14 @@ public sealed class PathRule(RouteRule rule)
         ? one is null && other is null
         : one.Add.SequenceEqual(other.Add) && one.Set.SequenceEqual(other.Set) && one.Remove.SequenceEqual(other.Remove);
 
-    private static bool HasAuthority(string path) => path.StartsWith("//", StringComparison.Ordinal);
+    private static bool GainsDotSegment(string path, string replacement, string rewritten)
+    {
+        // A replacement that ends in %2F makes one of "/queues../users" too, for an app that decodes it.
+        var endsInEscape = replacement is [.., '%', _, _];
+        return Gains(RequestPath.HasDotSegment) || (endsInEscape && Gains(PathReadings.MayHaveDotSegment));
 
-    private static bool HasDotSegment(string path) =>
-        path.Contains("/.", StringComparison.Ordinal) && path.Split('/').Any(segment => segment is "." or "..");
+        bool Gains(Func<string, bool> hasDotSegment) => hasDotSegment(rewritten) && !hasDotSegment(path) && !hasDotSegment(replacement);
+    }
+
+    private static bool HasAuthority(string path) => path.StartsWith("//", StringComparison.Ordinal);
 }

@@ -4,12 +4,14 @@ namespace Konsul.Mesh.Model.Text;
 
 /// <summary>
 /// A compiled PathExact, PathPrefix or PathRegex. Requests are normalized before they are matched, so the first two are normalized the same
-/// way: the rule <c>/%7Ebob</c> matches the path <c>/~bob</c>. A regular expression is used as written.
+/// way: the rule <c>/%7Ebob</c> matches the path <c>/~bob</c>. Of a regular expression, only the escapes are normalized, by
+/// <see cref="PathPatterns"/>.
 /// </summary>
 public sealed class PathMatcher
 {
     private readonly TextMatcher[] _spellings;
     private readonly TextMatcher[] _decoded = [];
+    private readonly PatternStart? _start;
     private readonly bool _hasEscapes;
     private readonly (string Exact, string Prefix, string Pattern, bool IgnoreCase) _rule;
 
@@ -21,21 +23,33 @@ public sealed class PathMatcher
         var (rule, isPrefix) = exact.Length > 0 ? (exact, false) : (prefix, true);
         if (rule.Length == 0)
         {
-            _spellings = [TextMatcher.Of(pattern: pattern, ignoreCase: ignoreCase)];
+            var written = TextMatcher.Of(pattern: pattern, ignoreCase: ignoreCase);
+            _spellings = [written];
+            if (pattern.Contains('%'))
+            {
+                _start = PatternStart.Of(written, ignoreCase);
+                _spellings = [PathPatterns.CompileForNormalized(pattern, CompileDerived)];
+                _decoded = PathPatterns.CompileForDecoded(pattern, CompileDerived) is { } forDecoded ? [forDecoded] : [];
+            }
+
             return;
         }
 
         var spellings = RequestPath.Spellings(rule, isPrefix);
         _hasEscapes = spellings.Any(s => s.Contains('%'));
         _spellings = [.. spellings.Select(Compile)];
-        _decoded = [.. new[] { RequestPath.Decoded(rule, isPrefix), Uri.UnescapeDataString(rule) }.Distinct().Select(Compile)];
+        _decoded = [.. RequestPath.DecodedForms(rule, isPrefix).Select(Compile)];
 
         TextMatcher Compile(string path) =>
             isPrefix ? TextMatcher.Of(prefix: path, ignoreCase: ignoreCase) : TextMatcher.Of(exact: path, ignoreCase: ignoreCase);
+
+        TextMatcher CompileDerived(string derived) => TextMatcher.OfDerived(derived, ignoreCase);
     }
 
     /// <summary>Every ASCII path that it matches starts with this, apart from case. Possibly empty.</summary>
     public string LiteralStart => _spellings is [var only] && !_hasEscapes ? only.LiteralStart : "";
+
+    internal bool IsPattern => _rule is { Exact: "", Prefix: "", Pattern: not "" };
 
     /// <param name="path">A request's path as it is routed and forwarded.</param>
     /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
@@ -46,12 +60,50 @@ public sealed class PathMatcher
     /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
     public bool MatchesDecoded(string path) => Matches(path) || IsMatchedByAny(_decoded, path);
 
+    /// <summary>Whether it matches a reading, however much of it the app decodes.</summary>
+    /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
+    internal bool MatchesReading(PathReading reading)
+    {
+        if (Matches(reading.Escaped) || MatchesDecoded(reading.Decoded))
+        {
+            return true;
+        }
+
+        // A literal path is also compiled fully decoded. A pattern keeps its %2F, so /a%2Fb/@c needs this form to match /a%2Fb/%40c.
+        return IsPattern && reading.DecodedWithinSegments != reading.Decoded && MatchesDecoded(reading.DecodedWithinSegments);
+    }
+
+    /// <summary>Whether a decoded path is what an app makes of one that the pattern matches. Only for rules that restrict.</summary>
+    /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
+    internal bool MatchesRespelled(string decoded) => _start is not null && _start.Respell(decoded).Any(MatchesDecoded);
+
+    /// <summary>The readings of a path in which what the rule spells stays as it is written. See <see cref="SpelledPath"/>.</summary>
+    /// <returns>Empty unless the rule matches the path, spells something ambiguous in it, and holds every reading of the rest.</returns>
+    /// <exception cref="RegexMatchTimeoutException">The pattern took too long.</exception>
+    internal IReadOnlyList<SpelledPath.Reading> SpelledReadings(string path)
+    {
+        if (IsPattern)
+        {
+            var maySpell = _rule.Pattern.Contains('%') && Matches(path);
+            return maySpell ? SpelledPath.InPattern(path, _rule.Pattern, this) : [];
+        }
+
+        var upper = RequestPath.UpperCaseEscapes(path);
+        if (_spellings.FirstOrDefault(candidate => candidate.Matches(upper)) is not { } spelling)
+        {
+            return [];
+        }
+
+        var spellsWholePath = _rule.Exact.Length > 0;
+        return spellsWholePath ? [new(path, Hidden: "/")] : SpelledPath.AfterPrefix(path, spelling.LiteralStart.Length);
+    }
+
     /// <summary>Whether the paths that start with <paramref name="start"/> all match (true) or none does (false); null otherwise.</summary>
     internal bool? MatchesAll(string start)
     {
         var (exact, prefix, pattern, ignoreCase) = _rule;
         var comparison = ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
-        if (_decoded.Length == 0)
+        if (exact.Length == 0 && prefix.Length == 0)
         {
             var literal = WrittenStart(pattern);
             var isBelow = start.StartsWith(literal, comparison);

@@ -21,6 +21,16 @@ public static class PathReadings
     public static bool IsPlain(string path) =>
         !path.AsSpan().ContainsAny(EscapeOrParameter) && !path.Contains("//", StringComparison.Ordinal);
 
+    /// <summary>Whether every app finds the same segments in the path, which may still have an escape such as <c>%20</c>.</summary>
+    public static bool IsUnambiguous(string path) => Steps.All(step => step(path) == path);
+
+    /// <summary>Whether some app may find a segment <c>.</c> or <c>..</c> in the path, as in <c>/a/..%2Fb</c>.</summary>
+    public static bool MayHaveDotSegment(string path)
+    {
+        var readings = Escaped(path);
+        return readings.Count > Limit || readings.Any(RequestPath.HasDotSegment);
+    }
+
     /// <summary>The path itself, then the others that it may be read as. Escapes that do not delimit segments stay.</summary>
     public static IReadOnlyList<string> Escaped(string path)
     {

@@ -7,7 +7,8 @@ namespace Konsul.Mesh.Model.Text;
 /// <exception cref="FormatException">The pattern is invalid.</exception>
 public sealed partial class RegexRewriter(string pattern, string substitution)
 {
-    private readonly NfaRegex _pattern = new(pattern, PatternSyntax.Re2, captures: true, isWhole: true);
+    private readonly NfaRegex _pattern =
+        PathPatterns.CompileForNormalized(pattern, text => new NfaRegex(text, PatternSyntax.Re2, captures: true, isWhole: true));
 
     /// <summary>The first reference in the substitution to a group that the pattern lacks; null if there is none.</summary>
     public string? UnknownGroup =>

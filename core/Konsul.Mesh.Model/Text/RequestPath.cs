@@ -82,6 +82,12 @@ public static class RequestPath
         return string.Concat(with, with.EndsWith('/') && rest.StartsWith("/") ? rest[1..] : rest);
     }
 
+    /// <summary>Whether a normalized path is the rule's exact path, in any of its spellings.</summary>
+    public static bool IsSpellingOf(string rule, string path) => Spellings(rule, isPrefix: false).Contains(UpperCaseEscapes(path));
+
+    internal static bool HasDotSegment(string path) =>
+        path.Contains("/.", StringComparison.Ordinal) && path.Split('/').Any(segment => segment is "." or "..");
+
     /// <summary>
     /// The forms in which a rule's path can appear in a request, with upper-case escapes: as written, which matters where normalization is
     /// disabled; normalized; and normalized with the characters that clients must escape, such as spaces and non-ASCII letters, escaped.
@@ -93,6 +99,10 @@ public static class RequestPath
             r.IsAscii && PathChars.Contains((char)r.Value) ? r.ToString() : Uri.EscapeDataString(r.ToString())));
         return [.. new[] { rule, normal, escaped }.Select(UpperCaseEscapes).Distinct(StringComparer.Ordinal)];
     }
+
+    /// <summary>A rule's path with every escape decoded, and then both with and without its slashes merged.</summary>
+    internal static string[] DecodedForms(string rule, bool isPrefix) =>
+        [.. new[] { Decoded(rule, isPrefix), Uri.UnescapeDataString(rule) }.Distinct()];
 
     /// <summary>A rule's path as applications that decode every escape and merge slashes read it.</summary>
     internal static string Decoded(string rule, bool isPrefix)

@@ -46,6 +46,11 @@ public sealed class TextMatcher
         : pattern.Length > 0 ? new(Form.Pattern, pattern, ignoreCase, SafeRegex.CompileWhole(pattern, ignoreCase))
         : Any;
 
+    /// <summary>For a pattern that is derived from a checked one, and so may be longer than a user's.</summary>
+    /// <exception cref="FormatException">It is too large.</exception>
+    internal static TextMatcher OfDerived(string pattern, bool ignoreCase) =>
+        new(Form.Pattern, pattern, ignoreCase, new WholeTextRegex(pattern, ignoreCase));
+
     /// <exception cref="RegexMatchTimeoutException">A pattern timed out, so the result is unknown.</exception>
     public bool Matches(string value) => _form switch
     {

@@ -39,8 +39,9 @@ internal sealed class ProbedRule(ServiceRoute route, EdgePolicy? edge, Immutable
     };
 
     /// <summary>The simulation needs far less time and memory to compile than the engine that proxies prefer.</summary>
-    private NfaRegex? Pattern => field ??=
-        Match.PathRegex.Length == 0 ? null : NfaRegex.Of(Match.PathRegex, Match.CaseInsensitive, isWhole: true);
+    private NfaRegex? Pattern => field ??= Match.PathRegex.Length == 0
+        ? null
+        : PathPatterns.CompileForNormalized(Match.PathRegex, text => NfaRegex.Of(text, Match.CaseInsensitive, isWhole: true));
 
     private PathMatcher Literal => field ??= new(Match.PathExact, Match.PathPrefix, pattern: "", Match.CaseInsensitive);
 

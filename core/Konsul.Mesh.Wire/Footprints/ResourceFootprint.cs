@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
-using Konsul.Mesh.Model.Text.Patterns;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Wire.V1;
 using static Konsul.Mesh.Wire.Footprints.EncodedFields;
 using Gateway = Konsul.Mesh.Wire.V1.Listener.Types.Gateway;
@@ -131,7 +131,8 @@ public static class ResourceFootprint
 
     private static long OfTextMatch(ReadOnlyMemory<byte> match) => At(match, TextMatch.RegexFieldNumber).Sum(OfPattern);
 
-    private static long OfPattern(ReadOnlyMemory<byte> pattern) => NfaRegex.EstimateBytes(Encoding.UTF8.GetString(pattern.Span));
+    /// <summary>Every pattern counts as that of a path, which takes more only if it spells an escape.</summary>
+    private static long OfPattern(ReadOnlyMemory<byte> pattern) => PathPatterns.EstimateBytes(Encoding.UTF8.GetString(pattern.Span));
 
     /// <summary>Every field of a config entry that holds a pattern has a name that ends in Regex.</summary>
     private static long OfJson(ReadOnlyMemory<byte> json)
@@ -143,7 +144,7 @@ public static class ResourceFootprint
             var namesPattern = false;
             while (reader.Read())
             {
-                bytes += namesPattern && reader.TokenType == JsonTokenType.String ? NfaRegex.EstimateBytes(reader.GetString()!) : 0;
+                bytes += namesPattern && reader.TokenType == JsonTokenType.String ? PathPatterns.EstimateBytes(reader.GetString()!) : 0;
                 namesPattern = reader.TokenType == JsonTokenType.PropertyName
                     && reader.GetString()!.EndsWith("Regex", StringComparison.OrdinalIgnoreCase);
             }

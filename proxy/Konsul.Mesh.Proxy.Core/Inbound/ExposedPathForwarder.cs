@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Telemetry.Families;
@@ -14,7 +15,8 @@ internal sealed class ExposedPathForwarder(AppPool app)
     public async PooledTask<LocalReply?> ForwardAsync(RequestContext context)
     {
         var path = context.Target.Path;
-        if (context.Connection.Listener.Model.Exposed.FirstOrDefault(e => e.Path == path).App is not { } open)
+        var exposed = context.Connection.Listener.Model.Exposed;
+        if (exposed.FirstOrDefault(e => e.Path == path || RequestPath.IsSpellingOf(e.Path, path)).App is not { } open)
         {
             return new LocalReply(StatusCodes.Status404NotFound, ResponseFlag.NR, "path is not exposed");
         }

@@ -33,14 +33,22 @@ internal static class PermissionSuggestion
     private static IntentionHttpMatch PathOf(PartialRequest request, bool usePatterns) =>
         Candidates(request, usePatterns).FirstOrDefault(match => Allows(match, request)) ?? new() { PathPrefix = "/" };
 
-    /// <summary>Narrowest first. An allow must match every interpretation of a path, so <c>/a;v=1</c> needs <c>/a</c> too.</summary>
+    /// <summary>Narrowest first. A pattern must match every interpretation of a path, so <c>/a;v=1</c> needs <c>/a</c> too.</summary>
     private static IEnumerable<IntentionHttpMatch> Candidates(PartialRequest request, bool usePatterns)
     {
         var path = request.Path;
-        yield return request.IsPrefix ? new() { PathPrefix = path } : new() { PathExact = path };
+        if (request.IsPrefix)
+        {
+            yield return new() { PathPrefix = path };
+        }
+        else if (!path.Contains(';'))
+        {
+            // Parameters such as jsessionid differ between requests, and may be credentials, so they get a pattern.
+            yield return new() { PathExact = path };
+        }
+
         if (usePatterns && !request.IsPrefix)
         {
-            // Parameters such as jsessionid differ between requests, and may be credentials.
             var pattern = string.Join('/', path.Split('/').Select(s => Escape(s.Split(';')[0]) + (s.Contains(';') ? AnyParameters : "")));
             yield return new() { PathRegex = pattern };
             yield return new() { PathRegex = string.Join('|', PathReadings.Decoded(path).Skip(1).Select(Escape).Prepend(pattern)) };

@@ -48,7 +48,7 @@ public sealed class NfaRegex
     /// <summary>Distinct literal characters and character classes.</summary>
     public int Classes => _classes.Length;
 
-    /// <inheritdoc cref="EstimateBytes"/>
+    /// <summary>About the most memory that it and a match against it take.</summary>
     internal long Bytes { get; }
 
     internal ReadOnlySpan<NfaInstruction> Program => _program;
@@ -71,19 +71,6 @@ public sealed class NfaRegex
             {
                 throw new FormatException(re2.Message, re2);
             }
-        }
-    }
-
-    /// <summary>About the most memory that a compiled pattern and a match against it take.</summary>
-    public static long EstimateBytes(string pattern)
-    {
-        try
-        {
-            return Of(pattern).Bytes;
-        }
-        catch (FormatException)
-        {
-            return 0;
         }
     }
 

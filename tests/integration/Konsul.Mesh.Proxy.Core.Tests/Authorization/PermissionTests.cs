@@ -70,6 +70,18 @@ public sealed class PermissionTests
     }
 
     [Theory]
+    [InlineData("GET /api/queues/%2F/jobs", true)]
+    [InlineData("GET /api/queues/%2f/mail%2Fout", true)]
+    [InlineData("GET /api/queues/prod/jobs", false)]
+    [InlineData("GET /api/queues/%2F/..%2F..%2Fusers", false)]
+    public async Task AllowedPrefix_WithAnEscapedSlash_TakesWhatIsBelowIt(string line, bool allowed)
+    {
+        await using var mesh = await StartAsync(Allow(path: "", prefix: "/api/queues/%2F/"));
+
+        Assert.Equal(allowed, await mesh.IsAllowedAsync(line, ""));
+    }
+
+    [Theory]
     [InlineData("x-role: admin", true)]
     [InlineData("X-Role: admin", true)]
     [InlineData("x-role: user", false)]

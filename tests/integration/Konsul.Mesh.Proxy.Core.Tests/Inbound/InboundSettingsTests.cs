@@ -56,6 +56,23 @@ public sealed class InboundSettingsTests : IAsyncLifetime
         Assert.DoesNotContain("forged", answer, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("/aliveness-test/%2F", "/aliveness-test/%2f", "200")]
+    [InlineData("/%7Eops/health", "/%7Eops/health", "200")]
+    [InlineData("/santé", "/sant%C3%A9", "200")]
+    [InlineData("/a%2Fb", "/a/b", "404")]
+    [InlineData("/a/b", "/a%2Fb", "404")]
+    public async Task ExposedPath_WithAnEscape_MatchesItsEquivalentSpellings(string exposed, string target, string status)
+    {
+        var port = FreePorts.Next();
+        var path = new ExposePath { ListenerPort = port, Path = exposed, LocalPathPort = _app.Port };
+        await _api.MustApplyAsync(s => s with { Inbound = s.Inbound! with { Exposed = [path] } });
+
+        var answer = await RawClient.RequestAsync(port, $"GET {target} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
+
+        Assert.StartsWith($"HTTP/1.1 {status} ", answer, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task ExposedPort_InUse_DoesNotAffectOtherListeners()
     {

@@ -76,8 +76,52 @@ public sealed class PathAccessTests(Apps apps) : EdgeMesh(apps)
     [InlineData("PathRegex: '/files/[a-z0-9%]+'", "/files/a%20b")]
     [InlineData("PathExact: '/a;v=1'", "/a;v=1")]
     [InlineData("PathPrefix: '/a%2Fb/'", "/a%2Fb/c%2Fd")]
+    [InlineData("PathPrefix: '/api/queues/%2F/'", "/api/queues/%2F/jobs")]
+    [InlineData("PathPrefix: '/cars;color=red/'", "/cars;color=red/doors")]
+    [InlineData("PathRegex: '/api/queues/(%2F|prod)/[^/]+'", "/api/queues/%2f/jobs")]
+    [InlineData("PathRegex: '/@[a-z]+%2F[a-z]+'", "/@test%2ffoo")]
     public Task RuleThatNamesTheSpelling_TakesIt(string match, string target) =>
         AssertAsync(target, target, $"Route.Match.HTTP: {{{match}}}, {ToPlain}");
+
+    [Theory]
+    [InlineData("/api/queues/%2F/jobs", "/api/queues/%2F/jobs")]
+    [InlineData("/api/queues/%2F/mail%2Fout", "/api/queues/%2F/mail%2Fout")]
+    [InlineData("/api/queues/%2F/..%2F..%2Fusers", null)]
+    [InlineData("/api/queues/%2F/pay%2Fget", null)]
+    [InlineData("/api/queues/%2F/prod/jobs", null)]
+    [InlineData("/a;v=1/admin;x/users", null)]
+    public Task RuleThatNamesTheSpelling_OverridesOnlyTheRulesAroundIt(string target, string? received) => AssertAsync(
+        target,
+        received,
+        $"Route.Match.HTTP.PathRegex: '/api/queues/%2F/pay/.*', {Restricted}",
+        Prefix("/api/queues/%2F/", ToPlain),
+        Prefix("/api/queues/prod/", Restricted),
+        Prefix("/api/", Restricted),
+        Prefix("/a;v=1/admin/", Restricted),
+        Prefix("/a;v=1/", ToPlain));
+
+    [Theory]
+    [InlineData("/queues/mail%20out", "/api/queues/%2F/mail%20out")]
+    [InlineData("/queues/..%2F..%2Fusers", null)]
+    [InlineData("/vhosts/%2F/mail%2Fout", "/default/mail%2Fout")]
+    [InlineData("/vhosts/%2F/..%2Fadmin", null)]
+    [InlineData("/rabbitmq/api/queues/%2F/jobs", "/api/queues/%2F/jobs")]
+    [InlineData("/rabbitmq/api/queues/%2f/mail%2Fout", "/api/queues/%2F/mail%2Fout")]
+    [InlineData("/rabbitmq/api/queues/%2F/..%2F..%2Fusers", null)]
+    [InlineData("/mq/exchanges/%2f/logs", "/api/exchanges/%2F/logs")]
+    [InlineData("/css/a%2Fb/site", "/static/site.css")]
+    [InlineData("/css/a%2Fb/secret;", null)]
+    [InlineData("/vhost-jobs", "/api/queues/%2F-jobs")]
+    [InlineData("/vhost../users", null)]
+    public Task Rewrite_FromOrToAnEscapedSlash(string target, string? received) => AssertAsync(
+        target,
+        received,
+        Prefix("/queues/", $"{ToPlain}, Route.Destination.PrefixRewrite: '/api/queues/%2F/'"),
+        Prefix("/vhosts/%2F/", $"{ToPlain}, Route.Destination.PrefixRewrite: /default/"),
+        Prefix("/vhost", $"{ToPlain}, Route.Destination.PrefixRewrite: '/api/queues/%2F'"),
+        Prefix("/rabbitmq/api/queues/%2F/", $"{ToPlain}, Route.Destination.PrefixRewrite: '/api/queues/%2F/'"),
+        RewrittenRegex("/mq/([a-z]+)/%2F/(.*)", "/api/$1/%2F/$2"),
+        RewrittenRegex("/css/a%2Fb/(.*)", "/static/$1.css"));
 
     [Theory]
     [InlineData("/app/x/admin/a", "/x/admin/a")]
@@ -94,6 +138,9 @@ public sealed class PathAccessTests(Apps apps) : EdgeMesh(apps)
         AssertAsync("/a/b;c%2Fd/e%3Bf/g%5Ch//i%2F.%2Fj", null, Prefix("/a/admin/", Restricted), Prefix("/a/", ToPlain));
 
     private static string Prefix(string path, string fields) => $"Route.Match.HTTP.PathPrefix: '{path}', {fields}";
+
+    private static string RewrittenRegex(string pattern, string substitution) => $"Route.Match.HTTP.PathRegex: '{pattern}', {ToPlain}, "
+        + $"Route.Destination.RegexRewrite: {{Pattern: '{pattern}', Substitution: '{substitution}'}}";
 
     private Task StartWithAsync(params string[] rules)
     {

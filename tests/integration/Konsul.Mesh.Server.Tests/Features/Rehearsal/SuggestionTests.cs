@@ -45,6 +45,16 @@ public sealed class SuggestionTests
     }
 
     [Fact]
+    public void Add_EscapedSlashInAPath_AllowsOnlyThatPath()
+    {
+        var suggestion = Suggest(Policy(true, AllHttp), l7: true, Call("web", "api", "GET /api/queues/%2F/jobs"));
+
+        Assert.Equal(
+            "[{'Name':'web','Permissions':[{'Action':'allow','HTTP':{'PathExact':'/api/queues/%2F/jobs','Methods':['GET']}}]}]",
+            SourcesOf(suggestion));
+    }
+
+    [Fact]
     public void Add_L7WithoutAnHttpProtocol_AllowsTheSourceAndSaysWhy()
     {
         var suggestion = Suggest(Policy(true), l7: true, Call("web", "api", "GET /a"));
