@@ -337,7 +337,7 @@ internal class ClusterState
         lock (_writer)
         {
             var config = _model.Config;
-            _circuit ??= new CircuitBreaker(_metrics.Upstreams.For(config.Name), _time.TimestampFrequency, _random)
+            _circuit ??= new CircuitBreaker(_metrics.Upstreams.For(config.Name), _time)
             {
                 Limits = config.Limits,
             };

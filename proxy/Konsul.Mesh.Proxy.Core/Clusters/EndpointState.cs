@@ -91,8 +91,7 @@ internal sealed class EndpointState(
             return true;
         }
 
-        var outcome = grpcStatus is { } code ? Outcomes.OfGrpc(code) : Outcomes.Of((HttpStatusCode)status);
-        cluster.Observe(this, outcome, now, hasErrorStatus: status >= (int)HttpStatusCode.BadRequest || grpcStatus > 0);
+        cluster.Observe(this, Outcomes.OfHead(status, grpcStatus), now, hasErrorStatus: Outcomes.IsError(status, grpcStatus));
         return false;
     }
 
@@ -114,12 +113,11 @@ internal sealed class EndpointState(
     }
 
     /// <summary>Requests that waited for a handshake have no latency sample: it would measure connection setup instead of load.</summary>
-    public void RecordLatency(long? latency, long now)
+    public void RecordLatency(long? latency, bool isError, long now)
     {
         if (latency is { } elapsed)
         {
-            load.RecordResponse(elapsed, now);
-            cluster.Circuit.RecordLatency(elapsed, now);
+            load.RecordResponse(elapsed, isError, now);
         }
         else
         {

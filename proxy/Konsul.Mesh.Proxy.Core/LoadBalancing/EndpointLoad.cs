@@ -22,6 +22,7 @@ internal sealed class EndpointLoad
     private readonly long _maxBackoff;
     private TypicalLatency _typical;
     private ErrorRate _errors;
+    private ErrorRate _retriableFailures;
     private int _pending;
     private int _connectFailures;
     private int _exclusion;
@@ -73,6 +74,9 @@ internal sealed class EndpointLoad
 
     /// <summary>The fraction of recent calls that ended in an error of any kind, from 0 to 1.</summary>
     public double ErrorRate => _errors.Value;
+
+    /// <summary>The fraction of recent attempts that failed in a way that a retry could mend, from 0 to 1.</summary>
+    public double RetriableFailureRate => _retriableFailures.Value;
 
     public int ConnectFailures => Volatile.Read(ref _connectFailures);
 
@@ -185,6 +189,20 @@ internal sealed class EndpointLoad
         _typical.Observe(Math.Max(latency, Math.Max(_noiseFloor, 1)));
     }
 
+    /// <summary>An error may have skipped the work, so its latency can raise the estimates, but cannot lower them.</summary>
+    /// <param name="latency">In timestamp units.</param>
+    public void RecordResponse(long latency, bool isError, long now)
+    {
+        if (isError && latency <= _ewma.Last)
+        {
+            RecordResponse(now);
+        }
+        else
+        {
+            RecordResponse(latency, now);
+        }
+    }
+
     /// <summary>For a response whose latency says nothing about the endpoint.</summary>
     public void RecordResponse(long now)
     {
@@ -218,6 +236,8 @@ internal sealed class EndpointLoad
     }
 
     public void RecordOutcome(bool isError) => _errors.Observe(isError);
+
+    public void RecordAttempt(bool isRetriableFailure) => _retriableFailures.Observe(isRetriableFailure);
 
     public void AppReached()
     {

@@ -37,6 +37,11 @@ internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
 
         try
         {
+            if (!attempts.TryAdmit(cluster.Circuit))
+            {
+                return Overflow(request, "requests");
+            }
+
             if (!attempts.TryBegin(cluster, policy))
             {
                 if (SuccessorOf?.Invoke(request) is { } successor)

@@ -1,5 +1,5 @@
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Resilience;
@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Proxy.Core.Resilience;
 /// <summary>
 /// Limits the active requests, pending requests, retries and connections of one cluster. Every successful Try must be paired with its End.
 /// </summary>
-internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRandom random)
+internal sealed class CircuitBreaker(UpstreamSeries metrics, TimeProvider time)
 {
     private readonly RetryBudget _retries = new();
     private volatile CircuitLimits _limits = CircuitLimits.None;
@@ -22,7 +22,7 @@ internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRa
         set
         {
             _limits = value;
-            _adaptive = value.AdaptiveConcurrency ? _adaptive ?? new AdaptiveConcurrencyLimit(frequency, random) : null;
+            _adaptive = value.AdaptiveConcurrency ? _adaptive ?? new AdaptiveConcurrencyLimit(time.TimestampFrequency) : null;
         }
     }
 
@@ -35,7 +35,7 @@ internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRa
     public int Connections => Volatile.Read(ref _connections);
 
     /// <summary>For one request, with all its attempts.</summary>
-    public bool TryRequest() => TryAdd(ref _requests, Math.Min(_limits.MaxConcurrentRequests ?? int.MaxValue, _adaptive?.Current ?? int.MaxValue));
+    public bool TryRequest() => TryAdd(ref _requests, _limits.MaxConcurrentRequests);
 
     public void EndRequest() => Interlocked.Decrement(ref _requests);
 
@@ -44,8 +44,23 @@ internal sealed class CircuitBreaker(UpstreamSeries metrics, long frequency, IRa
 
     public void EndRetry() => _retries.Return();
 
-    /// <param name="latency">In timestamp units.</param>
-    public void RecordLatency(long latency, long now) => _adaptive?.Add(latency, now);
+    /// <summary>For one request until its response headers, within the <see cref="AdaptiveConcurrencyLimit"/> if there is one.</summary>
+    /// <returns>Null if the request is refused.</returns>
+    public ConcurrencyPermit? TryAdmit()
+    {
+        if (_adaptive is not { } adaptive)
+        {
+            return default(ConcurrencyPermit);
+        }
+
+        var permit = adaptive.TryAdmit(time.GetTimestamp());
+        if (permit is null)
+        {
+            metrics.Overflows.Inc();
+        }
+
+        return permit;
+    }
 
     /// <summary>For a connection that serves one client: TCP or an upgrade. Requests share a few connections, which are not counted.</summary>
     public bool TryConnection() => TryAdd(ref _connections, _limits.MaxConnections);

@@ -14,6 +14,12 @@ internal static class Outcomes
         _ => Outcome.Success,
     };
 
+    /// <param name="grpcStatus">That of a trailers-only response.</param>
+    public static Outcome OfHead(int status, int? grpcStatus) => grpcStatus is { } code ? OfGrpc(code) : Of((HttpStatusCode)status);
+
+    /// <summary>Includes statuses such as 404 and 429, which are successes for outlier detection.</summary>
+    public static bool IsError(int status, int? grpcStatus) => status >= (int)HttpStatusCode.BadRequest || grpcStatus > 0;
+
     /// <summary>Follows Envoy's mapping of gRPC to HTTP statuses. Client errors are not failures.</summary>
     public static Outcome OfGrpc(int status) => status switch
     {

@@ -5,6 +5,7 @@ using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Telemetry.Families;
 
@@ -19,6 +20,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
     private readonly List<EndpointLoad?> _tried = [];
     private ulong? _hash;
     private ClusterState? _cluster;
+    private ConcurrencyPermit _permit;
     private int _dials;
     private bool _holdsRetrySlot;
     private bool _isFirstTurn;
@@ -60,6 +62,14 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
 
     private Idempotency Idempotency => RetryRules.Of(request.Method, request, request.IsGrpc);
 
+    /// <summary>Takes a permit of the adaptive concurrency limit, until a response is accepted or the request ends.</summary>
+    public bool TryAdmit(CircuitBreaker circuit)
+    {
+        var permit = circuit.TryAdmit();
+        _permit = permit.GetValueOrDefault();
+        return permit is not null;
+    }
+
     /// <returns>False when the cluster has no available endpoint.</returns>
     public bool TryBegin(ClusterState cluster, RoutePolicy policy)
     {
@@ -72,12 +82,19 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         }
 
         _hash = hash.Value;
-        return TryPick(allowRepeat: false);
+        if (Pick(allowRepeat: false) is not { } first)
+        {
+            return false;
+        }
+
+        Use(first);
+        return true;
     }
 
     public void End()
     {
         ReleaseRetry();
+        ReleasePermit(CallResult.Unanswered);
         Timeouts?.Dispose();
         Timeouts = null;
         _cluster = null;
@@ -150,7 +167,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         }
         else
         {
-            Endpoint.RecordLatency(Latency(now), now);
+            Endpoint.RecordLatency(Latency(now), Outcomes.IsError(status, grpcStatus), now);
         }
 
         AwaitsGrpcStatus = Endpoint.ObserveHead(status, request.IsGrpc, grpcStatus, now);
@@ -158,12 +175,17 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         var outcome = flags is null && !Rules.IsRetriableStatus(status) && !Rules.IsRetriableGrpcStatus(grpcStatus)
             ? AttemptOutcome.Final
             : Rules.Classify(status, flags, grpcStatus, Idempotency);
-        if (outcome != AttemptOutcome.Final && TryRetry(outcome))
+        if (outcome == AttemptOutcome.Final)
+        {
+            Endpoint.Load.RecordAttempt(isRetriableFailure: false);
+        }
+        else if (TryRetry(outcome))
         {
             IsResponseDiscarded = true;
             return false;
         }
 
+        ReleasePermit(ResultOf(status, grpcStatus));
         Timeouts?.ResponseStarted();
         return true;
     }
@@ -171,6 +193,11 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
     /// <summary>Decides whether to retry, and picks the endpoint.</summary>
     public bool TryRetry(AttemptOutcome outcome)
     {
+        if (outcome != AttemptOutcome.Final)
+        {
+            Endpoint.Load.RecordAttempt(isRetriableFailure: true);
+        }
+
         var nothingDone = outcome is AttemptOutcome.Unsent or AttemptOutcome.Unprocessed;
         var own = maxAttempts - 1;
         var retries = nothingDone ? Math.Max(own, Rules.MaxRetries ?? 0) : Rules.MaxRetries ?? own;
@@ -191,23 +218,24 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             return false;
         }
 
-        // An unreachable endpoint's requests all break at once. Retrying them moves their load and adds none.
+        var next = isExtra
+            ? _cluster!.PickExtra(_hash, CollectionsMarshal.AsSpan(_tried))
+            : Pick(allowRepeat: outcome != AttemptOutcome.Unsent && !isTooLate);
+        if (next is null)
+        {
+            return false;
+        }
+
         var name = _cluster!.Model.Config.Name;
-        if (!nothingDone && !Endpoint.Reachability.IsCutOff && !(_holdsRetrySlot = _cluster.Circuit.TryRetry()))
+        var isExempt = nothingDone || OnlyMovesLoad(next);
+        if (!isExempt && !(_holdsRetrySlot = _cluster.Circuit.TryRetry()))
         {
             metrics.Refused(name).Inc();
             return false;
         }
 
         var retry = _tried.Count;
-        var isPicked = isExtra
-            ? TryUse(_cluster.PickExtra(_hash, CollectionsMarshal.AsSpan(_tried)))
-            : TryPick(allowRepeat: outcome != AttemptOutcome.Unsent && !isTooLate);
-        if (!isPicked)
-        {
-            return false;
-        }
-
+        Use(next);
         HasRetried = true;
         metrics.Made(name).Inc();
         Pause = nothingDone && _isFirstTurn ? TimeSpan.Zero
@@ -216,10 +244,27 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         return true;
     }
 
+    private static CallResult ResultOf(int status, int? grpcStatus)
+    {
+        if (!Outcomes.IsError(status, grpcStatus))
+        {
+            return CallResult.Answered;
+        }
+
+        return Outcomes.OfHead(status, grpcStatus) == Outcome.GatewayFailure ? CallResult.Unanswered : CallResult.Inconclusive;
+    }
+
+    /// <summary>Whether a retry on this endpoint is exempt from the <see cref="RetryBudget"/>.</summary>
+    private bool OnlyMovesLoad(EndpointState next)
+    {
+        var isUntried = !_tried.Contains(next.Load);
+        return (isUntried && RetryBudget.IsHealthy(next.Load)) || Endpoint.Reachability.IsCutOff;
+    }
+
     /// <summary>
     /// Prefers an untried endpoint. If repeats are allowed, falls back to any but the last one, and then to the last one.
     /// </summary>
-    private bool TryPick(bool allowRepeat)
+    private EndpointState? Pick(bool allowRepeat)
     {
         var tried = CollectionsMarshal.AsSpan(_tried);
         var picked = (tried.IsEmpty ? request.Affinity?.EndpointIn(_cluster!) : null)
@@ -229,25 +274,28 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             picked ??= _cluster!.Pick(_hash, tried[^1..]) ?? _cluster.Pick(_hash, []);
         }
 
-        return TryUse(picked);
+        return picked;
     }
 
-    private bool TryUse(EndpointState? picked)
+    private void Use(EndpointState picked)
     {
-        if (picked is null)
-        {
-            return false;
-        }
-
         Endpoint = picked;
         request.Affinity?.Remember(_cluster!, picked);
         _isFirstTurn = _tried.Count == 0 || !_tried.Contains(picked.Load);
         _tried.Add(picked.Load);
-        return true;
     }
 
     /// <returns>Null when the request had to wait for a handshake.</returns>
     private long? Latency(long now) => Link.Dials == _dials ? now - Started : null;
+
+    private void ReleasePermit(CallResult result)
+    {
+        if (_permit.Owner is not null)
+        {
+            _permit.Release(result, time.GetTimestamp());
+            _permit = default;
+        }
+    }
 
     private void ReleaseRetry()
     {

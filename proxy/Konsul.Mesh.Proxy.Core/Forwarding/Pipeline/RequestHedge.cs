@@ -44,7 +44,8 @@ internal sealed class RequestHedge(RequestAttempts attempts, PeerCredentials cre
 
         return await winner;
 
-        async Task<bool> IsGoodAsync(Task<T> response) => await SucceedsAsync(response) && statusOf(await response) < 500;
+        // A 429 speaks for one instance, so the other may still answer.
+        async Task<bool> IsGoodAsync(Task<T> response) => await SucceedsAsync(response) && statusOf(await response) is < 500 and not 429;
     }
 
     public void Dispose()

@@ -128,6 +128,23 @@ public sealed class PeakEwmaSimulationTests
         Assert.InRange(Measure(service, 300).Shares[0], 0, 1.03);
     }
 
+    [Theory]
+    [InlineData(1, 1.0, 10)]
+    [InlineData(1, 1.0, 100)]
+    [InlineData(1, 0.5, 100)]
+    [InlineData(1, 0.1, 100)]
+    [InlineData(30, 1.0, 100)]
+    public void Pick_WhenOneOfThreeSlowInstancesBeginsToRefuse_GivesItNoMoreThanItsShare(int callers, double errors, int perSecond)
+    {
+        var slow = SimulatedInstance.Taking(300);
+        var service = new SimulatedService(slow.Times(3), callers);
+        service.Run(seconds: 30, perSecond);
+
+        service.Instances[0] = slow with { Errors = errors };
+
+        Assert.InRange(service.Run(seconds: 60, perSecond).Shares[0], 0, 1.05);
+    }
+
     [Fact]
     public void Pick_WhenAllInstancesAnswerSomeErrors_StillAvoidsASlowOne()
     {

@@ -106,7 +106,7 @@ internal sealed class SimulatedService
         while (_responses.TryPeek(out var call, out var answered) && answered <= _now)
         {
             _responses.Dequeue();
-            call.Load.RecordResponse(answered - call.Sent, answered);
+            call.Load.RecordResponse(answered - call.Sent, call.IsError, answered);
             call.Load.RecordOutcome(call.IsError);
             call.Load.End();
         }

@@ -36,15 +36,17 @@ public sealed class HedgeTests : IAsyncDisposable
         await Eventually.HoldsAsync("nothing is pending", () => Task.FromResult(_web.Engine.Describe().Clusters.Single().Endpoints.All(e => e.Pending == 0)));
     }
 
-    [Fact]
-    public async Task Get_WhoseSecondInstanceFails_WaitsForTheFirst()
+    [Theory]
+    [InlineData(500)]
+    [InlineData(429)]
+    public async Task Get_WhoseSecondInstanceFails_WaitsForTheFirst(int status)
     {
         var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var client = await StartAsync(Soon, async (number, context) =>
         {
             if (number == 2)
             {
-                context.Response.StatusCode = 500;
+                context.Response.StatusCode = status;
                 context.Response.OnCompleted(() => Task.FromResult(failed.TrySetResult()));
                 return;
             }
