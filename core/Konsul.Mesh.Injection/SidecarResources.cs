@@ -9,7 +9,7 @@ internal static class SidecarResources
     private static readonly (string Name, string RequestKey, string LimitKey, decimal Needed)[] Compute =
     [
         ("cpu", Annotations.ProxyCpuRequest, Annotations.ProxyCpuLimit, 0.25m),
-        ("memory", Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit, 64 << 20),
+        ("memory", Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit, 128 << 20),
     ];
 
     public static void Validate(JsonObject resources)

@@ -177,7 +177,7 @@ injector:
   # Of each sidecar.
   resources:
     requests: {cpu: 100m, memory: 64Mi}
-    limits: {memory: 64Mi}
+    limits: {memory: 128Mi}
 
 # A CNI plugin on every node captures the traffic of meshed pods, which then need no privileges; see docs/guides/kubernetes-cni.md.
 cni:

@@ -185,7 +185,7 @@ spec:
               cpu: 50m
               memory: 64Mi
             limits:
-              memory: 64Mi
+              memory: 128Mi
           securityContext:
             runAsUser: 101
             runAsGroup: 101

@@ -5,12 +5,15 @@ namespace Konsul.Mesh.Injection.Tests;
 public sealed class SidecarResourcesTests
 {
     [Theory]
-    [InlineData("", "", "'cpu':'100m','memory':'64Mi'", "'memory':'64Mi'")]
-    [InlineData("", "'limits.cpu':'8'", "'cpu':'100m','memory':'64Mi'", "'cpu':'250m','memory':'64Mi'")]
+    [InlineData("", "", "'cpu':'100m','memory':'64Mi'", "'memory':'128Mi'")]
+    [InlineData("", "'limits.cpu':'8'", "'cpu':'100m','memory':'64Mi'", "'cpu':'250m','memory':'128Mi'")]
     [InlineData(",'min':{'memory':'0.125Gi'}", "", "'cpu':'100m','memory':'128Mi'", "'memory':'128Mi'")]
-    [InlineData(",'max':{'cpu':'50m'}", "", "'cpu':'50m','memory':'64Mi'", "'cpu':'50m','memory':'64Mi'")]
-    [InlineData(",'default':{'cpu':'20m'}", "", "'cpu':'100m','memory':'64Mi'", "'cpu':'100m','memory':'64Mi'")]
-    [InlineData(",'default':{'cpu':1},'maxLimitRequestRatio':{'cpu':'3'}", "", "'cpu':'334m','memory':'64Mi'", "'cpu':'1','memory':'64Mi'")]
+    [InlineData(",'max':{'cpu':'50m'}", "", "'cpu':'50m','memory':'64Mi'", "'cpu':'50m','memory':'128Mi'")]
+    [InlineData(",'default':{'cpu':'20m'}", "", "'cpu':'100m','memory':'64Mi'", "'cpu':'100m','memory':'128Mi'")]
+    [InlineData(",'max':{'memory':'100Mi'}", "", "'cpu':'100m','memory':'64Mi'", "'memory':'100Mi'")]
+    [InlineData(",'maxLimitRequestRatio':{'memory':'1'}", "", "'cpu':'100m','memory':'128Mi'", "'memory':'128Mi'")]
+    [InlineData(
+        ",'default':{'cpu':1},'maxLimitRequestRatio':{'cpu':'3'}", "", "'cpu':'334m','memory':'64Mi'", "'cpu':'1','memory':'128Mi'")]
     public void For_LimitRangeOrQuota_IsSatisfied(string range, string quota, string requests, string limits)
     {
         var context = new InjectionContext
@@ -26,7 +29,7 @@ public sealed class SidecarResourcesTests
 
     [Theory]
     [InlineData("proxy-memory-request", "1Gi", "{'requests':{'cpu':'100m','memory':'1024Mi'},'limits':{'memory':'1024Mi'}}")]
-    [InlineData("proxy-cpu-limit", "5e-2", "{'requests':{'cpu':'50m','memory':'64Mi'},'limits':{'cpu':'50m','memory':'64Mi'}}")]
+    [InlineData("proxy-cpu-limit", "5e-2", "{'requests':{'cpu':'50m','memory':'64Mi'},'limits':{'cpu':'50m','memory':'128Mi'}}")]
     public void For_AnnotationBeyondTheOtherDefault_MovesIt(string key, string value, string expected) =>
         AssertJson(expected, Annotated(key, value).Injected().Sidecar()["resources"]);
 

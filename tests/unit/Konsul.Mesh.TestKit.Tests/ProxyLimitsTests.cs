@@ -29,7 +29,7 @@ public sealed class ProxyLimitsTests
     }
 
     [Theory]
-    [InlineData(null, "sidecar", 64)]
+    [InlineData(null, "sidecar", 128)]
     [InlineData("chart", "sidecar --hot-restart api.sock", 96)]
     [InlineData("chart", "--version", null)]
     [InlineData("none", "gateway", null)]

@@ -68,7 +68,7 @@ internal sealed class CappedMesh : IAsyncDisposable
         var app = _mesh.Keep(await FakeApp.SayingAsync(Capped));
         string[] listeners = ["--inbound-addr", "127.0.0.1:0", "--outbound-addr", $"127.0.0.1:{_port}", .. upstreams];
         _role = ["--service", Capped, "--service-port", $"{app.Port}", .. listeners];
-        await StartProxyAsync(ProxyLimits.SidecarMebibytes);
+        await StartProxyAsync(ProxyLimits.SmallSidecarMebibytes);
         await Proxy.WaitUntilReadyAsync();
     }
 
@@ -82,7 +82,7 @@ internal sealed class CappedMesh : IAsyncDisposable
             new { Kind = "attached-listeners", Name = Capped, Parent = parent, Listeners = listeners },
             new { Kind = "attached-route", Name = "any", Parent = parent, Listeners = (string[])["http"], Rules = rules });
         _role = ["--kind", "ingress", "--service", Capped, "--listen", "127.0.0.1"];
-        await StartProxyAsync(ProxyLimits.SidecarMebibytes);
+        await StartProxyAsync(ProxyLimits.SmallSidecarMebibytes);
         await Proxy.WaitUntilReadyAsync();
     }
 

@@ -99,7 +99,7 @@ public sealed partial class RefusedConfigurationTests : IAsyncLifetime
     {
         await _mesh.AddSidecarAsync();
         await _mesh.WriteAsync(TooLarge);
-        await _mesh.StartProxyAsync(ProxyLimits.SidecarMebibytes);
+        await _mesh.StartProxyAsync(ProxyLimits.SmallSidecarMebibytes);
         var reasons = "";
         await Eventually.HoldsAsync("the proxy says why it is not ready", async () =>
         {

@@ -11,7 +11,11 @@ public sealed record ProxyLimits
     /// <summary>Sets <see cref="Default"/>: <c>chart</c>, <c>none</c>, or the MiB of every proxy.</summary>
     public const string Variable = "PROXY_LIMITS";
 
-    public const int SidecarMebibytes = 64;
+    public const int SidecarMebibytes = 128;
+
+    /// <summary>The smallest limit that the manual gives figures for. It was the default up to 0.4.0.</summary>
+    public const int SmallSidecarMebibytes = 64;
+
     public const int AgentMebibytes = 128;
     public const int GatewayMebibytes = 256;
     public const int SidecarEventLoops = 2;
