@@ -161,7 +161,8 @@ internal sealed class PermissionMatcher
         return MatchesAnyReading(_path, request) || spelled.Exists(_path.MatchesReading);
     }
 
-    private bool HasAny(ImmutableArray<IntentionJwtProvider> tokens, PermissionRequest request) => tokens.IsEmpty || tokens.Any(t => Has(t, request.Tokens(t.Name)));
+    private bool HasAny(ImmutableArray<IntentionJwtProvider> tokens, PermissionRequest request) =>
+        tokens.IsEmpty || tokens.Any(t => Has(t, request.Tokens(t.Name)));
 
     /// <summary>Fails closed: an invalid token's claims are unknown, so it matches a deny permission.</summary>
     private bool Has(IntentionJwtProvider wanted, TokenReading reading) =>

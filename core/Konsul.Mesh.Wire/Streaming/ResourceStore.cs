@@ -11,7 +11,9 @@ namespace Konsul.Mesh.Wire.Streaming;
 /// <summary>A proxy's resources by type and name. Immutable, so a rejected update is rolled back by discarding the new store.</summary>
 internal sealed record ResourceStore
 {
-    /// <summary>Most resources of one type; a stream that sends more is refused, so that a peer cannot grow the proxy without bound.</summary>
+    /// <summary>
+    /// Most resources of one type; a stream that sends more is refused, so that a peer cannot grow the proxy without bound.
+    /// </summary>
     public const int MaxPerType = 100_000;
 
     private ImmutableDictionary<ResourceType, ImmutableSortedDictionary<string, StoredResource>> _byType =
@@ -20,7 +22,8 @@ internal sealed record ResourceStore
     public static ResourceStore None { get; } = new();
 
     /// <summary>All endpoints by cluster. During resharding, a cluster keeps its old ones until all parts arrive.</summary>
-    public ImmutableDictionary<string, ImmutableArray<Endpoint>> Endpoints { get; private init; } = ImmutableDictionary<string, ImmutableArray<Endpoint>>.Empty;
+    public ImmutableDictionary<string, ImmutableArray<Endpoint>> Endpoints { get; private init; } =
+        ImmutableDictionary<string, ImmutableArray<Endpoint>>.Empty;
 
     /// <summary>By cluster; only those that have one.</summary>
     public ImmutableDictionary<string, string> EmptyReasons { get; private init; } = ImmutableDictionary<string, string>.Empty;

@@ -19,7 +19,7 @@ internal sealed class RuleModel(PathRule paths, (int UpTo, RequestPlan Plan)[] s
     public GatewayPolicyModel? Edge => edge;
 
     /// <summary>Those of all its shares; null for none.</summary>
-    public MirrorSet? Mirrors { get; } = shares[0].Plan.Steps?.Mirrors;
+    public MirrorSet? Mirrors { get; } = shares is [var first, ..] ? first.Plan.Steps?.Mirrors : null;
 
     /// <summary>Whether the fast path supports every request that it takes.</summary>
     public bool IsFast => HasFastPlans && Mirrors is null && edge is not { IsAlwaysFast: false };

@@ -28,7 +28,12 @@ public sealed class ClientStateTests : LimitedProxyTestBase
         // Limits that only log charge every request to all of them. A second call is over the quota, which the last limit enforces.
         await LimitAsync(Enumerable.Range(0, MostLimits).Select(i => new
         {
-            Name = $"quota-{i}", Limit = 1, Window = "24h", Mode = "local", Key = (string[])["path"], MaxKeys = MostKeys,
+            Name = $"quota-{i}",
+            Limit = 1,
+            Window = "24h",
+            Mode = "local",
+            Key = (string[])["path"],
+            MaxKeys = MostKeys,
             OnLimit = i == MostLimits - 1 ? "reject" : "log-only",
         }));
         await AwaitStatusAsync("/known", HttpStatusCode.TooManyRequests);
@@ -47,7 +52,12 @@ public sealed class ClientStateTests : LimitedProxyTestBase
         await StartAsync("--redis", Mesh.Keep(await RedisProcess.StartAsync()).Address, "--redis-timeout", "10s");
         await LimitAsync(Enumerable.Range(0, 4).Select(i => new
         {
-            Name = $"log-{i}", Limit = 10_000, Window = "24h", Mode = "sliding-log", Key = (string[])["path"], MaxKeys = MostKeys,
+            Name = $"log-{i}",
+            Limit = 10_000,
+            Window = "24h",
+            Mode = "sliding-log",
+            Key = (string[])["path"],
+            MaxKeys = MostKeys,
             Weight = 5000,
         }));
         await AwaitStatusAsync("/known", HttpStatusCode.TooManyRequests);

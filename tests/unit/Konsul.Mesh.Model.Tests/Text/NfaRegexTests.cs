@@ -85,7 +85,8 @@ public sealed class NfaRegexTests
         var before = GC.GetAllocatedBytesForCurrentThread();
 
         Assert.True(SafeRegex.CompileWhole(distinct).IsMatch(distinct));
-        Assert.True(SafeRegex.CompileWhole(".*((.{0,9}a){0,9}b){0,9}c").IsMatch(string.Concat(new Random(1).GetItems(['a', 'b'], 256)) + "c"));
+        var text = string.Concat(new Random(1).GetItems(['a', 'b'], 256)) + "c";
+        Assert.True(SafeRegex.CompileWhole(".*((.{0,9}a){0,9}b){0,9}c").IsMatch(text));
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 16 << 20);
     }
