@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Proxy.NodeAgent;
 /// code from, but the process then spends its time reading them back.
 /// </summary>
 /// <param name="limit">The cgroup's, in bytes.</param>
-internal sealed class MemoryCeiling(IProcessMemory memory, long limit)
+internal sealed class MemoryCeiling(Collector collector, long limit)
 {
     /// <summary>The code and the <see cref="TypeDataPaging">type data</see> in use, and the kernel's memory for the process.</summary>
     private const long Reserve = 20 * 1024 * 1024;
@@ -17,8 +17,6 @@ internal sealed class MemoryCeiling(IProcessMemory memory, long limit)
 
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
-
-    private long _least;
 
     /// <summary>How much data fits into a response that is built in memory.</summary>
     public long MaxResponseBytes => limit / 32;
@@ -35,17 +33,7 @@ internal sealed class MemoryCeiling(IProcessMemory memory, long limit)
     /// <returns>The memory in use afterwards.</returns>
     public long Enforce()
     {
-        var used = UnevictableBytes();
-        _least = Math.Min(_least, used);
-        if (used <= limit - Reserve || used < _least + MinGrowth)
-        {
-            return used;
-        }
-
-        memory.ReleaseUnused();
-        return _least = UnevictableBytes();
+        var used = collector.Measure();
+        return used > limit - Reserve && collector.TryCollect(MinGrowth, TimeSpan.Zero) ? collector.Measure() : used;
     }
-
-    /// <summary>Type data whose file is on a tmpfs counts as shared.</summary>
-    private long UnevictableBytes() => memory.PrivateBytes() + memory.SharedBytes();
 }

@@ -151,7 +151,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         var (stop, time) = (_stop.Token, _context.Time);
         await _node.StartAsync(httpPort, _log, stop);
         loops.AddRange(SyncAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
-        loops.AddRange(new[] { MemoryTrimmer.RunAsync(time, stop), grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
+        loops.AddRange(new[] { grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
         loops.AddRange(_local.FlushPeriodicallyAsync(time, stop), _trust.RetrySavesAsync(stop));
         while (_tokens.ClusterChanged is var changed && _tokens.Cluster is null)
         {

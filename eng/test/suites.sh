@@ -138,6 +138,9 @@ suite soak 'one minute of random faults; make soak runs longer (root)' \
 suite neighbors 'steady clients beside others that cancel, reconnect, stall, idle or flood' \
   runs=alone namespaces=Neighbors -- \
   "${harness[@]}" "$e2e/Neighbors" "${engine[@]}"
+suite workloads 'harmless traffic, of which no call may fail that HAProxy serves (SEED=1 WORKLOADS=3)' \
+  runs=alone namespaces=Workloads -- \
+  "${harness[@]}" "$e2e/Workloads" "${engine[@]}"
 suite proxyless 'Go, Python and Node gRPC over xDS, and Traefik over the SPIFFE Workload API' \
   runs=alone namespaces=Proxyless -- \
   "${harness[@]}" "$e2e/Proxyless" tests/support/grpc-apps eng/tools/grpc-go.sh project:Proxy.Xds "$sidecar/XdsHost.cs" \

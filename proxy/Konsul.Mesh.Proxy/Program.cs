@@ -13,7 +13,7 @@ var environment = ProcessEnvironment.FromProcess(args);
 // No other thread may run yet.
 var pagingWarning = TypeDataPaging.Start(environment);
 var buffers = new BufferBudget();
-var memory = new ProcessMemory(buffers);
-BufferMonitor.StartForProcess(buffers, memory);
-using var trimmer = new IdleTrimmer(memory, TimeProvider.System).Start();
-return await ProxyProgram.RunAsync(environment, buffers, memory, pagingWarning);
+var collector = new Collector(new ProcessMemory(buffers), buffers.Pool, TimeProvider.System);
+BufferMonitor.StartForProcess(buffers, collector);
+using var trimmer = new IdleTrimmer(collector, TimeProvider.System) { TrimsWhileBusy = AgentProgram.IsWanted(environment) }.Start();
+return await ProxyProgram.RunAsync(environment, buffers, collector, pagingWarning);

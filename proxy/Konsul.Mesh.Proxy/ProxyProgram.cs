@@ -9,13 +9,13 @@ namespace Konsul.Mesh.Proxy;
 
 internal static class ProxyProgram
 {
-    public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, IProcessMemory memory, string? warning = null) =>
+    public static Task<int> RunAsync(ProcessEnvironment environment, BufferBudget buffers, Collector collector, string? warning = null) =>
         AgentProgram.IsWanted(environment)
-            ? AgentProgram.RunAsync(environment, buffers.IsLimited ? new MemoryCeiling(memory, buffers.MemoryLimit) : null, warning)
+            ? AgentProgram.RunAsync(environment, buffers.IsLimited ? new MemoryCeiling(collector, buffers.MemoryLimit) : null, warning)
             : SidecarProgram.RunAsync(environment, engine => engine with
             {
                 Buffers = buffers,
-                ProcessMemory = memory,
+                Collector = collector,
                 VerifyPassword = PasswordHashes.Verify,
                 StartSpanExporter = SpanExporter.Start,
             });

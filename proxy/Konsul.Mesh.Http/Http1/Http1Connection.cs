@@ -202,6 +202,8 @@ public sealed class Http1Connection(Stream stream, int maxHeadBytes, BlockPool p
     {
         if (_start == _end)
         {
+            // An event stream then holds no block between its events.
+            _block.Release();
             _start = _end = 0;
         }
 

@@ -30,6 +30,9 @@ public abstract partial class Http2Connection
     /// <summary>Whether it leads to the app in this process, so that a flush makes no system call and need not wait for others.</summary>
     private bool IsInMemory => _stream is MemorySocket or ISocketWrapper { Socket: MemorySocket };
 
+    /// <summary>Whether it holds a receive buffer only while it processes what has arrived.</summary>
+    private bool SavesMemory => IsPublic || _buffers.HasManySockets || _buffers.HasSmallChunks;
+
     /// <summary>The connection error that this end has reported.</summary>
     private protected Http2Exception? Error { get; private set; }
 
@@ -84,7 +87,8 @@ public abstract partial class Http2Connection
     }
 
     /// <summary>
-    /// A busy connection waits with its buffer, which saves a system call per read; an idle or a public one with a zero-byte read.
+    /// A busy connection waits with its buffer, which saves a system call per read. One that is idle or saves memory waits with a
+    /// zero-byte read.
     /// </summary>
     private async Task ReceiveToEndAsync()
     {
@@ -96,7 +100,12 @@ public abstract partial class Http2Connection
             {
                 await new LoopSwitch(_loop);
                 _ = await _stream.ReadAsync(Memory<byte>.Empty);
-                buffer = IsPublic ? _buffers.Pool.Rent(2 * FrameHeader.MaxLength) : MemoryPool<byte>.Shared.Rent(ReadSize);
+                if (_buffers.HasManySockets && _stream is ISocketWrapper { Socket: var socket } && this is Http2ServerConnection)
+                {
+                    await socket.WaitBeforeBulkReadAsync();
+                }
+
+                buffer = SavesMemory ? _buffers.Pool.Rent(2 * FrameHeader.MaxLength) : MemoryPool<byte>.Shared.Rent(ReadSize);
             }
 
             var (memory, interruption) = (buffer.Memory, _readInterruption);
@@ -119,7 +128,7 @@ public abstract partial class Http2Connection
                 _readInterruption = new CancellationTokenSource();
             }
 
-            if ((IsPublic || !isBusy) && kept == 0)
+            if (kept == 0 && (!isBusy || memory.Length < ReadSize || SavesMemory))
             {
                 buffer.Dispose();
                 buffer = null;

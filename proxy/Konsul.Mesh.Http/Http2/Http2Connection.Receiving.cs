@@ -57,7 +57,7 @@ public abstract partial class Http2Connection
             if (bytes.Length - taken < FrameHeader.Size + frame.Length)
             {
                 // A full frame spans two TLS records, so every upload would otherwise hold a receive buffer.
-                if (IsPublic && frame.Type == FrameType.Data && !frame.Has(FrameHeader.Padded))
+                if (SavesMemory && frame.Type == FrameType.Data && !frame.Has(FrameHeader.Padded))
                 {
                     _restOfData = frame;
                     taken += FrameHeader.Size + ContinueData(bytes[(taken + FrameHeader.Size)..]);
@@ -252,8 +252,7 @@ public abstract partial class Http2Connection
 
         // Until the peer has acknowledged the settings, it may assume the default window (RFC 9113 section 6.9.3). Its acknowledgment
         // can overtake data for which it has already taken that credit.
-        var isEarly = !(stream.Id > _lastEarlyStream);
-        stream.Window.Receive(payload.Length, overdraft: isEarly ? Math.Max(0, InitialWindow - InitialStreamWindow) : 0);
+        stream.Window.Receive(payload.Length, overdraft: IsEarly(stream) ? Math.Max(0, InitialWindow - InitialStreamWindow) : 0);
         if (stream.Promised >= 0 && (stream.Promised -= data.Length) < 0)
         {
             GiveCredit(null, payload.Length);

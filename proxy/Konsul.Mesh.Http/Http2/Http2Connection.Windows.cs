@@ -29,7 +29,7 @@ public abstract partial class Http2Connection
     /// <inheritdoc cref="IResettable.TryReset"/>
     internal bool TryShed(Http2Stream stream)
     {
-        var isOverdrawn = _buffers.IsOverdrawn;
+        var isOverdrawn = _buffers.Pressure == Pressure.Reset;
         DeferredWork after;
         lock (Sync)
         {
@@ -81,6 +81,27 @@ public abstract partial class Http2Connection
         }
     }
 
+    /// <summary>Whether it was opened before the peer had acknowledged the settings, and so with the default window.</summary>
+    private bool IsEarly(Http2Stream stream) => !(stream.Id > _lastEarlyStream);
+
+    /// <summary>
+    /// Once its reader waits, an early stream gets all the credit that its client has assumed. .NET's client flushes when its credit falls
+    /// to zero, but not when a smaller initial window takes it below zero. Both ends would then wait for each other.
+    /// </summary>
+    /// <returns>Whether it has granted credit.</returns>
+    private bool TryGrantAssumedWindow(Http2Stream stream)
+    {
+        var lacking = InitialWindow - stream.Window.Granted;
+        if (!IsPublic || lacking <= 0 || !IsEarly(stream))
+        {
+            return false;
+        }
+
+        ResizeWindow(stream, Math.Max(0, (int)lacking - stream.Window.Owed));
+        PutCredit(stream.Id, stream.Window.TakeOwed());
+        return true;
+    }
+
     /// <summary>Moves a window towards its share of the buffer budget. It shrinks by withholding credit.</summary>
     private void FitWindow(Http2Stream stream)
     {
@@ -89,7 +110,7 @@ public abstract partial class Http2Connection
         {
             ResizeWindow(stream, Math.Min(3 * size, share - size));
         }
-        else if (size > _buffers.WindowRoom && _buffers.IsConstrained)
+        else if (size > _buffers.WindowRoom && _buffers.Pressure >= Pressure.ShrinkBuffers)
         {
             ResizeWindow(stream, -Math.Min(stream.Window.Owed, size - share));
         }

@@ -75,10 +75,17 @@ public abstract partial class Http2Connection : IDisposable, IThreadPoolWorkItem
         Http2Stream stream, Memory<byte> destination, out int count, out Exception? failure, CancellationToken cancellation)
     {
         (count, failure) = (0, null);
+        bool hasData;
         DeferredWork after;
         lock (Sync)
         {
-            if (stream.Received.Count == 0)
+            hasData = stream.Received.Count > 0;
+            if (hasData)
+            {
+                count = stream.Received.Take(destination.Span);
+                GiveCredit(stream, count);
+            }
+            else
             {
                 failure = stream.Failure ?? (stream.IsDisposed ? new IOException("The stream was disposed.") : null);
                 if (stream.HasPeerEnded || failure is not null)
@@ -87,16 +94,17 @@ public abstract partial class Http2Connection : IDisposable, IThreadPoolWorkItem
                 }
 
                 stream.BeginRead(destination, cancellation);
-                return false;
+                if (!TryGrantAssumedWindow(stream))
+                {
+                    return false;
+                }
             }
 
-            count = stream.Received.Take(destination.Span);
-            GiveCredit(stream, count);
             after = Settle();
         }
 
         RunDeferred(after);
-        return true;
+        return hasData;
     }
 
     internal void CancelRead(Http2Stream stream, CancellationToken cancellation)

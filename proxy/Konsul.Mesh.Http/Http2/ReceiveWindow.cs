@@ -11,6 +11,9 @@ internal struct ReceiveWindow(int size)
     /// <summary>The bytes that the peer may still send.</summary>
     public int Left { get; private set; } = size;
 
+    /// <summary>All credit so far, including the first.</summary>
+    public long Granted { get; private set; } = size;
+
     public int Unread { get; private set; }
 
     /// <summary>The credit that a WINDOW_UPDATE would grant now.</summary>
@@ -32,6 +35,7 @@ internal struct ReceiveWindow(int size)
     {
         var credit = Owed;
         Left += credit;
+        Granted += credit;
         return credit;
     }
 }

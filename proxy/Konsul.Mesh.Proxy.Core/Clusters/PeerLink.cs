@@ -180,11 +180,6 @@ internal sealed class PeerLink
         _muxed?.Dispose();
         _links?.Dispose();
         _tcp?.Dispose();
-        if (_dedicated.IsValueCreated)
-        {
-            _dedicated.Value.Dispose();
-        }
-
         (_http2.IsValueCreated ? Http2 : null)?.Dispose();
         (_http1.IsValueCreated ? Http1 : null)?.Dispose();
     }

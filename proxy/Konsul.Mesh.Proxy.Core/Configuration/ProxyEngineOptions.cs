@@ -43,13 +43,13 @@ public sealed record ProxyEngineOptions
     public int MaxConnectionsPerListener { get; init; } = 16384;
 
     /// <summary>
-    /// Private memory of the process, bytes, above which new connections are closed at once. Needs a <see cref="ProcessMemory"/> that
+    /// Private memory of the process, bytes, above which new connections are closed at once. Needs a <see cref="Collector"/> that
     /// measures it. Default unlimited.
     /// </summary>
     public long MaxMemoryBytes { get; init; } = long.MaxValue;
 
     /// <summary>Measures the process, and collects its garbage after a peak. By default the engine does neither.</summary>
-    public IProcessMemory ProcessMemory { get; init; } = new HostOwnedMemory();
+    public Collector? Collector { get; init; }
 
     /// <summary>Lends all buffers, and admits requests and connections. Default: a new budget without a limit.</summary>
     public BufferBudget Buffers

@@ -13,7 +13,6 @@ internal sealed class MuxTcpServer : IDisposable
     private readonly ListenerState _listener;
     private readonly MuxConnection _link;
     private readonly BufferBudget _buffers;
-    private readonly ConnectionFlow _flow;
     private Func<Stream, Task>? _serve;
 
     /// <param name="http">Tells the peer when the proxy stops.</param>
@@ -24,7 +23,6 @@ internal sealed class MuxTcpServer : IDisposable
     {
         (_http, _listener) = (http, listener);
         _buffers = link.Limits.Buffers;
-        _flow = new ConnectionFlow(_buffers, time);
         _link = new MuxConnection(tls, link, time, stream => _ = ServeAsync(stream))
         {
             Kind = MuxStream.Tcp,
@@ -63,31 +61,28 @@ internal sealed class MuxTcpServer : IDisposable
         await stream.DisposeAsync();
     }
 
-    /// <summary>Waits for buffers, unless the link's flow may overtake the queue.</summary>
+    /// <summary>Waits for buffers first. The streams of one peer are a flow.</summary>
     /// <returns>False when the connection or memory limit is reached.</returns>
     private async Task<bool> TryServeAsync(MuxStream stream)
     {
-        var mustWait = _buffers.IsLimited && !_buffers.Admission.IsOpen;
-        using var slot = mustWait ? _flow.TryTakeSlot(isLight: false) : null;
-        if (slot is not null || (mustWait && _flow.TryOvertakeOnArrival(isLight: false)))
+        if (!_buffers.IsLimited)
         {
             return await _listener.TryServeAsync(() => _serve!(stream), hasBuffers: true);
         }
 
-        var admission = _buffers.Admission.EnterAsync(holdsData: false, default);
-        if (!admission.IsCompleted)
+        using var admission = _buffers.Admission.TryEnter(Work.Request) ?? await WaitAsync(stream);
+        return await _listener.TryServeAsync(() => _serve!(stream), hasBuffers: admission is not null);
+    }
+
+    private async ValueTask<Admission?> WaitAsync(MuxStream stream)
+    {
+        var waiting = _buffers.Admission.WaitAsync(Work.Request, Client, flow: null, default);
+        if (!waiting.IsCompleted)
         {
             await SendPendingAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var hasBuffers = await admission;
-        var isServed = await _listener.TryServeAsync(() => _serve!(stream), hasBuffers);
-        if (hasBuffers)
-        {
-            _buffers.Admission.Leave();
-        }
-
-        return isServed;
+        return await waiting;
 
         // Otherwise the peer's connect timeout would end the wait.
         async Task SendPendingAsync() =>

@@ -4,8 +4,7 @@ using Konsul.Mesh.Transport.Buffers;
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
 /// <summary>What the connections of all listeners may take of the memory limit (docs/internals/memory.md). Thread-safe.</summary>
-/// <param name="handshakes">The reservations of an ingress gateway's TLS clients.</param>
-internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure handshakes, BoundMetrics bounds)
+internal sealed class ConnectionMemory(BufferBudget buffers, BoundMetrics bounds)
 {
     private const int FewHandshakes = 8;
 
@@ -14,31 +13,16 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
     /// <summary>Apart from the others, so that a client without a certificate can never displace one that has shown its own.</summary>
     private readonly ConnectionShares _unauthenticated = new();
 
-    private bool IsCrowded => buffers.StopsAccepting || buffers.IsFull;
+    private bool IsCrowded => buffers.ConnectionPressure >= Pressure.Refuse;
 
-    /// <summary>Whether a listener's new connection can be served without a turn in the admission queue.</summary>
-    /// <remarks>A peer's handshake would time out in that queue, and its requests queue by themselves.</remarks>
-    public bool HasRoom(ListenerModel model) => model.AcceptsPeers ? !buffers.IsExhausted : buffers.Admission.IsOpen && Fits(model);
+    /// <summary>What a listener's new connections are to the admission queue.</summary>
+    public static Work WorkOf(ListenerModel model) =>
+        model.AcceptsPeers ? Work.PeerConnection
+        : IsLocal(model) ? Work.AppConnection
+        : model.TerminatesTls ? Work.Handshake
+        : Work.ClientConnection;
 
-    /// <summary>Whether one that has had its turn can be served. The app has no share to be held to, so its connections wait.</summary>
-    public bool Fits(ListenerModel model) => IsLocal(model) ? !IsCrowded : !model.TerminatesTls || handshakes.HasRoom;
-
-    /// <summary>Lets a connection get ahead of those that wait, if its flow may.</summary>
-    /// <param name="isArriving">Whether it has only just arrived.</param>
-    public bool TryOvertake(ListenerModel model, GatedConnection connection, ConnectionFlow flow, bool isArriving)
-    {
-        var isCrowded = IsLocal(model) && IsCrowded;
-        if (isCrowded && buffers.IsSpent)
-        {
-            return false;
-        }
-
-        connection.Slot = flow.TryTakeSlot(connection.IsLight, handshakes.Reserved);
-        return connection.Client.HasOvertaken = connection.Slot is not null
-            || (isArriving && !isCrowded && flow.TryOvertakeOnArrival(connection.IsLight, handshakes.Reserved));
-    }
-
-    /// <summary>Charges a connection to its client, and reserves memory for its handshake.</summary>
+    /// <summary>Charges a connection to its client.</summary>
     /// <returns>False if the client has used up its share.</returns>
     public bool TryCharge(ListenerModel model, GatedConnection connection)
     {
@@ -55,12 +39,7 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
         }
 
         var cost = model.TerminatesTls ? ConnectionShares.TlsCost : ConnectionShares.PlainCost;
-        connection.Share = TryAdd(_clients, client, cost, model.IsSniPassthrough ? buffers.IsFull : IsCrowded, abort);
-        if (connection.Share is not null && model.TerminatesTls)
-        {
-            handshakes.Reserve(connection.Pending.WhenDisposed());
-        }
-
+        connection.Share = TryAdd(_clients, client, cost, IsCrowded, abort);
         return connection.Share is not null;
     }
 
@@ -68,7 +47,7 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
     /// <inheritdoc cref="ConnectionShares.TryAdd"/>
     public IDisposable? TryAddPeer(ClientKey client, int cost, Action abort)
     {
-        var share = buffers.IsLimited ? TryAdd(_clients, client, cost, buffers.IsFull, abort) : ConnectionShares.Untracked;
+        var share = buffers.IsLimited ? TryAdd(_clients, client, cost, IsCrowded, abort) : ConnectionShares.Untracked;
         bounds.Memory.Inc(share is null ? 1 : 0);
         return share;
     }
@@ -81,7 +60,7 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
     /// <summary>Once a second: makes up for connections that have grown since they were admitted.</summary>
     public void Sweep()
     {
-        if (buffers.IsCritical)
+        if (buffers.ConnectionPressure == Pressure.Reset)
         {
             _clients.Displace(buffers.MemoryLimit / 16);
         }
@@ -101,7 +80,7 @@ internal sealed class ConnectionMemory(BufferBudget buffers, TlsBackpressure han
             return null;
         }
 
-        var isShort = total > limit / 4 || (total > limit / 16 && buffers.Size < limit / 8);
+        var isShort = total > limit / 4 || (total > limit / 16 && buffers.PressureWith(total) >= Pressure.Refuse);
         return TryAdd(_unauthenticated, client, ConnectionShares.TlsCost, isShort, abort);
     }
 

@@ -25,7 +25,7 @@ internal static class FirstBytes
         }
     }
 
-    /// <summary>Finds a connection's flow, and notes on the connection whether it is light or silent.</summary>
+    /// <summary>Finds a connection's flow, and notes on the connection whether it is silent or awaits a reply.</summary>
     public static FlowKey Classify(GatedConnection connection, ListenerModel model)
     {
         Span<byte> received = stackalloc byte[BlockPool.SmallBlock];
@@ -34,10 +34,9 @@ internal static class FirstBytes
 
         // An upload has filled its socket by now, and TCP has no requests.
         var isShort = count is > 0 and < BlockPool.SmallBlock;
-        connection.IsLight = model.AcceptsPeers || (model.TerminatesTls && model.IsHttp) || (isShort && key.Route is not null);
         connection.IsSilent = count < 0;
         var isHandshake = model.AcceptsPeers || model.TerminatesTls;
-        connection.AwaitsReply = isHandshake ? count > 0 : connection.IsLight && received.StartsWith("GET "u8);
+        connection.AwaitsReply = isHandshake ? count > 0 : isShort && key.Route is not null && received.StartsWith("GET "u8);
         if (isShort)
         {
             connection.Client.ReadAhead(count);

@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <summary>What a listener knows of a connection before it serves it. Connections with equal keys are one flow.</summary>
 internal readonly record struct FlowKey
 {
+    /// <summary>Stands for the local app among the clients of the admission queue.</summary>
+    public static object LocalApp { get; } = new();
+
     /// <summary>Null for the local app.</summary>
     public IPAddress? Client { get; init; }
 
@@ -15,7 +18,4 @@ internal readonly record struct FlowKey
     public string? Route { get; init; }
 
     public bool IsHttp1 { get; init; }
-
-    /// <summary>Whether the listener is still waiting for the first bytes, and cannot serve the connection yet.</summary>
-    public bool IsUnheard { get; init; }
 }

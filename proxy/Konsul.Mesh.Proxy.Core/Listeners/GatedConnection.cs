@@ -15,17 +15,11 @@ internal sealed class GatedConnection(SocketStream client, IConnectionHandler ha
 
     public bool HasInherited => hasInherited;
 
-    /// <summary>Whether serving it takes little memory at first: it begins with a handshake, or with a short request.</summary>
-    public bool IsLight { get; set; }
-
     /// <summary>Whether its client sends no more until it is served: it has begun a handshake, or asks for a download.</summary>
     public bool AwaitsReply { get; set; }
 
     /// <summary>Whether its flow is a guess, because it has sent nothing.</summary>
     public bool IsSilent { get; set; }
-
-    /// <summary>Its place in <see cref="ParkedConnections"/>; null unless it is parked.</summary>
-    public ParkedConnections.Place? Parked { get; set; }
 
     /// <summary>Its part of its client's share.</summary>
     public IDisposable? Share { get; set; }
@@ -33,17 +27,17 @@ internal sealed class GatedConnection(SocketStream client, IConnectionHandler ha
     /// <summary>The same for a peer, which has only an address until its handshake ends.</summary>
     public IDisposable? HandshakeShare { get; set; }
 
-    /// <summary>The slot of its flow with which it has overtaken the others.</summary>
-    public IDisposable? Slot { get; set; }
+    /// <summary>Its <see cref="Transport.Buffers.Admission.Lead"/>, which lasts until its first request ends.</summary>
+    public IDisposable? Lead { get; set; }
 
     public void EndHandshake() => HandshakeShare?.Dispose();
 
-    public void EndRequest() => Slot?.Dispose();
+    public void EndRequest() => Lead?.Dispose();
 
     public void Dispose()
     {
         Share?.Dispose();
         HandshakeShare?.Dispose();
-        Slot?.Dispose();
+        Lead?.Dispose();
     }
 }

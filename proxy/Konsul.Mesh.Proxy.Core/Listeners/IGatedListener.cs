@@ -1,6 +1,8 @@
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
-/// <summary>The listener behind a <see cref="MemoryGate"/>. The gate calls it under a lock, so it must not run a handler inline.</summary>
+/// <summary>
+/// The listener behind a <see cref="MemoryGate"/>. The gate calls it from any thread, so it must not run a handler inline.
+/// </summary>
 internal interface IGatedListener
 {
     ListenerModel Model { get; }

@@ -78,9 +78,6 @@ internal sealed class ListenerState : IGatedListener
 
     public ConnectionMemory ConnectionMemory { get; }
 
-    /// <summary>The accepted connections that wait for memory.</summary>
-    public int WaitingConnections => _gate.Waiting;
-
     public ListenerModel Model
     {
         get => _successor?.Model ?? _model;

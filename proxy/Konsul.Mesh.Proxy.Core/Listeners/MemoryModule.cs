@@ -21,9 +21,9 @@ internal sealed class MemoryModule : IDisposable
     public MemoryModule(EngineContext context)
     {
         var options = context.Options;
-        if (options is { MaxMemoryBytes: < long.MaxValue, ProcessMemory: HostOwnedMemory })
+        if (options is { MaxMemoryBytes: < long.MaxValue, Collector: null })
         {
-            throw new ArgumentException("MaxMemoryBytes needs a ProcessMemory that measures the process.", nameof(context));
+            throw new ArgumentException("MaxMemoryBytes needs a Collector that measures the process.", nameof(context));
         }
 
         _budget = options.Buffers;
@@ -31,7 +31,8 @@ internal sealed class MemoryModule : IDisposable
         _bounds = context.Metrics.Bounds;
         _shortage = new ShortageDetector(Math.Min(options.MaxMemoryBytes, _budget.IsLimited ? _budget.MemoryLimit : long.MaxValue));
         (_shortageLog, _log) = (new LogThrottle(MemoryShortage.Window, context.Time), context.Log);
-        Limiter = new MemoryLimiter(options.MaxMemoryBytes, options.ProcessMemory, _budget.Pool);
+        var collector = options.Collector ?? Collector.HostOwned(_budget.Pool, context.Time);
+        Limiter = new MemoryLimiter(options.MaxMemoryBytes, collector, _budget.Pool);
         _budget.Holders.Reset += CountReset;
         foreach (var error in FindSettingErrors())
         {
@@ -66,7 +67,7 @@ internal sealed class MemoryModule : IDisposable
         _metrics.Budget.Set(_budget.IsLimited ? _budget.Size : 0);
         _metrics.Used.Set(_budget.Used);
 
-        var waiting = _budget.Admission.Count + listeners.Sum(listener => listener.WaitingConnections);
+        var waiting = _budget.Admission.Count;
         var dropped = (long)(_bounds.Memory.Value + _metrics.Resets.Value) + _budget.Admission.Rejected;
         _metrics.Waiting.Set(waiting);
         _shortage.Sample(waiting, dropped);

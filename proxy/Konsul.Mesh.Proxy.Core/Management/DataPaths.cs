@@ -27,7 +27,6 @@ internal sealed class DataPaths : IDisposable
 {
     private readonly EngineParts _parts;
     private readonly PendingConnections _pending = new();
-    private readonly TlsBackpressure _tlsClients;
     private readonly AppPool _exposedApps;
     private readonly RequestDispatcher _dispatcher;
     private readonly InboundHandler _inbound;
@@ -67,8 +66,7 @@ internal sealed class DataPaths : IDisposable
         Http = new KestrelHost(options, drain, _pending, reporter, time, loggers);
 
         // Connections.
-        _tlsClients = new TlsBackpressure(options.Buffers, time);
-        ConnectionMemory = new ConnectionMemory(options.Buffers, _tlsClients, metrics.Bounds);
+        ConnectionMemory = new ConnectionMemory(options.Buffers, metrics.Bounds);
         var tcp = new TcpProxy(identity, limiter, reporter, options.Buffers, options.MaxAttempts, time, log);
         var permissive = new PermissiveInbound(App, parts.Relays, reporter, metrics);
         InboundTls = new InboundTls(identity, outside, options, metrics.Bounds, time, log);
@@ -82,7 +80,7 @@ internal sealed class DataPaths : IDisposable
         var connections = new ConnectionRouter(tcp, parts.Relays, options.HandshakeTimeout, options.TransportTime);
         var balancers = new TrustedBalancers(options, time, log);
         _ingress = new IngressHandler(
-            _outbound, connections, balancers, new RefusedClientLog(time, log), identity, _tlsClients, options, time);
+            _outbound, connections, balancers, new RefusedClientLog(time, log), identity, options, time);
         _sniPassthrough = new SniPassthroughHandler(tcp, parts.Relays, options.HandshakeTimeout, options.TransportTime, log);
     }
 
@@ -131,7 +129,6 @@ internal sealed class DataPaths : IDisposable
     public void Dispose()
     {
         _ingress.Dispose();
-        _tlsClients.Dispose();
         App.Dispose();
         _exposedApps.Dispose();
     }

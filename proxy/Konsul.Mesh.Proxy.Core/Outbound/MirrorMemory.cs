@@ -14,7 +14,7 @@ internal sealed class MirrorMemory(BufferBudget budget)
     /// <summary>If it succeeds, <see cref="Release"/> must follow.</summary>
     public bool TryReserve(long bytes)
     {
-        if (budget.HasRoomFor(Interlocked.Add(ref _bytes, bytes)))
+        if (budget.PressureWith(Interlocked.Add(ref _bytes, bytes)) < Pressure.Queue)
         {
             return true;
         }

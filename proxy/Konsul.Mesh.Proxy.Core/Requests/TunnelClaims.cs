@@ -11,8 +11,7 @@ namespace Konsul.Mesh.Proxy.Core.Requests;
 /// </summary>
 internal sealed class TunnelClaims
 {
-    private AdmissionQueue? _admission;
-    private RequestFlow? _flow;
+    private Admission? _admission;
     private GatedConnection? _gated;
     private CircuitBreaker? _circuit;
     private EndpointState? _endpoint;
@@ -27,11 +26,10 @@ internal sealed class TunnelClaims
     public bool HasCircuit => _circuit is not null;
 
     /// <summary>Takes over the request's admission, which bounds the number of tunnels under a memory limit.</summary>
-    /// <param name="gated">Keeps its slot, or each new tunnel could overtake the parked connections in turn.</param>
-    public void KeepAdmission(AdmissionQueue admission, RequestFlow? flow, GatedConnection? gated)
+    /// <param name="gated">Keeps its lead, or each new tunnel could overtake the parked connections in turn.</param>
+    public void KeepAdmission(Admission admission, GatedConnection? gated)
     {
         _admission = admission;
-        _flow = flow;
         _gated = gated;
     }
 
@@ -49,7 +47,7 @@ internal sealed class TunnelClaims
         _circuit?.EndRequest();
         _circuit?.EndConnection();
         MemoryShare?.Dispose();
-        _admission?.Leave(_flow);
+        _admission?.Dispose();
         _gated?.EndRequest();
     }
 }

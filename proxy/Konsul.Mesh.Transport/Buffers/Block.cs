@@ -30,8 +30,11 @@ internal sealed class Block(BlockFreeList? freeList, int size, bool isPinned = f
     public void Dispose() => freeList?.Return(this);
 
     /// <summary>Returns the pages of a free block to the system without waiting for a collection.</summary>
+    /// <remarks>With its finalizer it would outlive a collection, and enough dropped blocks would exhaust the heap limit.</remarks>
+    [SuppressMessage("Usage", "CA1816", Justification = "This is the end of its life, and Dispose is not.")]
     public void Decommit()
     {
+        GC.SuppressFinalize(this);
         if (isPinned && Platform.IsLinux)
         {
             Libc.DiscardPages(Bytes);

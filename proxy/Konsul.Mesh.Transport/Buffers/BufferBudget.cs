@@ -23,26 +23,22 @@ public sealed class BufferBudget
     /// <summary>The kernel's inode, file and epoll entry of a socket.</summary>
     public const int KernelSocketCost = 4 * 1024;
 
-    /// <summary>Set aside for each new socket, and twice for each new request, until its real usage shows.</summary>
+    /// <summary>Set aside for each new socket, until its real usage shows.</summary>
     private const int StartCost = 64 * 1024;
-
-    /// <summary>With fewer, a small budget has another cause, such as a large configuration.</summary>
-    private const int ManySockets = 1024;
-
-    /// <summary>So many parked connections begin a burst. The budget then leaves room to park a whole listen backlog.</summary>
-    private const int ParkedInBurst = 64 * KernelSocketCost;
-    private const int ParkedBacklog = 20 * 1024 * 1024;
 
     private const long Unlimited = long.MaxValue / 8;
 
-    private long _size = Unlimited;
+    private long _other;
     private long _held;
     private long _credit;
+    private long _reserved;
+    private long _expected;
+    private long _waking;
     private long _receiveGrowth;
     private long _enlargement;
     private long _parked;
     private long _unfilled;
-    private int _starting;
+    private int _requests;
 
     public BufferBudget()
     {
@@ -64,40 +60,16 @@ public sealed class BufferBudget
 
     public bool IsLimited => MemoryLimit > 0;
 
-    public long Size => Math.Max(Volatile.Read(ref _size), MemoryLimit / 32);
+    public long Size => IsLimited ? MemoryPressure.BudgetOf(Sample) : Unlimited;
 
-    public long Used => Held + Volatile.Read(ref _credit);
+    public long Used => Held + Volatile.Read(ref _credit) + Reserved;
 
-    public bool IsExhausted => Held + Expected > Size;
+    /// <summary>As of the last measurement of the process. Reading it has no effect; <see cref="Refresh"/> measures again.</summary>
+    public Pressure Pressure => MemoryPressure.Of(Sample);
 
-    /// <summary>Whether memory must be freed at once to keep the process from its limit.</summary>
-    public bool IsOverdrawn
-    {
-        get
-        {
-            Refresh?.Invoke();
-            return Excess > 0;
-        }
-    }
-
-    /// <summary>Whether many connections have left so little for buffers that each should close after its response.</summary>
-    public bool DisablesKeepAlive =>
-        Size < MemoryLimit / 3 && Sockets.Open + (Volatile.Read(ref _parked) / KernelSocketCost) > ManySockets / 2;
-
-    /// <summary>Whether further connections would take the memory that the open ones need to finish.</summary>
-    public bool StopsAccepting => Size < Math.Max(MemoryLimit / 6, Sockets.WakeReserve) && Sockets.Open > ManySockets;
-
-    /// <summary>Whether connections, however idle, have left only the least that their calls need. More would end the process.</summary>
-    public bool IsFull => Size < Math.Max(MemoryLimit / 12, Sockets.WakeReserve) && Sockets.HeldBytes > MemoryLimit / 8;
-
-    /// <summary>Whether open connections have grown so much that some must close, or no room is left to compact the heap.</summary>
-    public bool IsCritical => IsFull && Free < MemoryLimit / 12;
-
-    /// <summary>Whether the rest of the process has taken the whole budget, so that only its floor is left.</summary>
-    public bool IsSpent => Volatile.Read(ref _size) < 0;
-
-    /// <summary>Whether connections should move data in small chunks, so that a stalled one holds little.</summary>
-    public bool IsConstrained => Held + Expected > Size / 2;
+    /// <summary>The level if all open connections woke. Waiting does not lower it, so it decides only about connections.</summary>
+    public Pressure ConnectionPressure =>
+        MemoryPressure.Of(MemoryPressure.WhenConnectionsWake(Sample, Sockets.HeldBytes, Sockets.WakeReserve));
 
     /// <summary>The most that one read should take. The busy connections share a quarter of the budget.</summary>
     public int ChunkSize => IsLimited
@@ -105,10 +77,16 @@ public sealed class BufferBudget
         : BlockPool.BulkBlock;
 
     /// <summary>The same for a read whose data is held twice, as by TLS or by YARP's copy buffer.</summary>
-    public int CopySize => IsConstrained ? MinChunk : ChunkSize;
+    public int CopySize => Pressure >= Pressure.ShrinkBuffers ? MinChunk : ChunkSize;
+
+    /// <summary>Whether memory is short, or so many connections are busy that each should keep its buffers small.</summary>
+    public bool HasSmallChunks => CopySize < BlockPool.BulkBlock;
+
+    /// <summary>Whether the open sockets would need much of the limit if each had a buffer of the usual size.</summary>
+    public bool HasManySockets => IsLimited && Sockets.Open > MemoryLimit / (512 * 1024);
 
     /// <summary>Windows grow only within this part of the budget, which leaves the rest to new requests.</summary>
-    public long WindowCapacity => AdmissionLimit * 8 / 9;
+    public long WindowCapacity => IsLimited ? MemoryPressure.QueuesFrom(Sample) * 8 / 9 : Unlimited;
 
     /// <summary>The bytes by which windows may still grow.</summary>
     public int WindowRoom => (int)Math.Clamp(WindowCapacity - Used - Expected, 0, int.MaxValue);
@@ -117,37 +95,31 @@ public sealed class BufferBudget
     public int WindowShare => IsLimited ? (int)Math.Max(MinChunk, Math.Pow(WindowRoom, 2) / Math.Min(WindowCapacity, int.MaxValue) / 16)
         : int.MaxValue;
 
-    /// <summary>Frees this many bytes for something other than buffers, if the process has no room for them. Null without a monitor.</summary>
+    /// <summary>
+    /// Frees this many bytes for something other than buffers, if the process has no room for them. Null without a monitor.
+    /// </summary>
     public Action<long>? MakeRoom { get; internal set; }
 
     internal SocketCounts Sockets { get; } = new();
 
-    /// <summary>Whether the open sockets would need much of the limit if they all had the default receive buffer and filled it.</summary>
-    internal bool HasManySockets => IsLimited && Sockets.Open > MemoryLimit / (512 * 1024);
+    /// <summary>The bytes that must be freed to get below <see cref="Pressure.Reset"/>; zero or less if none.</summary>
+    internal long Excess => IsLimited ? Held - MemoryPressure.ResetsAbove(Sample) : -Unlimited;
 
-    /// <summary>Whether a socket or stream that wakes with a backlog has to be reset.</summary>
-    /// <remarks>In a burst, the sockets that have not been read yet may already be full, and the resets will make garbage.</remarks>
-    internal bool HasNoRoomToWake
-    {
-        get
-        {
-            var unread = Math.Max(0, Sockets.Idle - Admission.Count);
-            var unseen = Sockets.IsInWakeBurst ? (unread * MinChunk) + (MemoryLimit / 32) : 0;
-            return Excess + unseen > 0;
-        }
-    }
-
-    /// <summary>The bytes that must be freed to keep the process from its limit; zero or less if none.</summary>
-    /// <remarks>A process that is near its limit without any buffers may still use a quarter of what is free.</remarks>
-    internal long Excess => Held - Math.Max(Free - Reserve, Math.Max(0, Free / 4));
-
-    /// <summary>Updates the size between the monitor's samples. A burst of uploads can take 10 MiB from one to the next.</summary>
-    internal Action? Refresh { get; set; }
+    /// <summary>What <see cref="Refresh"/> calls.</summary>
+    internal Action? Measure { get; set; }
 
     /// <summary>Wakes the monitor of an idle process.</summary>
     internal ActivitySignal Activity { get; } = new();
 
     internal long Held => Volatile.Read(ref _held);
+
+    /// <inheritdoc cref="MemorySample.Reserved"/>
+    internal long Reserved => Volatile.Read(ref _reserved);
+
+    internal long Expected => Math.Max(0, Volatile.Read(ref _expected)) + Math.Max(0, Volatile.Read(ref _waking));
+
+    /// <summary>What the clients of parked connections may yet send. It can all arrive at once.</summary>
+    internal long Unfilled => Volatile.Read(ref _unfilled);
 
     /// <summary>The bytes by which all receive buffers together may exceed their default size. Only the data in them is held.</summary>
     internal long ReceiveAllowance => Size / 2;
@@ -155,66 +127,42 @@ public sealed class BufferBudget
     /// <summary>The part of <see cref="ReceiveAllowance"/> that is taken.</summary>
     internal long ReceiveGrowth => Volatile.Read(ref _receiveGrowth);
 
+    /// <summary>The bytes by which small first receive buffers have grown.</summary>
+    internal long Enlargement => Volatile.Read(ref _enlargement);
+
     /// <summary>An estimate of page tables, thread stacks and sockets. It includes the unread data of parked connections.</summary>
     internal long KernelOverhead => (1024 * 1024) + ((long)KernelSocketCost * Sockets.Open) + Volatile.Read(ref _parked);
 
-    internal long Expected => (long)Math.Max(0, Volatile.Read(ref _starting)) * StartCost;
-
-    /// <summary>A small budget keeps a larger part free, for the garbage of busy transfers and for parked connections.</summary>
-    private long AdmissionLimit
+    private MemorySample Sample => new(MemoryLimit, Volatile.Read(ref _other))
     {
-        get
-        {
-            var (size, parked) = (Size, Volatile.Read(ref _parked));
-            var usual = Math.Max(size / 2, Math.Min(size - (MemoryLimit / 8), size * 3 / 4));
-            if (parked < ParkedInBurst)
-            {
-                return usual;
-            }
+        Held = Held,
+        Credit = Volatile.Read(ref _credit),
+        Reserved = Reserved,
+        Expected = Expected,
+        Requests = Volatile.Read(ref _requests),
+    };
 
-            var least = Math.Clamp(MemoryLimit / 16, size / 4, size / 2);
-            return Math.Clamp(size - (ParkedBacklog - parked), least, usual);
-        }
-    }
+    /// <summary>The level if this many more bytes were held. It leaves out what is only expected.</summary>
+    public Pressure PressureWith(long bytes) => MemoryPressure.Of(Sample with { Held = Held + bytes, Expected = 0 });
 
-    /// <summary>The memory limit, less everything but buffers.</summary>
-    private long Free => Volatile.Read(ref _size) + (MemoryLimit / 8);
-
-    /// <summary>The part of the limit that streams are reset to keep free.</summary>
-    private long Reserve => MemoryLimit / 16;
+    /// <summary>
+    /// Measures the process if it has allocated much since the monitor's last sample, and may collect garbage. A burst of uploads can take
+    /// 10 MiB from one sample to the next.
+    /// </summary>
+    public void Refresh() => Measure?.Invoke();
 
     /// <summary>Whether a copy of a request body, for retries or a mirror, may grow to this size.</summary>
-    public bool AllowsCopy(long bytes) => bytes <= BlockPool.SmallBlock || Held + bytes < Size / 2;
-
-    /// <summary>Whether more connections may be parked. They must leave the others enough to finish, or all would wait.</summary>
-    /// <param name="mayUseMargin">Set for a flow that has parked only a few. The margin is kept for those.</param>
-    public bool HasRoomToPark(bool mayUseMargin)
-    {
-        var margin = mayUseMargin ? 0 : MemoryLimit / 32;
-        var unfilled = mayUseMargin ? 0 : Volatile.Read(ref _unfilled);
-        return !IsOverdrawn && Excess + unfilled + margin <= 0 && Size > (MemoryLimit / 16) + margin;
-    }
-
-    /// <summary>Whether the process has grown so much since connections were parked that they must give their memory back.</summary>
-    public bool NeedsParkedMemory()
-    {
-        Refresh?.Invoke();
-        return Held + Volatile.Read(ref _unfilled) > Free - Reserve;
-    }
-
-    /// <summary>Whether new requests may take this many bytes.</summary>
-    public bool HasRoomFor(long bytes) => Used + bytes < AdmissionLimit;
+    public bool AllowsCopy(long bytes) => bytes <= BlockPool.SmallBlock || PressureWith(bytes) == Pressure.None;
 
     /// <summary>Limits a window that is granted before the budget can be asked, to a fraction of the memory limit.</summary>
     public int InitialWindow(int preferred, int divisor, int minimum = ushort.MaxValue) =>
         IsLimited ? (int)Math.Min(Math.Max(MemoryLimit / divisor, minimum), preferred) : preferred;
 
-    /// <summary>Sets the size to what the limit leaves. An eighth of the limit stays free for program code and for bursts.</summary>
     /// <param name="otherBytes">The process's memory usage, excluding buffers.</param>
     public void Resize(long memoryLimit, long otherBytes)
     {
+        Volatile.Write(ref _other, otherBytes);
         MemoryLimit = memoryLimit;
-        Volatile.Write(ref _size, memoryLimit - (memoryLimit / 8) - otherBytes);
     }
 
     /// <summary>Counts memory that is in use; negative to release it.</summary>
@@ -224,58 +172,65 @@ public sealed class BufferBudget
         Activity.Set();
     }
 
-    /// <summary>Counts the kernel's memory for parked connections; negative to release it. It shrinks the budget at once.</summary>
-    public void AddParked(long bytes)
+    /// <summary>Counts the kernel's memory for a parked connection; negative to release it. It shrinks the budget at once.</summary>
+    /// <param name="unfilled">See <see cref="Unfilled"/>.</param>
+    public void AddParked(long bytes, long unfilled)
     {
         Interlocked.Add(ref _parked, bytes);
-        Interlocked.Add(ref _size, -bytes);
+        Interlocked.Add(ref _other, bytes);
+        Interlocked.Add(ref _unfilled, unfilled);
     }
 
-    /// <summary>Counts what parked connections may yet receive. It can all arrive at once, so it limits further parking.</summary>
-    public void AddUnfilled(long bytes) => Interlocked.Add(ref _unfilled, bytes);
+    internal Pressure PressureIfExpecting(long bytes) => MemoryPressure.Of(Sample with { Expected = Expected + bytes });
 
     internal void AddCredit(long bytes) => Interlocked.Add(ref _credit, bytes);
 
+    internal void AddReserved(long bytes) => Interlocked.Add(ref _reserved, bytes);
+
     internal void AddReceiveGrowth(long bytes) => Interlocked.Add(ref _receiveGrowth, bytes);
-
-    /// <summary>Ends offset starts, so only growth in concurrency is paced, and not the request rate.</summary>
-    internal void AddStarting(int requests)
-    {
-        Interlocked.Add(ref _starting, 2 * requests);
-        Activity.Set();
-    }
-
-    internal void AddSockets(int count)
-    {
-        Activity.Set();
-        Sockets.AddOpen(count);
-        Interlocked.Add(ref _starting, count);
-    }
-
-    /// <summary>Sets memory aside for the buffers of an idle TLS connection that has received bulk data.</summary>
-    /// <param name="isOverdue">Set after a long wait. A few at a time may then use the margin that the others leave.</param>
-    internal bool TryStartTlsTransfer(bool isOverdue)
-    {
-        Refresh?.Invoke();
-        var (excess, expected) = (Excess, Expected);
-        var isOneOfFew = expected < MemoryLimit / 64 && excess + (isOverdue ? 0 : MemoryLimit / 32) <= 0;
-        var mayStart = isOneOfFew || excess + expected + Reserve <= 0;
-        Interlocked.Add(ref _starting, mayStart ? 2 : 0);
-        return mayStart;
-    }
-
-    /// <summary>Whether a first receive buffer may grow. It never shrinks again, and all of them can fill at the same moment.</summary>
-    /// <param name="isLeast">Set for the step to the size of the smallest read, which may also use the margin of the limit.</param>
-    internal bool AllowsEnlargement(bool isLeast) =>
-        !HasManySockets || Volatile.Read(ref _enlargement) + Sockets.WakeReserve < (isLeast ? Size + Reserve : Size / 3);
 
     internal void AddEnlargement(long bytes) => Interlocked.Add(ref _enlargement, bytes);
 
-    /// <summary>Slower once buffers fill up, because the recent requests are then likely to need theirs too.</summary>
-    internal void DecayStarting()
+    /// <summary>
+    /// Ends offset starts, so only growth in concurrency is paced, and not the request rate. They offset little that has yet to start, or
+    /// the end of many idle streams would let in as many transfers at once.
+    /// </summary>
+    internal void AddExpected(long bytes, int requests)
+    {
+        var belowFloor = -(MemoryLimit / 16) - Interlocked.Add(ref _expected, bytes);
+        if (bytes < 0 && belowFloor > 0)
+        {
+            Interlocked.Add(ref _expected, Math.Min(belowFloor, -bytes));
+        }
+
+        Interlocked.Add(ref _requests, requests);
+        Activity.Set();
+    }
+
+    /// <summary>Expected too, but its data is known to be on the way, so the end of other work does not offset it.</summary>
+    internal void AddWaking(long bytes) => Interlocked.Add(ref _waking, bytes);
+
+    internal void AddSockets(int count)
+    {
+        Sockets.AddOpen(count);
+        AddExpected((long)count * StartCost, requests: 0);
+    }
+
+    /// <summary>
+    /// With each sample, half of it fades. The more data has piled up, the less fades, down to a sixteenth, because the recent requests
+    /// are then likely to need their buffers too.
+    /// </summary>
+    internal void DecayExpected()
     {
         Sockets.DecayWakes();
-        var starting = Volatile.Read(ref _starting);
-        Interlocked.Add(ref _starting, (starting * (starting > 0 && Held > Size / 3 ? 15 : 12) / 16) - starting);
+        Decay(ref _expected);
+        Decay(ref _waking);
+    }
+
+    private void Decay(ref long bytes)
+    {
+        var units = Volatile.Read(ref bytes) / StartCost;
+        var sixteenthsKept = units > 0 ? Math.Min(15, 8 + (32 * Holders.Bytes / Size)) : 12;
+        Interlocked.Add(ref bytes, ((units * sixteenthsKept / 16) - units) * StartCost);
     }
 }

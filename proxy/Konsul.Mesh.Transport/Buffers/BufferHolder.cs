@@ -54,9 +54,10 @@ public abstract class BufferHolder
     /// Called when data piles up in it. Thousands that wake or stall together would end the process before the monitor's next sample, so
     /// they are shed from here. Those that are only waking go first.
     /// </summary>
-    private protected void OnBacklog(BufferBudget budget)
+    /// <param name="isInKernel">Whether it is a socket with unread data. Many of those suggest that others are full too.</param>
+    private protected void OnBacklog(BufferBudget budget, bool isInKernel)
     {
-        if (IsWaking && !_hasHadBacklog)
+        if (isInKernel && IsWaking && !_hasHadBacklog)
         {
             _hasHadBacklog = true;
             budget.Sockets.CountWake();
@@ -87,8 +88,8 @@ public abstract class BufferHolder
 
         void Shed(object? state)
         {
-            budget.Refresh?.Invoke();
-            if (HasNoRoom(budget) || (IsWaking && budget.IsCritical))
+            budget.Refresh();
+            if (HasNoRoom(budget) || (IsWaking && budget.ConnectionPressure == Pressure.Reset))
             {
                 budget.Holders.TryReset(this);
             }
@@ -109,5 +110,14 @@ public abstract class BufferHolder
         }
     }
 
-    private bool HasNoRoom(BufferBudget budget) => IsWaking ? budget.HasNoRoomToWake : budget.Excess > budget.MemoryLimit / 128;
+    /// <summary>A transfer that has run for a while gets a little more room, so that those which are only waking go first.</summary>
+    private bool HasNoRoom(BufferBudget budget) =>
+        budget.PressureWith(IsWaking ? UnseenBytes(budget) : -budget.MemoryLimit / 128) == Pressure.Reset;
+
+    /// <summary>In a burst, the sockets that have not been read yet may already be full, and the resets will make garbage.</summary>
+    private static long UnseenBytes(BufferBudget budget)
+    {
+        var unread = Math.Max(0, budget.Sockets.Idle - budget.Admission.Count);
+        return budget.Sockets.IsInWakeBurst ? (unread * BufferBudget.MinChunk) + (budget.MemoryLimit / 32) : 0;
+    }
 }

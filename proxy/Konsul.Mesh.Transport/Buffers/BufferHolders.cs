@@ -16,6 +16,9 @@ public sealed class BufferHolders
 
     internal int Count => _tracked.Count;
 
+    /// <summary>What they held at the last sample.</summary>
+    internal long Bytes { get; private set; }
+
     internal void Add(BufferHolder holder) => _added.Enqueue(holder);
 
     /// <summary>From any thread.</summary>
@@ -38,6 +41,7 @@ public sealed class BufferHolders
         }
 
         _tracked.RemoveAll(h => !h.Sample(elapsed));
+        Bytes = _tracked.Sum(h => (long)h.SampledBytes);
     }
 
     /// <summary>Resets the holders that have held the most data for the longest, until the given bytes are freed.</summary>

@@ -1,9 +1,9 @@
 namespace Konsul.Mesh.Transport.Buffers;
 
 /// <summary>Keeps a <see cref="BufferBudget"/> in step with the memory of the process, and sheds load when backpressure fails.</summary>
-public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProcessMemory memory, BlockPool pool)
+public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, Collector collector, BlockPool pool)
 {
-    /// <summary>Once a request has been queued this long, streams that have been stalled as long make room for it.</summary>
+    /// <summary>Once a flow of the queue has not moved for this long, streams that have been stalled as long make room for it.</summary>
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(50);
@@ -19,20 +19,21 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
 
     /// <summary>Guards the holders. The event loops take only <see cref="_lock"/>, and so never wait for a sample.</summary>
     private readonly Lock _sampling = new();
-    private TimeSpan _sinceRelease;
-    private long _leastSinceRelease;
     private long _allocated;
 
+    /// <summary>What the process used without free blocks after the last collection; null until that is measured.</summary>
+    private long? _baseline;
+
     /// <summary>Limits the budget for the life of the process, if its cgroup has a memory limit. Only a program may call this.</summary>
-    public static void StartForProcess(BufferBudget budget, ProcessMemory memory)
+    public static void StartForProcess(BufferBudget budget, Collector collector)
     {
         if (CgroupMemory.Find("/") is { } cgroup)
         {
             ProcessMemory.LiftHeapLimit(cgroup.Limit);
             budget.HotRestart.ReadCgroupUsage = cgroup.ReadUsage;
-            var monitor = new BufferMonitor(cgroup.Limit, budget, memory, budget.Pool);
+            var monitor = new BufferMonitor(cgroup.Limit, budget, collector, budget.Pool);
             monitor.Sample(TimeSpan.Zero);
-            budget.Refresh = monitor.ResizeIfAllocated;
+            budget.Measure = monitor.ResizeIfAllocated;
             budget.MakeRoom = monitor.MakeRoom;
 
             // The thread pool is busiest when samples matter most.
@@ -43,20 +44,22 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
     public void Sample(TimeSpan elapsed)
     {
         using var sampling = _sampling.EnterScope();
-        budget.DecayStarting();
+        budget.DecayExpected();
         pool.TrimToBudget();
         budget.Holders.Sample(elapsed);
-        if (Resize(elapsed))
+        if (Resize())
         {
             budget.Holders.Sample(TimeSpan.Zero);
         }
 
+        // Waiters give their memory back before any admitted work has to.
+        var longestStandstill = budget.Admission.Advance(elapsed);
         if (budget.Excess is > 0 and var excess)
         {
             budget.Holders.Shed(excess, excess > memoryLimit / 32 ? 2 * BusyInterval : TimeSpan.FromSeconds(1));
         }
 
-        if (budget.Admission.Advance(elapsed) >= StallTimeout)
+        if (longestStandstill >= StallTimeout)
         {
             budget.Holders.Shed(budget.Size / 16, StallTimeout);
         }
@@ -92,7 +95,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         }
 
         using var sampling = _sampling.EnterScope();
-        Resize(TimeSpan.Zero, wanted: bytes);
+        Resize(wanted: bytes);
         var held = budget.Held;
         var lacking = budget.Excess + bytes;
         var freed = lacking > 0 ? budget.Holders.Shed(lacking, 2 * BusyInterval) : 0;
@@ -100,7 +103,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
         {
             // The event loops carry out the resets.
             SpinWait.SpinUntil(() => budget.Held <= held - freed, 2 * BusyInterval);
-            Resize(TimeSpan.Zero, wanted: bytes);
+            Resize(wanted: bytes);
         }
     }
 
@@ -120,56 +123,76 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, IProces
     {
         if (GC.GetTotalAllocatedBytes() - Volatile.Read(ref _allocated) > memoryLimit / 128)
         {
-            Resize(TimeSpan.Zero);
+            Resize();
         }
     }
 
     /// <param name="wanted">Bytes that are about to be allocated.</param>
     /// <returns>Whether it collected garbage.</returns>
-    private bool Resize(TimeSpan elapsed, long wanted = 0)
+    private bool Resize(long wanted = 0)
     {
         lock (_lock)
         {
-            var unbudgeted = Unbudgeted();
-            budget.Resize(memoryLimit, unbudgeted - pool.KeptBytes);
-            (_sinceRelease, _leastSinceRelease) = (_sinceRelease + elapsed, Math.Min(_leastSinceRelease, unbudgeted));
-            var releases = NeedsRelease(unbudgeted) || (wanted > 0 && budget.Held + pool.KeptBytes + wanted > budget.Size);
-            if (releases)
+            var free = MeasureFree();
+            var hasCollected = TryCollect(free, wanted);
+            if (hasCollected)
             {
-                pool.RestartUsageWindow();
-                pool.Trim();
-                memory.ReleaseUnused();
-                (_sinceRelease, _leastSinceRelease) = (TimeSpan.Zero, Unbudgeted());
-                budget.Resize(memoryLimit, _leastSinceRelease - pool.KeptBytes);
+                _baseline = null;
+                MeasureFree();
             }
 
             Volatile.Write(ref _allocated, GC.GetTotalAllocatedBytes());
-            return releases;
+            return hasCollected;
         }
     }
 
-    /// <summary>Includes garbage, free blocks, and the other process of a hot restart.</summary>
-    private long Unbudgeted()
+    /// <summary>
+    /// Tells the budget what the rest of the process uses. That includes garbage, and the other process of a hot restart.
+    /// </summary>
+    /// <returns>What is left of the limit.</returns>
+    private long MeasureFree()
     {
-        var own = memory.PrivateBytes() + memory.SharedBytes() - pool.LentBytes + budget.KernelOverhead;
-        return own + budget.HotRestart.Measure(memoryLimit, ownBytes: own + budget.Held);
+        var (process, freeBlocks) = (collector.Measure(), pool.KeptBytes);
+        _baseline ??= process - freeBlocks;
+
+        // Free blocks are room for buffers, but one that has never been filled has no pages that were measured.
+        var residentBlocks = Math.Clamp(process - _baseline.Value, 0, freeBlocks);
+        var own = process + budget.KernelOverhead;
+        var unbudgeted = own + budget.HotRestart.Measure(memoryLimit, ownBytes: own + budget.Held);
+        budget.Resize(memoryLimit, unbudgeted - residentBlocks);
+        return memoryLimit - unbudgeted - budget.Held;
     }
 
-    /// <summary>A full collection pauses requests, so it needs both a shortage and growth that it could undo.</summary>
-    private bool NeedsRelease(long unbudgeted)
+    /// <summary>The shorter memory is, the less growth and time it takes to ask for another collection.</summary>
+    private bool TryCollect(long free, long wanted)
     {
-        var isNearLimit = unbudgeted + budget.Held > memoryLimit - (memoryLimit / 6) && budget.Held + pool.KeptBytes > memoryLimit / 32;
-        var hasGrown = unbudgeted - _leastSinceRelease > memoryLimit / 32;
-        var isBlocked = budget.Excess > 0 || (budget.Admission.Count > 0 && !budget.HasRoomFor(0));
-        var isDue = _sinceRelease >= IdleInterval || unbudgeted + budget.Held > memoryLimit - (memoryLimit / 8);
+        var level = budget.PressureWith(wanted);
+        var levelWithFreeBlocks = budget.PressureWith(wanted + pool.KeptBytes);
+        var growth = memoryLimit / 32;
+        if (levelWithFreeBlocks >= Pressure.Refuse && Collect(wanted > 0 ? 0 : growth, TimeSpan.Zero))
+        {
+            return true;
+        }
+
+        var isNearTheLimit = free < memoryLimit / 3;
+        var isShort = level >= Pressure.Queue || budget.ConnectionPressure >= Pressure.Refuse
+            || (isNearTheLimit && budget.Admission.Count > 0);
+        if (isShort && Collect(growth, IdleInterval))
+        {
+            return true;
+        }
+
+        // Memory that connections have freed does not show as growth, and counts until it is returned to the system.
+        var isClosingConnections = budget.ConnectionPressure == Pressure.Reset;
+        var isBlocked = level == Pressure.Reset || (isShort && budget.Admission.Count > 0);
+        if ((isClosingConnections || isBlocked) && Collect(0, isClosingConnections ? 2 * IdleInterval : StallTimeout / 2))
+        {
+            return true;
+        }
 
         // The runtime lets promoted garbage reach the limit. Collect it while there is room to compact, but not for gen0's size alone.
-        var free = memoryLimit - unbudgeted - budget.Held;
-        var hasGarbage = free < memoryLimit / 3 && unbudgeted - pool.KeptBytes - _leastSinceRelease > Math.Max(memoryLimit / 8, free);
-
-        // Connections are being closed, and their memory counts until it is released.
-        var isShedding = budget.IsCritical && _sinceRelease >= 2 * IdleInterval;
-        var isShort = ((isNearLimit || budget.IsFull) && hasGrown && isDue) || (isBlocked && _sinceRelease >= StallTimeout / 2);
-        return hasGarbage || isShedding || isShort;
+        return isNearTheLimit && Collect(pool.KeptBytes + Math.Max(memoryLimit / 8, free), TimeSpan.Zero);
     }
+
+    private bool Collect(long minGrowth, TimeSpan minInterval) => collector.TryCollect(minGrowth, minInterval, dropsAllFreeBlocks: true);
 }

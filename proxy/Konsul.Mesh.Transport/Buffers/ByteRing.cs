@@ -56,7 +56,7 @@ public sealed class ByteRing : BufferHolder
         UpdateBudget();
         if (_budget is not null && Count >= BufferHolders.MinBytes)
         {
-            OnBacklog(_budget);
+            OnBacklog(_budget, isInKernel: false);
         }
     }
 

@@ -6,16 +6,20 @@ namespace Konsul.Mesh.Transport.Buffers;
 /// Returns garbage to the system while the process is idle. Startup, heartbeats and reports would otherwise keep all of gen0 resident,
 /// which is sized for a busy proxy.
 /// </summary>
-public sealed class IdleTrimmer(IProcessMemory memory, TimeProvider time)
+public sealed class IdleTrimmer(Collector collector, TimeProvider time)
 {
     internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    /// <summary>The process must have grown by one part in so many.</summary>
+    private const int MinGrowth = 16;
 
     /// <summary>One percent of a core.</summary>
     private static readonly TimeSpan MaxIdleCpu = Interval / 100;
 
     private TimeSpan _cpu;
-    private TimeSpan _cooldown;
-    private long _leastBytes;
+
+    /// <summary>Set for a process that carries no calls, and whose older generations would fill up with dead responses.</summary>
+    public bool TrimsWhileBusy { get; init; }
 
     /// <summary>Runs until the result is disposed.</summary>
     public IDisposable Start() => time.OnSharedTick().CreateTimer(_ => Sample(Environment.CpuUsage.TotalTime), null, Interval, Interval);
@@ -23,17 +27,11 @@ public sealed class IdleTrimmer(IProcessMemory memory, TimeProvider time)
     /// <param name="cpu">The CPU time of the process since it started.</param>
     internal void Sample(TimeSpan cpu)
     {
-        var (isIdle, bytes) = (cpu - _cpu <= MaxIdleCpu, memory.PrivateBytes());
-        (_cpu, _cooldown, _leastBytes) = (cpu, _cooldown - Interval, Math.Min(_leastBytes, bytes));
-        if (!isIdle || _cooldown > TimeSpan.Zero || bytes - _leastBytes < bytes / 16)
+        var isIdle = cpu - _cpu <= MaxIdleCpu;
+        _cpu = cpu;
+        if (isIdle || TrimsWhileBusy)
         {
-            return;
+            collector.TryCollectInBackground(collector.Measure() / MinGrowth);
         }
-
-        var started = time.GetTimestamp();
-        memory.ReleaseUnused();
-
-        // A request that arrives meanwhile has to wait, so releases take at most a thousandth of the time.
-        (_cooldown, _leastBytes) = (time.GetElapsedTime(started) * 1000, memory.PrivateBytes());
     }
 }

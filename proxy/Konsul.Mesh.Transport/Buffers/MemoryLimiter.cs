@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Transport.Buffers;
 /// peak.
 /// </summary>
 /// <param name="maxBytes">Bytes; <see cref="long.MaxValue"/> for no bound.</param>
-public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPool pool)
+public sealed class MemoryLimiter(long maxBytes, Collector collector, BlockPool pool)
 {
     /// <summary>The number of new connections that triggers a memory check between sweeps.</summary>
     public const int CheckEvery = 64;
@@ -13,7 +13,7 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
     /// <summary>Sweeps for which a block must stay unused before it counts as unneeded.</summary>
     public const int TrimEvery = 2;
 
-    /// <summary>The fewest sweeps between two releases, below and above the limit. Each pauses requests for a full collection.</summary>
+    /// <summary>The fewest seconds since the last collection, below and above the limit.</summary>
     public const int ReleaseEvery = 10;
     public const int ReleaseEveryAbove = 5;
 
@@ -33,7 +33,6 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
 
     /// <summary>The idle upstream connections and streams of a peak close seconds after it, so one more release may be needed.</summary>
     private bool _isFollowUpDue;
-    private int _sweepsSinceRelease = ReleaseEvery;
 
     /// <summary>Called for each new connection.</summary>
     public bool Admits()
@@ -50,17 +49,15 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
     public void Sweep(int connections)
     {
         _mostConnections = Math.Max(_mostConnections, connections);
-        _sweepsSinceRelease = Math.Min(ReleaseEvery, _sweepsSinceRelease + 1);
-        _leastBytes = Math.Min(_leastBytes, memory.PrivateBytes());
+        _leastBytes = Math.Min(_leastBytes, collector.PrivateBytes());
         var isDue = _isReached || _isFollowUpDue;
-        var mayRelease = _sweepsSinceRelease >= (isDue ? ReleaseEveryAbove : ReleaseEvery);
+        var minInterval = TimeSpan.FromSeconds(isDue ? ReleaseEveryAbove : ReleaseEvery);
         var isWindowOver = ++_sweeps % TrimEvery == 0;
-        if (mayRelease && (isDue || (isWindowOver && IsPeakOver(connections))))
+        var isWanted = isDue || (isWindowOver && IsPeakOver(connections));
+        if (isWanted && collector.TryCollect(minGrowth: 0, minInterval))
         {
-            (_mostConnections, _sweepsSinceRelease) = (connections, 0);
-            pool.Trim();
-            memory.ReleaseUnused();
-            _isFollowUpDue = !isDue && memory.PrivateBytes() - _leastBytes >= FollowUpAbove;
+            _mostConnections = connections;
+            _isFollowUpDue = !isDue && collector.PrivateBytes() - _leastBytes >= FollowUpAbove;
         }
         else if (isWindowOver)
         {
@@ -72,7 +69,7 @@ public sealed class MemoryLimiter(long maxBytes, IProcessMemory memory, BlockPoo
 
     private bool IsPeakOver(int connections) =>
         _mostConnections >= (2 * connections) + PeakOfConnections
-        || (pool.UnneededBytes is var unneeded && unneeded >= Peak && unneeded >= memory.PrivateBytes() / 8);
+        || (pool.UnneededBytes is var unneeded && unneeded >= Peak && unneeded >= collector.PrivateBytes() / 8);
 
-    private void Check() => _isReached = maxBytes != long.MaxValue && memory.PrivateBytes() > maxBytes;
+    private void Check() => _isReached = maxBytes != long.MaxValue && collector.PrivateBytes() > maxBytes;
 }

@@ -75,18 +75,23 @@ public sealed unsafe class ProcessMemory(BufferBudget budget) : IProcessMemory
 
     private static SafeFileHandle? TryOpen(string path) => Platform.IsLinux && File.Exists(path) ? File.OpenHandle(path) : null;
 
-    /// <summary>Compaction moves most objects within the pages that they have, and a part of them to fresh ones.</summary>
+    /// <summary>
+    /// Compaction moves most objects within the pages that they have, and a part of them to fresh ones. The heap's own free space serves
+    /// for that too. Only compaction returns that space, so a process that a burst has left near its limit would otherwise stay there.
+    /// </summary>
     private bool HasRoomToCompact()
     {
         const int PinnedGeneration = 4;
-        var movable = 0L;
-        foreach (var generation in GC.GetGCMemoryInfo().GenerationInfo[..PinnedGeneration])
+        var heap = GC.GetGCMemoryInfo();
+        var (movable, freeInHeap) = (0L, heap.TotalCommittedBytes - heap.HeapSizeBytes);
+        foreach (var generation in heap.GenerationInfo[..PinnedGeneration])
         {
             movable += generation.SizeAfterBytes - generation.FragmentationAfterBytes;
+            freeInHeap += generation.FragmentationAfterBytes;
         }
 
         var inKernel = budget.Held - budget.Pool.LentBytes + budget.KernelOverhead;
         var needed = Math.Min(movable / 2, budget.MemoryLimit / 12);
-        return !budget.IsLimited || PrivateBytes() + SharedBytes() + inKernel + needed < budget.MemoryLimit;
+        return !budget.IsLimited || freeInHeap > movable || PrivateBytes() + SharedBytes() + inKernel + needed < budget.MemoryLimit;
     }
 }

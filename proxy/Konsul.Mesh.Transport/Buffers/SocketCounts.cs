@@ -4,9 +4,9 @@ namespace Konsul.Mesh.Transport.Buffers;
 internal sealed class SocketCounts
 {
     private const int SocketWakeCost = 10 * 1024;
-    private const int TlsWakeCost = 16 * 1024;
+    private const int TlsWakeCost = 24 * 1024;
 
-    /// <summary>So many sockets and streams that wake with a backlog between two samples are a burst.</summary>
+    /// <summary>So many sockets that wake with unread data between two samples are a burst.</summary>
     private const int WakeBurst = 32;
 
     private int _open;
@@ -25,19 +25,8 @@ internal sealed class SocketCounts
     /// <summary>What the open sockets hold, however idle they are.</summary>
     public long HeldBytes => ((long)Open * BufferBudget.SocketCost) + ((long)Volatile.Read(ref _tlsSessions) * BufferBudget.TlsCost);
 
-    /// <summary>
-    /// What the idle connections need if they all wake at once, until enough of them are reset. Their peers fill the receive buffers of one
-    /// direction without asking.
-    /// </summary>
-    public long WakeReserve
-    {
-        get
-        {
-            var idle = Idle;
-            var idleWithTls = idle * Volatile.Read(ref _tlsSessions) / Math.Max(1, Open);
-            return (idle * SocketWakeCost) + (idleWithTls * TlsWakeCost);
-        }
-    }
+    /// <summary>What the connections need if they all wake at once. Their peers fill the receive buffers without asking.</summary>
+    public long WakeReserve => ((long)Open * SocketWakeCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsWakeCost);
 
     public void AddOpen(int count) => Interlocked.Add(ref _open, count);
 

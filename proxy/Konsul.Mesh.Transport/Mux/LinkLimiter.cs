@@ -18,14 +18,14 @@ public sealed class LinkLimiter(BufferBudget budget)
     private readonly HashSet<MuxConnection> _links = [];
 
     /// <summary>Whether so many links cannot be drained that further peers must be refused.</summary>
-    public bool IsFull => budget.Size < budget.MemoryLimit / 12 && _links.Count > budget.MemoryLimit / (192 * 1024);
+    public bool IsFull => budget.ConnectionPressure >= Pressure.Refuse && _links.Count > budget.MemoryLimit / (192 * 1024);
 
     internal void Add(MuxConnection link)
     {
         MuxConnection? oldest = null;
         lock (_lock)
         {
-            if (_links.Count >= MinLinks && budget.Size < budget.MemoryLimit / 4)
+            if (_links.Count >= MinLinks && budget.ConnectionPressure >= Pressure.Queue)
             {
                 // An open HTTP stream is usually idle in the client's pool. An open TCP stream is an app's connection.
                 var mayHaveStreams = _links.Count(l => l.IsLeaving) < MaxDraining;

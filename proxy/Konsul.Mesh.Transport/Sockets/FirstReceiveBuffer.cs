@@ -60,7 +60,7 @@ internal sealed class FirstReceiveBuffer(SocketStream socket, BufferBudget budge
     /// <summary>A dialed socket starts small only if memory is short or sockets are many.</summary>
     public void OnConnecting()
     {
-        var isShort = budget.IsConstrained || budget.HasManySockets;
+        var isShort = budget.Pressure >= Pressure.ShrinkBuffers || budget.HasManySockets;
         if (!isShort || socket.RemoteEndPoint is not IPEndPoint peer)
         {
             return;
@@ -91,8 +91,9 @@ internal sealed class FirstReceiveBuffer(SocketStream socket, BufferBudget budge
             return 0;
         }
 
-        var hasRoom = isLink || (!budget.IsConstrained && budget.AllowsEnlargement(isLeast: false));
-        var target = hasRoom ? ServedSize(isLocal) : budget.AllowsEnlargement(isLeast: true) ? BufferBudget.MinChunk : 0;
+        var hasRoom = isLink || (budget.Pressure == Pressure.None && MayAllGrowWithin(budget.Size / 3));
+        var hasRoomForOneRead = MayAllGrowWithin(budget.Held - budget.Excess);
+        var target = hasRoom ? ServedSize(isLocal) : hasRoomForOneRead ? BufferBudget.MinChunk : 0;
         if (Size < target)
         {
             // Autotuning may have enlarged it meanwhile.
@@ -117,6 +118,9 @@ internal sealed class FirstReceiveBuffer(SocketStream socket, BufferBudget budge
         !budget.HasManySockets ? budget.InitialWindow(KernelDefault, divisor: 8192, minimum: BufferBudget.MinChunk)
         : isLocal ? SmallestLocalSize
         : BufferBudget.MinChunk;
+
+    /// <summary>A buffer never shrinks again, and all of them can fill at the same moment.</summary>
+    private bool MayAllGrowWithin(long bytes) => !budget.HasManySockets || budget.Enlargement + budget.Sockets.WakeReserve < bytes;
 
     private int ServedSize(bool isLocal) =>
         budget.InitialWindow(isLocal ? ReceiveBuffer.DefaultSize : KernelDefault, divisor: 2048, minimum: KernelDefault / 2);

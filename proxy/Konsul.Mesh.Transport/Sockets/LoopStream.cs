@@ -123,7 +123,7 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     void ITlsCarrier.OnSecured() => Buffers?.OnSecured();
 
     ValueTask ITlsCarrier.WaitForRoomAsync(CancellationToken cancellation) =>
-        Buffers?.WaitForTlsRoomAsync(_loop.Time, cancellation) ?? ValueTask.CompletedTask;
+        Buffers?.WaitForRoomAsync(Work.TlsTransfer, cancellation) ?? ValueTask.CompletedTask;
 
     public override int Peek(Span<byte> buffer)
     {
@@ -138,6 +138,8 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     }
 
     public override void SetParked(bool isParked) => Buffers?.SetParked(isParked);
+
+    public override ValueTask WaitBeforeBulkReadAsync() => Buffers?.WaitBeforeBulkReadAsync() ?? ValueTask.CompletedTask;
 
     public override void ReadAhead(int count) => _readAhead ??= _receive.TakeArrived(count);
 

@@ -58,7 +58,7 @@ internal sealed class ReceiveBuffer(SocketStream socket, BufferBudget budget)
                 return;
             }
 
-            var freezes = budget.IsConstrained && (_isFrozen || unread > capacity / 2);
+            var freezes = budget.Pressure >= Pressure.ShrinkBuffers && (_isFrozen || unread > capacity / 2);
             if (freezes != _isFrozen)
             {
                 _isFrozen = freezes;

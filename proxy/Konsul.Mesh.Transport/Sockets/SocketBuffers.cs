@@ -1,7 +1,6 @@
 using System.Net;
 using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
-using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
@@ -24,10 +23,6 @@ internal sealed class SocketBuffers : BufferHolder
     /// <summary>Shorter than the time for which an empty socket is sampled, so that its last samples see it idle.</summary>
     private static readonly TimeSpan IdleAfter = TimeSpan.FromMilliseconds(500);
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(160);
-    private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(2);
-
     private readonly SocketStream _socket;
     private readonly BufferBudget _budget;
     private readonly FirstReceiveBuffer _firstBuffer;
@@ -37,7 +32,10 @@ internal sealed class SocketBuffers : BufferHolder
     private int _maxUnsent;
     private int _tlsSessions;
     private bool? _isLocal;
-    private bool _hasTlsRoom;
+    private bool _hasRoom;
+
+    /// <summary>Ends at the next sample, which shows what the transfer really takes.</summary>
+    private IDisposable? _lead;
     private bool _isAwake;
     private Phase _phase;
 
@@ -92,20 +90,29 @@ internal sealed class SocketBuffers : BufferHolder
         }
     }
 
-    /// <summary>Delays the first bulk data of an idle TLS connection until the budget has room to decrypt it.</summary>
-    public async ValueTask WaitForTlsRoomAsync(TimeProvider time, CancellationToken cancellation)
+    /// <inheritdoc cref="SocketStream.WaitBeforeBulkReadAsync"/>
+    public ValueTask WaitBeforeBulkReadAsync() =>
+        _hasRoom || KernelMemory.Of(_socket).Unread < BufferHolders.MinBytes
+            ? ValueTask.CompletedTask
+            : WaitForRoomAsync(Work.Http2Transfer, CancellationToken.None);
+
+    /// <summary>Delays the first bulk data of an idle connection until the budget has room for the buffers that will hold it.</summary>
+    /// <remarks>What is set aside for it is never settled, but fades. One that has waited until its timeout goes on regardless.</remarks>
+    public async ValueTask WaitForRoomAsync(Work work, CancellationToken cancellation)
     {
-        var loop = EventLoop.Current;
-        var waited = TimeSpan.Zero;
-        while (!_hasTlsRoom && !Receive.IsAlwaysRead && _phase != Phase.Closed && !_budget.TryStartTlsTransfer(waited >= OverdueAfter))
+        if (!_hasRoom && !Receive.IsAlwaysRead && _phase != Phase.Closed)
         {
-            var pause = waited < LongestPause ? waited + FirstPause : LongestPause;
-            await Task.Delay(pause, time, cancellation);
-            await new LoopSwitch(loop);
-            waited += pause;
+            _budget.Refresh();
+            Track(_budget);
+            var client = (_socket.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
+            var admission = _budget.Admission.TryEnter(work)
+                ?? await _budget.Admission.WaitAsync(work, client, flow: null, cancellation);
+            Interlocked.Exchange(ref _lead, admission?.Lead)?.Dispose();
+            Track(_budget);
+            cancellation.ThrowIfCancellationRequested();
         }
 
-        _hasTlsRoom = true;
+        _hasRoom = true;
     }
 
     /// <summary>Called with the result of each read and write.</summary>
@@ -117,7 +124,7 @@ internal sealed class SocketBuffers : BufferHolder
         }
 
         MarkProgress();
-        var isWatched = !Receive.IsAlwaysRead && (IsWaking || _budget.IsExhausted);
+        var isWatched = !Receive.IsAlwaysRead && (IsWaking || _budget.Pressure >= Pressure.Refuse);
         var hasBacklog = isWatched && CheckBacklog(isBulk: count >= BulkBytes);
         _transferred += count;
         if (_transferred < BufferHolders.MinBytes && !hasBacklog)
@@ -137,7 +144,8 @@ internal sealed class SocketBuffers : BufferHolder
             }
         }
 
-        var maxUnsent = _budget.IsConstrained ? BufferBudget.MinChunk : (_isLocal is true ? 1 : 4) * BlockPool.BulkBlock;
+        var usual = (_isLocal is true ? 1 : 4) * BlockPool.BulkBlock;
+        var maxUnsent = _budget.Pressure >= Pressure.ShrinkBuffers ? BufferBudget.MinChunk : usual;
         if (maxUnsent != _maxUnsent)
         {
             _socket.TrySetOption(SolTcp, TcpNotSentLowWater, _maxUnsent = maxUnsent);
@@ -172,22 +180,24 @@ internal sealed class SocketBuffers : BufferHolder
 
     private protected override int Measure()
     {
+        Interlocked.Exchange(ref _lead, null)?.Dispose();
         var memory = KernelMemory.Of(_socket);
         if (memory.Capacity > 0 && _isLocal is false)
         {
             Receive.Adjust(memory.Unread, memory.Capacity, isIdle: StalledFor >= IdleAfter);
         }
 
-        ReserveForTls(isBacklogged: memory.Unread >= BufferHolders.MinBytes && StalledFor > TimeSpan.Zero);
         Count(memory.Total);
         SetAwake(_isAwake || memory.Total >= BufferHolders.MinBytes);
+        ReserveForTransfer(isStalled: memory.Unread >= BufferHolders.MinBytes && StalledFor > TimeSpan.Zero);
         return memory.Total;
     }
 
     private protected override void OnIdle()
     {
-        _hasTlsRoom = false;
+        _hasRoom = false;
         SetAwake(false);
+        ReserveForTransfer(isStalled: false);
     }
 
     /// <summary>Counts the socket's data before the next sample, and sheds the socket if there is no room for it.</summary>
@@ -195,7 +205,7 @@ internal sealed class SocketBuffers : BufferHolder
     private bool CheckBacklog(bool isBulk)
     {
         // OpenSSL keeps buffers for the largest records of a connection, so each one that wakes may take memory for good.
-        if (isBulk && IsWaking && IsTls && _budget.IsCritical)
+        if (isBulk && IsWaking && IsTls && _budget.ConnectionPressure == Pressure.Reset)
         {
             ShedSoon(_budget);
         }
@@ -218,8 +228,8 @@ internal sealed class SocketBuffers : BufferHolder
         SetAwake(true);
         if (isBulk)
         {
-            _budget.Refresh?.Invoke();
-            OnBacklog(_budget);
+            _budget.Refresh();
+            OnBacklog(_budget, isInKernel: memory.Unread > 0);
         }
 
         return true;
@@ -236,11 +246,17 @@ internal sealed class SocketBuffers : BufferHolder
 
     private void Count(int bytes) => _budget.AddHeld(bytes - Interlocked.Exchange(ref _counted, bytes));
 
-    /// <summary>Once its reader resumes, a TLS stream allocates outside the pool. New requests must leave room for that.</summary>
-    private void ReserveForTls(bool isBacklogged)
+    /// <summary>
+    /// A TLS transfer allocates outside the pool, and most when its reader resumes. An HTTP/2 upload fills its window as soon as its
+    /// destination pauses. New work must leave room for that.
+    /// </summary>
+    private void ReserveForTransfer(bool isStalled)
     {
-        var reserved = isBacklogged && IsTls ? TlsReadCost : 0;
-        _budget.AddCredit(reserved - _reserved);
+        var isTransferring = IsTls ? _isAwake : _hasRoom;
+        var reserved = IsTls && isStalled ? TlsReadCost
+            : isTransferring ? TlsReadCost / 2
+            : 0;
+        _budget.AddReserved(reserved - _reserved);
         _reserved = reserved;
     }
 }

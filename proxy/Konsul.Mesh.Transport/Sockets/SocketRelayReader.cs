@@ -111,7 +111,7 @@ public sealed class SocketRelayReader : IRelayReader
         public SplicePipe? Pipe { get; private set; }
 
         /// <summary>Splicing takes more system calls and cannot be batched, so it pays only for large chunks.</summary>
-        private bool Splices => maySplice && _splicesLeft > 0 && !source.Budget.IsConstrained;
+        private bool Splices => maySplice && _splicesLeft > 0 && source.Budget.Pressure == Pressure.None;
 
         private int Size => Math.Min(
             _lastCount >= BlockPool.LargeBlock ? IRelayReader.MaxCopiedChunk : BlockPool.LargeBlock,

@@ -56,6 +56,12 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     /// <exception cref="IOException">The connection is broken.</exception>
     public abstract int Peek(Span<byte> buffer);
 
+    /// <summary>
+    /// If bulk data has arrived on an idle connection, waits until the budget has room for it. This is for a reader that cannot leave
+    /// data in the socket later, because its streams share the connection.
+    /// </summary>
+    public virtual ValueTask WaitBeforeBulkReadAsync() => ValueTask.CompletedTask;
+
     /// <summary>A parked connection is not served yet. It is not one of the budget's sockets, so its owner must count it.</summary>
     public virtual void SetParked(bool isParked)
     {

@@ -21,7 +21,8 @@ internal sealed class EngineMemory : IAsyncDisposable
     {
         if (ProxyLimits.Default.MebibytesFor(arguments) is { } mebibytes)
         {
-            var monitor = new BufferMonitor((long)mebibytes << 20, Budget, new StartedProxy(), Budget.Pool);
+            var collector = new Collector(new StartedProxy(), Budget.Pool, TimeProvider.System);
+            var monitor = new BufferMonitor((long)mebibytes << 20, Budget, collector, Budget.Pool);
             monitor.Sample(TimeSpan.Zero);
             _monitoring = MonitorAsync(monitor);
         }

@@ -23,7 +23,7 @@ internal sealed class RunningProxy : IAsyncDisposable
             [.. arguments, "--ports-file", _portsFile], new Dictionary<string, string> { ["KONSUL_DRAIN_TIMEOUT"] = "6s" },
             Stream.Synchronized(_out), Stream.Synchronized(_error));
         _memory = new EngineMemory(arguments);
-        Exit = ProxyProgram.RunAsync(environment, _memory.Budget, new HostOwnedMemory());
+        Exit = ProxyProgram.RunAsync(environment, _memory.Budget, Collector.HostOwned(_memory.Budget.Pool, TimeProvider.System));
     }
 
     public Task<int> Exit { get; }

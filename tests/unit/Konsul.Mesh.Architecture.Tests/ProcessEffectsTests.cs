@@ -17,7 +17,7 @@ public sealed partial class ProcessEffectsTests
     private static readonly string[] Budgets =
     [
         "BufferBudget", "BlockPool", "LinkLimiter", "WindowBudget", "MuxOptions", "MuxLimits", "MemoryLimiter", "ProcessMemory",
-        "MetricRegistry", "MeshMetrics",
+        "Collector", "MetricRegistry", "MeshMetrics",
     ];
 
     public static TheoryData<string> Libraries =>

@@ -30,7 +30,7 @@ public sealed class ProxyLimitsTests
 
     [Theory]
     [InlineData(null, "sidecar", 128)]
-    [InlineData("chart", "sidecar --hot-restart api.sock", 96)]
+    [InlineData("chart", "sidecar --hot-restart api.sock", 160)]
     [InlineData("chart", "--version", null)]
     [InlineData("none", "gateway", null)]
     [InlineData("512", "gateway", 512)]

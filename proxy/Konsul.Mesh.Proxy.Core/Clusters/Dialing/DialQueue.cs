@@ -8,14 +8,12 @@ namespace Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 /// that leaves costs nothing. At the peer it would time out the handshakes of everyone else. Under a memory limit, a handshake also waits
 /// for the memory that its connection may come to hold.
 /// </summary>
-internal sealed class DialQueue(BufferBudget buffers, TimeProvider time) : IDisposable
+internal sealed class DialQueue(BufferBudget buffers, TimeProvider time)
 {
     public const int MaxConcurrent = 64;
 
     /// <summary>How long after its handshake a connection's buffers take to show in the budget.</summary>
     private static readonly TimeSpan SettleTime = TimeSpan.FromMilliseconds(100);
-
-    private readonly TlsBackpressure _backpressure = new(buffers, time);
 
     /// <summary>Holds an item for each dial in progress. Unlike a semaphore, it promises to serve its waiters in order.</summary>
     private readonly Channel<bool> _dialing = Channel.CreateBounded<bool>(MaxConcurrent);
@@ -37,12 +35,14 @@ internal sealed class DialQueue(BufferBudget buffers, TimeProvider time) : IDisp
         var turn = _dialing.Writer.WriteAsync(true);
         var hasWaited = !turn.IsCompleted;
         await turn;
-        var settled = new TaskCompletionSource();
+        Admission? admission = null;
         try
         {
             if (buffers.IsLimited)
             {
-                await _backpressure.BeginHandshakeAsync(settled.Task);
+                admission = buffers.Admission.TryEnter(Work.Dial)
+                    ?? await buffers.Admission.WaitAsync(Work.Dial, client: this, flow: null, default)
+                    ?? throw new OperationCanceledException("No memory became free for the connection.");
             }
 
             if (hasWaited && hasLeft())
@@ -57,12 +57,12 @@ internal sealed class DialQueue(BufferBudget buffers, TimeProvider time) : IDisp
             }
 
             var stream = await RecordAsync(dial());
-            _ = SettleAsync(settled);
+            _ = SettleAsync(admission);
             return stream;
         }
         catch
         {
-            settled.SetResult();
+            admission?.Dispose();
             throw;
         }
         finally
@@ -71,12 +71,10 @@ internal sealed class DialQueue(BufferBudget buffers, TimeProvider time) : IDisp
         }
     }
 
-    public void Dispose() => _backpressure.Dispose();
-
-    private async Task SettleAsync(TaskCompletionSource settled)
+    private async Task SettleAsync(Admission? admission)
     {
-        await Task.Delay(buffers.IsLimited ? SettleTime : TimeSpan.Zero, time);
-        settled.SetResult();
+        await Task.Delay(admission is null ? TimeSpan.Zero : SettleTime, time);
+        admission?.Dispose();
     }
 
     private async Task<Stream> RecordAsync(Task<Stream> dialing)

@@ -95,7 +95,7 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
         return ShortOfMemory with
         {
             ClosesConnection = closes,
-            AbortsConnection = closes && buffers.IsOverdrawn,
+            AbortsConnection = closes && buffers.Pressure == Pressure.Reset,
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Model.Traffic;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Transport.Buffers;
@@ -16,10 +17,6 @@ internal abstract class RequestPipeline(ForwardingServices services)
 {
     /// <summary>So many first windows leave most of an HTTP/2 connection's window to its admitted streams.</summary>
     private const int MaxQueuedUploads = 16;
-
-    private static readonly object LocalApp = new();
-
-    private readonly RequestFlowTable _flows = new();
 
     public ForwardingServices Services => services;
 
@@ -58,16 +55,15 @@ internal abstract class RequestPipeline(ForwardingServices services)
     {
         { Traffic: { } caller } => caller,
         { Listener.Model.Ingress: not null, Remote: IPEndPoint remote } => remote.Address,
-        _ => LocalApp,
+        _ => FlowKey.LocalApp,
     };
 
-    /// <summary>A flow is a calling service, a destination and a route, such as <c>GET /orders/{id}</c>.</summary>
-    private RequestFlowTable.Entry? UseFlow(ProxyRequest request)
+    /// <summary>A client's flows differ by destination and route, such as <c>GET /orders/{id}</c>.</summary>
+    private static object FlowOf(ProxyRequest request)
     {
         var path = request.GetPath(stackalloc char[RouteLimiter.MaxLength]);
         var route = RouteTemplate.Of(request.Method, path, request.IsGrpc, stackalloc char[RouteLimiter.MaxLength]);
-        var key = new RequestFlowKey(request.Connection.Traffic, request.Destination.Cluster?.Model.Config.Name, route);
-        return _flows.Use(key, ClientOf(request.Connection));
+        return (request.Destination.Cluster?.Model.Config.Name, new string(route));
     }
 
     /// <summary>Whether it is an upload that cannot wait. HTTP/2 at an ingress gateway can, because its first window is small.</summary>
@@ -86,11 +82,16 @@ internal abstract class RequestPipeline(ForwardingServices services)
     private async PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
     {
         var buffers = services.Options.Buffers;
-        var entry = UseFlow(request);
-        var flow = entry?.Flow;
-        if (!await buffers.Admission.EnterAsync(flow, HoldsData(request), request.Aborted))
+        var work = HoldsData(request) ? Work.Upload : Work.Request;
+        if (work == Work.Upload)
         {
-            entry?.Release();
+            buffers.Refresh();
+        }
+
+        var entered = buffers.Admission.TryEnter(work)
+            ?? await buffers.Admission.WaitAsync(work, ClientOf(request.Connection), FlowOf(request), request.Aborted);
+        if (entered is not { } admission)
+        {
             request.Connection.Pending.Gated?.EndRequest();
             return Reject(request, LocalReply.Overloaded(request, request.BodyLength != 0, buffers));
         }
@@ -101,22 +102,15 @@ internal abstract class RequestPipeline(ForwardingServices services)
         }
         finally
         {
-            if (flow is not null && request.BytesRelayed is { } bytes)
-            {
-                flow.IsSmall = bytes <= RequestFlow.SmallResponse;
-            }
-
             if (request.TunnelClaims is { } tunnel)
             {
-                tunnel.KeepAdmission(buffers.Admission, flow, request.Connection.Pending.Gated);
+                tunnel.KeepAdmission(admission, request.Connection.Pending.Gated);
             }
             else
             {
-                buffers.Admission.Leave(flow);
+                admission.Dispose();
                 request.Connection.Pending.Gated?.EndRequest();
             }
-
-            entry?.Release();
         }
     }
 }

@@ -21,10 +21,11 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Ingress;
 /// </summary>
 internal sealed class IngressHandler(
     OutboundHandler outbound, ConnectionRouter router, TrustedBalancers balancers, RefusedClientLog refusals, IdentityState identity,
-    TlsBackpressure backpressure, ProxyEngineOptions options, TimeProvider time)
+    ProxyEngineOptions options, TimeProvider time)
     : IConnectionHandler, IDisposable
 {
     private readonly HandshakeLimiter _handshakes = new(options, time);
+    private readonly UploadThrottle _uploads = new(options.Buffers, time);
 
     public bool IsRelayed(SocketStream connection) => balancers.Include(connection);
 
@@ -111,7 +112,7 @@ internal sealed class IngressHandler(
         Task AuthenticateAsync()
         {
             var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
-            tls = new IngressTlsStream(client) { Throttle = options.Buffers.IsLimited ? backpressure.ThrottleAsync : null };
+            tls = new IngressTlsStream(client) { Throttle = options.Buffers.IsLimited ? _uploads.PauseAsync : null };
             return tls.AuthenticateAsServerAsync((_, hello, _, _) => ValueTask.FromResult(OptionsFor(hello, own)), null, limit.Token);
         }
 

@@ -3,7 +3,7 @@ using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Clusters;
 
-public sealed class DialQueueTests : IDisposable
+public sealed class DialQueueTests
 {
     private readonly BufferBudget _budget = new();
     private readonly DialQueue _queue;
@@ -44,12 +44,10 @@ public sealed class DialQueueTests : IDisposable
 
         var dials = Enumerable.Range(0, DialQueue.MaxConcurrent).Select(_ => DialAsync(hasLeft: false)).ToList();
 
-        Assert.InRange(_dials, 1, DialQueue.MaxConcurrent / 2);
+        Assert.InRange(_dials * 384L * 1024, 1, _budget.Size);
         _handshakes.SetResult(Stream.Null);
         Assert.All(await Task.WhenAll(dials), stream => Assert.Same(Stream.Null, stream));
     }
-
-    public void Dispose() => _queue.Dispose();
 
     private async Task<Stream> DialAsync(bool hasLeft) => await _queue.DialAsync(
         () =>

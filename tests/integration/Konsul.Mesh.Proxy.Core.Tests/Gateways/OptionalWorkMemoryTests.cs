@@ -72,8 +72,8 @@ public sealed class OptionalWorkMemoryTests : IDisposable
     [InlineData(Lane.Pipeline)]
     public async Task SlowResponses_BeyondTheBudget_PassUncompressed(Lane lane)
     {
-        // New requests may take half of this budget. That admits so many, but does not hold as many encoders.
-        const int Calls = 26;
+        // New requests may take 3/4 of this budget. That admits so many, but does not hold as many encoders.
+        const int Calls = 40;
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var app = await FakeApp.StartAsync(async http =>
         {

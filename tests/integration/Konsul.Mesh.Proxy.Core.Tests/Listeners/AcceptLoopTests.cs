@@ -19,7 +19,6 @@ public sealed class AcceptLoopTests : IAsyncDisposable
     private readonly ProxyEngineOptions _options = new();
     private readonly MetricRegistry _registry = new(TimeProvider.System);
     private readonly List<TcpClient> _clients = [];
-    private readonly TlsBackpressure _handshakes;
     private readonly SocketTransport _sockets;
     private readonly ListenerState _listener;
 
@@ -31,11 +30,11 @@ public sealed class AcceptLoopTests : IAsyncDisposable
         socket.Listen(_options.ListenBacklog);
 
         var (buffers, bounds) = (_options.Buffers, new MeshMetrics(_registry).Bounds);
-        _handshakes = new TlsBackpressure(buffers, TimeProvider.System);
+        var collector = Collector.HostOwned(buffers.Pool, TimeProvider.System);
         _sockets = SocketTransport.Create(new EventLoopOptions { Count = 1 }, buffers, NullLogger.Instance);
         _listener = new ListenerState(
             socket, new ListenerModel("test", "web", ServiceProtocol.Tcp, null, null), _options, _sockets, new PendingConnections(),
-            new MemoryLimiter(long.MaxValue, _options.ProcessMemory, buffers.Pool), new ConnectionMemory(buffers, _handshakes, bounds),
+            new MemoryLimiter(long.MaxValue, collector, buffers.Pool), new ConnectionMemory(buffers, bounds),
             bounds, TimeProvider.System, NullLogger.Instance);
     }
 
@@ -45,7 +44,6 @@ public sealed class AcceptLoopTests : IAsyncDisposable
         _listener.Stop();
         await _listener.Accepting;
         await _sockets.DisposeAsync();
-        _handshakes.Dispose();
         _registry.Dispose();
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Tests.Gateways;
 using Konsul.Mesh.TestKit;
@@ -53,7 +54,11 @@ public sealed class HandshakeFairnessTests : LimitedEngineTestBase
         var port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", limited.InboundPort));
         Clients.Add(await UnfinishedHandshakes.OpenAsync(Hoarder, limited.InboundPort, 400, helloPercent: 100));
 
-        await Eventually.TrueAsync(() => ListenerOf(limited) is { Accepted: 400, OpenConnections: < 150 }, () => ListenerOf(limited));
+        await Eventually.HoldsAsync("the handshakes without a share are refused", () =>
+        {
+            Budget.Admission.Advance(MemoryGate.MaxWaitForShare);
+            return Task.FromResult(ListenerOf(limited) is { Accepted: 400, OpenConnections: < 150 });
+        });
         using var client = await MessageStream.ConnectAsync(port);
 
         Assert.Equal(200, (await client.RequestAsync(Small))?.Status);

@@ -46,7 +46,7 @@ public abstract class LimitedEngineTestBase : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        var monitor = new BufferMonitor(64 * MiB, Budget, Usage, Budget.Pool);
+        var monitor = new BufferMonitor(64 * MiB, Budget, new Collector(Usage, Budget.Pool, TimeProvider.System), Budget.Pool);
         monitor.Sample(TimeSpan.Zero);
         _monitor = SampleAsync(monitor);
         var app = await FakeApp.StartAsync(async context =>

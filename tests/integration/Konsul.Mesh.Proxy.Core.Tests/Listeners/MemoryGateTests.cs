@@ -64,9 +64,9 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
     [InlineData(Transfer, false)]
     public async Task Parking_CountsTheBodiesThatMayStillArrive(string head, bool refuses)
     {
-        // This leaves 3 MiB, which hold 400 sockets, but not their receive buffers of 16 KiB.
+        // This leaves 4 MiB to wait in, which hold 400 sockets, but not their receive buffers of 16 KiB.
         var (web, port) = await StartCallerAsync(Limited);
-        Budget.AddHeld(Budget.Size - MiB);
+        Budget.AddHeld(Budget.Size - (2 * MiB));
 
         for (var sent = 20; sent <= 400; sent += 20)
         {
@@ -151,7 +151,7 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
     }
 
     [Fact]
-    public async Task Http2Upload_AtAGatewayWithoutRoom_WaitsAndIsNotRefused()
+    public async Task Http2Uploads_AtAGatewayWithoutRoom_WaitAndAreNotRefused()
     {
         var (gateway, _) = await StartCallerAsync(Limited with { FastestLane = Lane.Fast });
         using var client = Sidecar.Client(await gateway.AddIngressAsync(usesTls: false));
@@ -159,15 +159,15 @@ public sealed class MemoryGateTests : LimitedEngineTestBase
         Assert.Equal("ok", await client.GetStringAsync("/small"));
         await gateway.EndedAsync(1);
 
-        // This leaves no room, but does not overdraw the budget, which would reset a socket whose body piles up.
+        // This lets only a few overtake, but stays below the level at which a socket whose body piles up is reset.
         var held = Budget.Size + MiB;
         Budget.AddHeld(held);
 
-        var upload = client.PostAsync("/upload", new ByteArrayContent(new byte[100_000]));
-        await Eventually.TrueAsync(() => Budget.Admission.Count == 1, () => upload.Status);
+        var uploads = Enumerable.Range(0, 15).Select(_ => client.PostAsync("/transfer", new ByteArrayContent(new byte[20_000]))).ToList();
+        await Eventually.TrueAsync(() => Budget.Admission.Count > 0, () => uploads.Count(upload => upload.IsCompleted));
         Budget.AddHeld(-held);
+        TransfersEnd.SetResult();
 
-        using var response = await upload;
-        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        Assert.All(await Task.WhenAll(uploads), response => Assert.Equal(HttpStatusCode.OK, response.StatusCode));
     }
 }

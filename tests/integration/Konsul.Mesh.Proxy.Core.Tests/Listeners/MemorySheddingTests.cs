@@ -26,7 +26,7 @@ public sealed class MemorySheddingTests : LimitedEngineTestBase
         }
 
         Usage.Bytes = 48 * MiB;
-        await Eventually.TrueAsync(() => Budget.IsFull, () => Budget.Size);
+        await Eventually.TrueAsync(() => Budget.ConnectionPressure >= Pressure.Refuse, () => Budget.Size);
         var newcomer = Assert.Single(await SendAsync(port, 1, HeaderOf("192.0.2.2") + Small));
 
         Assert.Equal(200, (await newcomer.ReadAsync())?.Status);

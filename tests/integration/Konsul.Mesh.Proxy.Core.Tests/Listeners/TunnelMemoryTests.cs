@@ -3,6 +3,7 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
+using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Listeners;
@@ -77,7 +78,7 @@ public sealed class TunnelMemoryTests : LimitedEngineTestBase
         }
 
         Usage.Bytes = 48 * MiB;
-        await Eventually.TrueAsync(() => Budget.IsFull, () => Budget.Size);
+        await Eventually.TrueAsync(() => Budget.ConnectionPressure >= Pressure.Refuse, () => Budget.Size);
         return tunnels;
     }
 

@@ -25,7 +25,7 @@ public sealed class SeparateEnginesTests : IDisposable
         var webPort = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
         var shopPort = await shop.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
         using var client = new HttpClient();
-        full.AddHeld(full.Size);
+        full.AddHeld(full.MemoryLimit);
 
         var delayed = client.GetAsync($"http://127.0.0.1:{webPort}/");
         await Eventually.TrueAsync(() => full.Admission.Count == 1, () => "the call is not queued");
@@ -33,7 +33,7 @@ public sealed class SeparateEnginesTests : IDisposable
 
         Assert.Equal(HttpStatusCode.OK, served.StatusCode);
         Assert.False(delayed.IsCompleted);
-        full.AddHeld(-full.Size);
+        full.AddHeld(-full.MemoryLimit);
         full.Admission.Advance(TimeSpan.Zero);
         using var late = await delayed;
         Assert.Equal(HttpStatusCode.OK, late.StatusCode);
@@ -76,7 +76,7 @@ public sealed class SeparateEnginesTests : IDisposable
 
         var refusal = await Assert.ThrowsAsync<ArgumentException>(() => Sidecar.StartAsync(_certs, "web", options));
 
-        Assert.Contains(nameof(ProxyEngineOptions.ProcessMemory), refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(nameof(ProxyEngineOptions.Collector), refusal.Message, StringComparison.Ordinal);
     }
 
     private static ProxyEngineOptions With(BufferBudget budget) => Sidecar.LongTimeouts with { Buffers = budget };

@@ -13,7 +13,7 @@ public sealed class MemoryCeilingTests
     public void Garbage_IsCollectedAboveTheCeiling_ButOnlyAfterGrowth(int live, int[] samples, int[] collectedAt)
     {
         var memory = new FakeMemory(live);
-        var ceiling = new MemoryCeiling(memory, 50 * MiB);
+        var ceiling = new MemoryCeiling(new Collector(memory, new BlockPool(), TimeProvider.System), 50 * MiB);
 
         foreach (var sample in samples)
         {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Tests.Buffers;
@@ -16,7 +17,7 @@ public sealed class BufferBudgetTests : IProcessMemory
     public BufferBudgetTests()
     {
         _pool = new BlockPool(_budget);
-        _monitor = new BufferMonitor(64 * MiB, _budget, this, _pool);
+        _monitor = new BufferMonitor(64 * MiB, _budget, new Collector(this, _pool, new ManualTimeProvider()), _pool);
         _monitor.Sample(Second);
     }
 
@@ -49,12 +50,18 @@ public sealed class BufferBudgetTests : IProcessMemory
     }
 
     [Fact]
-    public async Task Upload_SkipsTheQueueUntilTheBudgetIsOverdrawn()
+    public async Task Upload_WaitsOnlyAtTheLastLevel()
     {
         _budget.AddHeld(32 * MiB);
-        Assert.True(await _budget.Admission.EnterAsync(holdsData: true, default));
+        Assert.True(await EnterAsync(Work.Upload));
+
         _budget.AddHeld(5 * MiB);
-        Assert.False(await _budget.Admission.EnterAsync(holdsData: true, default));
+        var waiting = EnterAsync(Work.Upload);
+        Assert.Equal(1, _budget.Admission.Count);
+
+        _budget.AddHeld(-5 * MiB);
+        _monitor.Sample(Second);
+        Assert.True(await waiting);
     }
 
     [Fact]
@@ -63,16 +70,16 @@ public sealed class BufferBudgetTests : IProcessMemory
         _inUse = 59 * MiB;
         _monitor.Sample(Second);
         _budget.AddHeld(MiB);
-        Assert.False(_budget.IsOverdrawn);
+        Assert.NotEqual(Pressure.Reset, _budget.Pressure);
 
         _budget.AddHeld(MiB);
-        Assert.True(_budget.IsOverdrawn);
+        Assert.Equal(Pressure.Reset, _budget.Pressure);
     }
 
     [Theory]
-    [InlineData(23, 2000, false, false)]
-    [InlineData(30, 1500, true, false)]
-    [InlineData(30, 2000, true, true)]
+    [InlineData(23, 1500, false, false)]
+    [InlineData(36, 1500, true, false)]
+    [InlineData(33, 2000, true, true)]
     [InlineData(40, 2000, true, true)]
     [InlineData(52, 300, false, false)]
     public void Connections_ThatTakeTheBudget_AreClosedAndThenNotAccepted(int inUse, int sockets, bool closes, bool stops)
@@ -81,8 +88,7 @@ public sealed class BufferBudgetTests : IProcessMemory
         _budget.AddSockets(sockets);
         _monitor.Sample(Second);
 
-        Assert.Equal((closes, stops), (_budget.DisablesKeepAlive, _budget.StopsAccepting));
-        Assert.True(_budget.HasRoomFor(_budget.WindowCapacity));
+        Assert.Equal((closes, stops), (_budget.ConnectionPressure >= Pressure.Queue, _budget.ConnectionPressure >= Pressure.Refuse));
     }
 
     [Fact]
@@ -130,7 +136,11 @@ public sealed class BufferBudgetTests : IProcessMemory
         _budget.AddHeld(30 * MiB);
         _monitor.Sample(Second);
         _monitor.Sample(TimeSpan.FromHours(1));
-        _ = EnterAsync();
+        for (var i = 0; i < 100; i++)
+        {
+            _ = EnterAsync();
+        }
+
         _monitor.Sample(BufferMonitor.StallTimeout - Second);
         Assert.Equal(10_000, stalled.Ring.Count);
 
@@ -173,7 +183,8 @@ public sealed class BufferBudgetTests : IProcessMemory
 
     void IProcessMemory.ReleaseUnused() => _garbage = 0;
 
-    private Task<bool> EnterAsync() => _budget.Admission.EnterAsync(holdsData: false, default).AsTask();
+    private async Task<bool> EnterAsync(Work? work = null) =>
+        await _budget.Admission.WaitAsync(work ?? Work.Request, client: this, flow: null, default) is not null;
 
     private sealed class Reader : IResettable
     {

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Connections;
 using Konsul.Mesh.Transport.Tests.Sockets;
@@ -7,6 +8,26 @@ namespace Konsul.Mesh.Transport.Tests.Buffers;
 
 public sealed class BufferTests
 {
+    [Fact]
+    public void DroppedBlock_IsFreedByTheNextCollection()
+    {
+        var pool = new BlockPool();
+        var dropped = RentAndReturn();
+
+        pool.RestartUsageWindow();
+        pool.Trim();
+        GC.Collect();
+
+        Assert.False(dropped.IsAlive);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        WeakReference RentAndReturn()
+        {
+            using var block = pool.Rent(BlockPool.BulkBlock);
+            return new WeakReference(block, trackResurrection: true);
+        }
+    }
+
     [Theory]
     [InlineData(-1, 4096)]
     [InlineData(1, 2048)]

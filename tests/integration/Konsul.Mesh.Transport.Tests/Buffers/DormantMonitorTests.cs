@@ -13,7 +13,7 @@ public sealed class DormantMonitorTests : IProcessMemory
 
     public DormantMonitorTests()
     {
-        _monitor = new BufferMonitor(64 * MiB, _budget, this, _budget.Pool);
+        _monitor = new BufferMonitor(64 * MiB, _budget, new Collector(this, _budget.Pool, TimeProvider.System), _budget.Pool);
         _monitor.Sample(Elapsed);
     }
 
@@ -21,7 +21,7 @@ public sealed class DormantMonitorTests : IProcessMemory
     [InlineData("socket")]
     [InlineData("request")]
     [InlineData("buffer")]
-    public async Task Activity_EndsTheRest(string activity)
+    public void Activity_EndsTheRest(string activity)
     {
         Assert.False(_budget.Activity.Reset());
 
@@ -31,7 +31,7 @@ public sealed class DormantMonitorTests : IProcessMemory
                 _budget.AddSockets(1);
                 break;
             case "request":
-                await _budget.Admission.EnterAsync(holdsData: false, default);
+                _budget.Admission.TryEnter(Work.Request);
                 break;
             default:
                 _budget.Pool.Rent(BlockPool.LargestBlock);

@@ -48,7 +48,8 @@ public sealed class HotRestartMemoryTests : IProcessMemory
 
     private long SampleSize(int limit)
     {
-        new BufferMonitor(limit * MiB, _budget, this, _budget.Pool).Sample(TimeSpan.Zero);
+        var collector = new Collector(this, _budget.Pool, TimeProvider.System);
+        new BufferMonitor(limit * MiB, _budget, collector, _budget.Pool).Sample(TimeSpan.Zero);
         return _budget.Size / MiB;
     }
 }

@@ -11,7 +11,7 @@ public sealed class IdleTrimmerTests : IProcessMemory
     private long _garbage = Live;
     private TimeSpan _pause;
 
-    public IdleTrimmerTests() => _trimmer = new IdleTrimmer(this, _time);
+    public IdleTrimmerTests() => _trimmer = new IdleTrimmer(new Collector(this, new BlockPool(), _time), _time);
 
     [Fact]
     public void Sample_WhileBusy_WaitsForAnIdleInterval()
@@ -46,6 +46,7 @@ public sealed class IdleTrimmerTests : IProcessMemory
         for (var i = 0; i < 20; i++)
         {
             Assert.Equal(Live, _garbage);
+            _time.Advance(IdleTrimmer.Interval);
             _trimmer.Sample(TimeSpan.Zero);
         }
 

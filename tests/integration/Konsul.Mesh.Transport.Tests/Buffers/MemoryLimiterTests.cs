@@ -1,3 +1,4 @@
+using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Tests.Buffers;
@@ -5,13 +6,14 @@ namespace Konsul.Mesh.Transport.Tests.Buffers;
 public sealed class MemoryLimiterTests : IProcessMemory
 {
     private readonly BlockPool _pool = new();
+    private readonly ManualTimeProvider _time = new();
     private long _inUse;
     private long _garbage;
 
     [Fact]
     public void Admits_InABurstBetweenTwoSweeps_RefusesSoonAfterTheBound()
     {
-        var bound = new MemoryLimiter(1000, this, _pool);
+        var bound = Limiter(1000);
 
         while (bound.Admits() && _inUse < 10_000)
         {
@@ -24,7 +26,7 @@ public sealed class MemoryLimiterTests : IProcessMemory
     [Fact]
     public void Sweep_WhenGarbageAloneIsAboveTheBound_DoesNotRefuseForEver()
     {
-        var bound = new MemoryLimiter(1000, this, _pool);
+        var bound = Limiter(1000);
         _garbage = 2000;
         Sweep(bound, 1);
         Assert.False(bound.Admits());
@@ -37,7 +39,7 @@ public sealed class MemoryLimiterTests : IProcessMemory
     [Fact]
     public void Sweep_AfterAPeak_GivesBackAllButWhatIsStillNeeded()
     {
-        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        var bound = Limiter(long.MaxValue);
         _garbage = 1;
         UseBlocks(200);
         Sweep(bound, MemoryLimiter.TrimEvery);
@@ -52,7 +54,7 @@ public sealed class MemoryLimiterTests : IProcessMemory
     [Fact]
     public void Sweep_AfterASecondPeak_WaitsBeforeItPausesAgain()
     {
-        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        var bound = Limiter(long.MaxValue);
         UseBlocks(200);
         Sweep(bound, 2 * MemoryLimiter.TrimEvery);
         Assert.Equal(0, _pool.Kept);
@@ -68,7 +70,7 @@ public sealed class MemoryLimiterTests : IProcessMemory
     [Fact]
     public void Sweep_WhenTheIdleConnectionsOfAPeakOutliveTheRelease_FollowsUpOnce()
     {
-        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        var bound = Limiter(long.MaxValue);
         bound.Sweep(connections: 5000);
         _inUse = 50_000_000;
         Sweep(bound, 1);
@@ -83,7 +85,7 @@ public sealed class MemoryLimiterTests : IProcessMemory
     [Fact]
     public void Sweep_WhenLittleOfALargeProcessIsUnneeded_DoesNotPause()
     {
-        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        var bound = Limiter(long.MaxValue);
         (_inUse, _garbage) = (500_000_000, 1);
         UseBlocks(200);
 
@@ -95,7 +97,7 @@ public sealed class MemoryLimiterTests : IProcessMemory
     [Fact]
     public void Sweep_AfterManyIdleConnectionsHaveGone_GivesBackOnce()
     {
-        var bound = new MemoryLimiter(long.MaxValue, this, _pool);
+        var bound = Limiter(long.MaxValue);
         bound.Sweep(connections: 5000);
         foreach (var left in new[] { 0, 1 })
         {
@@ -109,10 +111,13 @@ public sealed class MemoryLimiterTests : IProcessMemory
 
     void IProcessMemory.ReleaseUnused() => _garbage = 0;
 
-    private static void Sweep(MemoryLimiter bound, int times)
+    private MemoryLimiter Limiter(long maxBytes) => new(maxBytes, new Collector(this, _pool, _time), _pool);
+
+    private void Sweep(MemoryLimiter bound, int times)
     {
         for (var i = 0; i < times; i++)
         {
+            _time.Advance(TimeSpan.FromSeconds(1));
             bound.Sweep(connections: 0);
         }
     }

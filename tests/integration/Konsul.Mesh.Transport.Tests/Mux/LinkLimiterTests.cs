@@ -12,9 +12,9 @@ public sealed class LinkLimiterTests : IDisposable
 
     [Theory]
     [InlineData(30, MuxStream.Http, false, 0)]
-    [InlineData(45, MuxStream.Http, false, 400 - LinkLimiter.MinLinks)]
-    [InlineData(45, MuxStream.Http, true, 32)]
-    [InlineData(45, MuxStream.Tcp, true, 0)]
+    [InlineData(49, MuxStream.Http, false, 400 - LinkLimiter.MinLinks)]
+    [InlineData(49, MuxStream.Http, true, 32)]
+    [InlineData(49, MuxStream.Tcp, true, 0)]
     public void Add_WhenMemoryIsShort_DrainsTheOldestLinksThatCanClose(int usedMebibytes, byte kind, bool hasStream, int drained)
     {
         Open(400, usedMebibytes, kind, hasStream);
@@ -33,6 +33,8 @@ public sealed class LinkLimiterTests : IDisposable
     {
         var (budget, time) = (new BufferBudget(), new ManualTimeProvider());
         budget.Resize(64 << 20, usedMebibytes << 20);
+        budget.AddSockets(count);
+        budget.Sockets.AddTlsSessions(count);
         var limiter = new LinkLimiter(budget);
         for (var i = 0; i < count; i++)
         {

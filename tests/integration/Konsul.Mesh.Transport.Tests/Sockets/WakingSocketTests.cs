@@ -51,19 +51,26 @@ public sealed class WakingSocketTests
     }
 
     [Theory]
-    [InlineData(10, 3000, false)]
-    [InlineData(100, 1000, false)]
-    [InlineData(100, 3000, true)]
-    public void Burst_LeavesRoomForTheSocketsThatWereNotReadYet(int wakes, int idleSockets, bool sheds)
+    [InlineData(10, 3000, 0, false)]
+    [InlineData(100, 1000, 0, false)]
+    [InlineData(100, 3000, 0, true)]
+    [InlineData(100, 3000, 3, false)]
+    public async Task Burst_LeavesRoomForTheSocketsThatWereNotReadYet(int wakes, int idleSockets, int samplesSince, bool sheds)
     {
+        await using var pair = await Pair.OpenAsync("loops", _budget);
         _budget.AddHeld(10 * MiB);
         _budget.AddSockets(idleSockets);
-
         Enumerable.Range(0, wakes).ToList().ForEach(_ => _budget.Sockets.CountWake());
-        var inBurst = _budget.HasNoRoomToWake;
-        Enumerable.Range(0, 3).ToList().ForEach(_ => _budget.DecayStarting());
+        Enumerable.Range(0, samplesSince).ToList().ForEach(_ => _budget.DecayExpected());
 
-        Assert.Equal((sheds, false), (inBurst, _budget.HasNoRoomToWake));
+        await ReadPartOfBulkAsync(pair);
+        var rest = await Record.ExceptionAsync(async () =>
+        {
+            await pair.Own.ReadExactlyAsync(new byte[Bulk - BlockPool.SmallBlock]);
+            await (sheds ? pair.Own.ReadExactlyAsync(new byte[1]).AsTask().WaitAsync(Eventually.DefaultTimeout) : Task.CompletedTask);
+        });
+
+        Assert.Equal((sheds, sheds), (rest is not null, pair.Own.IsShed));
     }
 
     [Theory]
@@ -96,15 +103,33 @@ public sealed class WakingSocketTests
     {
         await using var pair = await Pair.OpenAsync("loops", _budget);
         var (own, peer) = await TlsStreamTests.HandshakeAsync(pair);
-        _budget.AddStarting(1000);
+        _budget.AddExpected(64 * MiB, requests: 0);
         await peer.WriteAsync(new byte[Bulk]);
 
         var reading = own.ReadExactlyAsync(new byte[Bulk]).AsTask();
-        var hasWaited = await Task.WhenAny(reading, Task.Delay(100)) != reading;
-        _budget.AddStarting(-1000);
+        await Eventually.TrueAsync(() => _budget.Admission.Count == 1, () => reading.Status);
+        _budget.AddExpected(-64 * MiB, requests: 0);
+        _budget.Admission.Advance(TimeSpan.Zero);
 
         await reading.WaitAsync(Eventually.DefaultTimeout);
-        Assert.True(hasWaited);
+    }
+
+    [Theory]
+    [InlineData(100, 0)]
+    [InlineData(Bulk, 1)]
+    public async Task FirstRead_WhileOthersAreStarting_WaitsOnlyForBulkData(int bytes, int waiting)
+    {
+        await using var pair = await Pair.OpenAsync("loops", _budget);
+        _budget.AddExpected(64 * MiB, requests: 0);
+        await pair.Peer.SendAsync(new byte[bytes]);
+        _ = await pair.Own.ReadAsync(Memory<byte>.Empty);
+
+        var mayRead = pair.Own.WaitBeforeBulkReadAsync().AsTask();
+
+        Assert.Equal(waiting, _budget.Admission.Count);
+        _budget.AddExpected(-64 * MiB, requests: 0);
+        _budget.Admission.Advance(TimeSpan.Zero);
+        await mayRead.WaitAsync(Eventually.DefaultTimeout);
     }
 
     [Fact]
@@ -112,6 +137,7 @@ public sealed class WakingSocketTests
     {
         await using var pair = await Pair.OpenAsync("loops", _budget);
         var (own, peer) = await TlsStreamTests.HandshakeAsync(pair);
+        _budget.Sockets.AddOpen(500);
         _budget.Sockets.AddTlsSessions(500);
         _budget.Resize(64 * MiB, otherBytes: 59 * MiB);
 
@@ -132,7 +158,7 @@ public sealed class WakingSocketTests
         await using var dialed = await transport.ConnectAsync(listener.LocalEndpoint, default);
         using var peer = await listener.AcceptSocketAsync();
         var atFirst = ReceiveKibibytesOf(dialed);
-        _budget.AddStarting(-100);
+        _budget.AddExpected(-_budget.Expected, requests: 0);
         _budget.AddHeld(isConstrained ? _budget.Size * 3 / 4 : 0);
 
         await peer.SendAsync(new byte[Bulk]);

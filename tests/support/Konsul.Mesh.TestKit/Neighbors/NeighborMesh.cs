@@ -7,39 +7,40 @@ namespace Konsul.Mesh.TestKit.Neighbors;
 /// <summary>An HTTP, a gRPC and a TCP app behind real proxies. Each service is named after its protocol.</summary>
 public sealed class NeighborMesh : IAsyncDisposable
 {
+    /// <summary>The host of an ingress gateway's listeners that have TLS.</summary>
+    public const string TlsHost = "app.test";
+
     private readonly MeshHarness _near;
     private readonly string[] _options;
-    private readonly INeighborLibrary? _library;
+    private readonly NeighborSetup _setup;
+    private readonly List<(SidecarProcess Proxy, ProxyLimits Limits)> _proxies = [];
 
-    private NeighborMesh(MeshHarness near, string[] options, INeighborLibrary? library)
+    private NeighborMesh(MeshHarness near, NeighborSetup setup)
     {
+        string[] kmux = setup.Route == NeighborRoute.SidecarsWithoutKmux ? ["--kmux", "false"] : [];
         _near = near;
-        _near.Limits = Limits;
-        _options = options;
-        _library = library;
+        _options = ["--fastest-lane", setup.Lane, .. kmux];
+        _setup = setup;
     }
 
-    /// <summary>
-    /// The neighbors' crowds do not fit the chart's limit for a sidecar, and a proxy cannot tell them from the bystanders, which have the
-    /// same address. Every proxy therefore gets the limit of a gateway, unless the run asks for another one than the chart's.
-    /// </summary>
-    public static ProxyLimits Limits =>
-        ProxyLimits.Default == ProxyLimits.Chart ? ProxyLimits.Of(ProxyLimits.GatewayMebibytes) : ProxyLimits.Default;
+    /// <summary>All sidecars and gateways.</summary>
+    public IReadOnlyList<(SidecarProcess Proxy, ProxyLimits Limits)> Proxies => _proxies;
 
     public NeighborPorts Ports { get; private set; } = new(FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
 
     private (string Service, int Port)[] Entries => [("http", Ports.Http), ("grpc", Ports.Grpc), ("tcp", Ports.Tcp)];
 
-    /// <param name="lane">The proxies' <c>--fastest-lane</c>. Their other options have the defaults.</param>
-    /// <param name="library">Null for sidecars at both ends of the route.</param>
-    public static async Task<NeighborMesh> StartAsync(NeighborRoute route, string lane, INeighborLibrary? library = null)
+    public static async Task<NeighborMesh> StartAsync(NeighborRoute route, string lane, INeighborLibrary? library = null) =>
+        await StartAsync(new NeighborSetup(route) { Lane = lane, Library = library }, Bystanders.ProbeAsync);
+
+    /// <param name="probe">Returns null once every app answers, and otherwise why not.</param>
+    public static async Task<NeighborMesh> StartAsync(NeighborSetup setup, Func<NeighborPorts, Task<string?>> probe)
     {
-        string[] kmux = route == NeighborRoute.SidecarsWithoutKmux ? ["--kmux", "false"] : [];
-        var mesh = new NeighborMesh(await MeshHarness.StartAsync(), ["--fastest-lane", lane, .. kmux], library);
+        var mesh = new NeighborMesh(await MeshHarness.StartAsync(), setup);
         try
         {
-            await mesh.BuildAsync(route);
-            await Eventually.HoldsAsync("every app answers", () => Bystanders.ProbeAsync(mesh.Ports));
+            await mesh.BuildAsync(setup.Route);
+            await Eventually.HoldsAsync("every app answers", () => probe(mesh.Ports));
             return mesh;
         }
         catch
@@ -55,8 +56,8 @@ public sealed class NeighborMesh : IAsyncDisposable
     {
         (string Service, int Port)[] apps =
         [
-            ("http", _near.Keep(await FakeApp.StartAsync(NeighborApp.HandleAsync)).Port),
-            ("grpc", _near.Keep(await FakeApp.StartAsync(NeighborApp.HandleAsync, HttpProtocols.Http2)).Port),
+            ("http", _near.Keep(await FakeApp.StartAsync(_setup.App)).Port),
+            ("grpc", _near.Keep(await FakeApp.StartAsync(_setup.App, HttpProtocols.Http2)).Port),
             ("tcp", _near.Keep(TcpEcho.Start()).Port),
         ];
         foreach (var (service, _) in apps)
@@ -64,6 +65,7 @@ public sealed class NeighborMesh : IAsyncDisposable
             await _near.Server.PutAsync("/v1/config", new { Kind = "service-defaults", Name = service, Protocol = service });
         }
 
+        await (_setup.Configure?.Invoke(_near.Server) ?? Task.CompletedTask);
         var home = route == NeighborRoute.MeshGateways ? await AddDatacenterAsync() : _near;
         await (route == NeighborRoute.Terminating ? AddTerminatingGatewayAsync(apps) : AddSidecarsAsync(home, apps));
         await (route == NeighborRoute.Ingress ? AddIngressAsync() : AddCallerAsync(datacenter: home == _near ? "dc1" : "dc2"));
@@ -74,9 +76,8 @@ public sealed class NeighborMesh : IAsyncDisposable
         await _near.Server.PutAsync("/v1/config", new { Kind = "proxy-defaults", Name = "global", MeshGateway = new { Mode = "local" } });
         var far = _near.Keep(await MeshHarness.StartAsync(
             "--datacenter", "dc2", "--primary-datacenter", "dc1", "--retry-join-wan", _near.Server.GrpcAddress));
-        far.Limits = Limits;
-        await _near.AddGatewayAsync("mesh", "border");
-        await far.AddGatewayAsync("mesh", "border");
+        await AddGatewayAsync(_near, "mesh", "border", []);
+        await AddGatewayAsync(far, "mesh", "border", []);
         return far;
     }
 
@@ -84,13 +85,13 @@ public sealed class NeighborMesh : IAsyncDisposable
     {
         foreach (var (service, port) in apps)
         {
-            if (_library is { IsInApps: true } && service != "tcp")
+            if (_setup.Library is { IsInApps: true } library && service != "tcp")
             {
-                await _library.AddAppAsync(home, service);
+                await library.AddAppAsync(home, service);
             }
             else
             {
-                await home.AddSidecarAsync(service, service, port, _options);
+                await AddSidecarAsync(home, service, port, _options);
             }
         }
     }
@@ -105,35 +106,49 @@ public sealed class NeighborMesh : IAsyncDisposable
 
         var services = apps.Select(app => new { Name = app.Service });
         await _near.Server.PutAsync("/v1/config", new { Kind = "terminating-gateway", Name = "way-out", Services = services });
-        await _near.AddGatewayAsync("terminating", "way-out", _options);
+        await AddGatewayAsync(_near, "terminating", "way-out", _options);
     }
 
     private async Task AddIngressAsync()
     {
+        var host = _setup.HasIngressTls ? TlsHost : "*";
         var listeners = Entries.Select(entry => new
         {
             entry.Port,
             Protocol = entry.Service,
-            Services = new[] { new { Name = entry.Service, Hosts = entry.Service == "tcp" ? [] : (string[])["*"] } },
+            TLS = new { Enabled = _setup.HasIngressTls && entry.Service != "tcp" },
+            Services = new[] { new { Name = entry.Service, Hosts = entry.Service == "tcp" ? [] : (string[])[host] } },
         });
         await _near.Server.PutAsync("/v1/config", new { Kind = "ingress-gateway", Name = "way-in", Listeners = listeners });
-        await _near.AddGatewayAsync("ingress", "way-in", _options);
+        await AddGatewayAsync(_near, "ingress", "way-in", _options);
     }
 
     private async Task AddCallerAsync(string datacenter)
     {
         var upstreams = Entries.Select(entry => $"{entry.Service}:{entry.Port}:{datacenter}");
-        if (_library is { IsInCaller: true })
+        if (_setup.Library is { IsInCaller: true } library)
         {
             Ports = Ports with
             {
-                InProcess = await _library.AddCallerAsync(_near, upstreams),
+                InProcess = await library.AddCallerAsync(_near, upstreams),
                 HostSuffix = datacenter == "dc1" ? "" : $".service.{datacenter}.konsul",
             };
             return;
         }
 
         var flags = upstreams.SelectMany(upstream => (string[])["--upstream", upstream]);
-        await _near.AddSidecarAsync("web", "web", _near.Keep(await FakeApp.SayingAsync("web")).Port, [.. flags, .. _options]);
+        await AddSidecarAsync(_near, "web", _near.Keep(await FakeApp.SayingAsync("web")).Port, [.. flags, .. _options]);
+    }
+
+    private async Task AddSidecarAsync(MeshHarness home, string service, int appPort, string[] options)
+    {
+        home.Limits = _setup.SidecarLimits;
+        _proxies.Add((await home.AddSidecarAsync(service, service, appPort, options), home.Limits));
+    }
+
+    private async Task AddGatewayAsync(MeshHarness home, string kind, string service, string[] options)
+    {
+        home.Limits = _setup.GatewayLimits;
+        _proxies.Add((await home.AddGatewayAsync(kind, service, options), home.Limits));
     }
 }

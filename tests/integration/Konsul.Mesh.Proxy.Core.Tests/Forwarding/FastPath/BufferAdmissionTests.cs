@@ -11,8 +11,8 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding.FastPath;
 
 public sealed class BufferAdmissionTests
 {
-    /// <summary>A route whose responses are not known to be small.</summary>
-    private const string Unknown = "GET /files/1 HTTP/1.1\r\nHost: x\r\n\r\n";
+    /// <summary>With this much held, not even the first request of a flow may overtake the queue.</summary>
+    private const long Everything = 64 << 20;
 
     private readonly CertFactory _certs = new();
     private readonly BufferBudget _budget = new();
@@ -29,19 +29,19 @@ public sealed class BufferAdmissionTests
         using var client = await pair.ConnectAsync();
         await client.RequestAsync(Get);
         await pair.EndedAsync(2);
-        _budget.AddHeld(_budget.Size);
+        _budget.AddHeld(Everything);
 
-        await client.WriteAsync(Unknown);
+        await client.WriteAsync(Get);
         await QueuedAsync(1);
         _budget.Admission.Advance(AdmissionQueue.Timeout);
         var shed = (await client.ReadAsync())!;
         Assert.Equal((503, "OM"), (shed.Status, shed["x-konsul-response-flags"]));
 
         using var late = await pair.ConnectAsync();
-        await late.WriteAsync(Unknown);
-        await client.WriteAsync(Unknown);
+        await late.WriteAsync(Get);
+        await client.WriteAsync(Get);
         await QueuedAsync(2);
-        _budget.AddHeld(-_budget.Size);
+        _budget.AddHeld(-Everything);
         _budget.Admission.Advance(TimeSpan.Zero);
         Assert.Equal((200, 200), ((await client.ReadAsync())!.Status, (await late.ReadAsync())!.Status));
     }
@@ -53,12 +53,12 @@ public sealed class BufferAdmissionTests
         await using var pair = await LanePair.StartAsync(
             _certs, Options(lane) with { Buffers = _budget },
             (request, sidecar) => sidecar.WriteAsync(request["host"] == "slow" ? "" : Ok));
-        var transfers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => pair.ConnectAsync()));
+        var transfers = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => pair.ConnectAsync()));
         await Task.WhenAll(transfers.Select(client => client.RequestAsync(Get)));
         await pair.EndedAsync(1 + transfers.Length);
         _budget.AddHeld(_budget.Size * 7 / 8);
         await Task.WhenAll(transfers.Select(client => client.WriteAsync("GET /transfer HTTP/1.1\r\nHost: slow\r\n\r\n")));
-        await QueuedAsync(1);
+        await Eventually.TrueAsync(() => _budget.Admission.Count > 0, () => _budget.Pressure);
 
         using var small = await pair.ConnectAsync();
         var response = small.RequestAsync(Get);
@@ -68,30 +68,9 @@ public sealed class BufferAdmissionTests
             return Task.FromResult(response.IsCompleted);
         });
 
-        Assert.Equal((200, 1), ((await response)?.Status, _budget.Admission.Count));
+        Assert.Equal(200, (await response)?.Status);
+        Assert.NotEqual(0, _budget.Admission.Count);
         Array.ForEach(transfers, client => client.Dispose());
-    }
-
-    [Fact]
-    public async Task NewRoutes_AfterThousandsOfSmallOnes_DoNotPassForSmall()
-    {
-        const int SmallRoutes = 2000;
-        await using var pair = await StartAsync(Lane.Fast);
-        var clients = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => pair.ConnectAsync()));
-        await Task.WhenAll(clients.Select(client => client.RequestAsync(Get)));
-        for (var route = 0; route < SmallRoutes; route++)
-        {
-            // A segment with more than two digits would count as an ID.
-            await clients[0].RequestAsync($"GET /a{route / 100}/b{route % 100} HTTP/1.1\r\nHost: x\r\n\r\n");
-        }
-
-        await pair.EndedAsync(1 + clients.Length + SmallRoutes);
-        _budget.AddHeld(_budget.Size);
-
-        await Task.WhenAll(clients.Select((client, i) => client.WriteAsync($"GET /new{i} HTTP/1.1\r\nHost: x\r\n\r\n")));
-
-        await QueuedAsync(clients.Length);
-        Array.ForEach(clients, client => client.Dispose());
     }
 
     [Theory]
@@ -103,8 +82,8 @@ public sealed class BufferAdmissionTests
             using var client = await pair.ConnectAsync();
             await client.RequestAsync(Get);
             await pair.EndedAsync(2);
-            _budget.AddHeld(_budget.Size);
-            await client.WriteAsync(Unknown);
+            _budget.AddHeld(Everything);
+            await client.WriteAsync(Get);
             using var late = await pair.ConnectAsync();
             await QueuedAsync(2);
 
@@ -117,14 +96,17 @@ public sealed class BufferAdmissionTests
 
     [Theory]
     [MemberData(nameof(EveryLane))]
-    public async Task Upload_WhileOverdrawn_IsRejectedAndNotDrained(Lane lane)
+    public async Task Upload_ThatWaitedTooLong_IsRejectedAndNotDrained(Lane lane)
     {
         await using var pair = await StartAsync(lane);
         using var client = await pair.ConnectAsync();
         await client.RequestAsync(Get);
-        _budget.AddHeld(2 * _budget.Size);
+        _budget.AddHeld(Everything);
 
-        var shed = (await client.RequestAsync("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n"))!;
+        await client.WriteAsync("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n");
+        await QueuedAsync(1);
+        _budget.Admission.Advance(AdmissionQueue.Timeout);
+        var shed = (await client.ReadAsync())!;
 
         Assert.Equal((503, "OM", "close"), (shed.Status, shed["x-konsul-response-flags"], shed["connection"]));
     }
@@ -174,7 +156,7 @@ public sealed class BufferAdmissionTests
             s => s with { Clusters = s.Clusters.SetItem(Cluster, s.Clusters[Cluster] with { ConnectTimeout = timeout }) });
         using var open = await MessageStream.ConnectAsync(port);
         await open.RequestAsync(Get);
-        _budget.AddHeld(_budget.Size);
+        _budget.AddHeld(Everything);
 
         using var late = await MessageStream.ConnectAsync(port);
         await QueuedAsync(1);
@@ -182,7 +164,7 @@ public sealed class BufferAdmissionTests
         // The link is ordered, so the caller has the pending reply once it has this response.
         await open.RequestAsync(Get);
         time.Advance(timeout);
-        _budget.AddHeld(-_budget.Size);
+        _budget.AddHeld(-Everything);
         _budget.Admission.Advance(TimeSpan.Zero);
         Assert.Equal(200, (await late.RequestAsync(Get))?.Status);
     }

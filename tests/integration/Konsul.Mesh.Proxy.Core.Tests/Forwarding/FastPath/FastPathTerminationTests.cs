@@ -202,7 +202,9 @@ public sealed class FastPathTerminationTests
     public async Task MemoryBound_OnceReached_ClosesNewConnectionsAndServesOpenOnes()
     {
         await using var pair = await StartAsync(Options(Lane.Fast));
-        var options = Options(Lane.Fast) with { MaxMemoryBytes = 1 << 20, ProcessMemory = new ProcessMemory(new BufferBudget()) };
+        var buffers = new BufferBudget();
+        var collector = new Collector(new ProcessMemory(buffers), buffers.Pool, _time);
+        var options = Options(Lane.Fast) with { MaxMemoryBytes = 1 << 20, Collector = collector };
         await using var web = await Sidecar.StartAsync(_certs, "web", options, time: _time);
         var bounded = pair with { Port = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", pair.Api.InboundPort)) };
         var (client, app) = await BeginAsync(bounded);

@@ -27,6 +27,23 @@ public sealed partial class Http2ServerTests
         Assert.Equal("GoAway 3 FlowControl", await rig.ExchangeAsync(Frame(Data, 0, 3, 1)));
     }
 
+    /// <summary>.NET's client may have taken that credit without flushing its data, and then waits for more.</summary>
+    [Fact]
+    public async Task EarlyStream_WhoseReaderWaits_GetsTheDefaultWindowOnce()
+    {
+        using var rig = new ServerRig(Public with { Buffers = Budget(otherMiB: 0) });
+        using var early = await rig.OpenAsync(1, endStream: false);
+        Assert.Equal("", await rig.ExchangeAsync(Frame(Settings, 1, 0)));
+        using var late = await rig.OpenAsync(3, endStream: false);
+
+        var reading = Task.WhenAll(ReadToEndAsync(early), ReadToEndAsync(late));
+
+        Assert.Equal($"WindowUpdate 1 {65_535 - 8192}", await rig.ExchangeAsync());
+        Assert.Equal("", await rig.ExchangeAsync(Frame(Data, 0, 1, new byte[100])));
+        await rig.SendAsync([.. Frame(Data, EndStream, 1), .. Frame(Data, EndStream, 3)]);
+        Assert.Equal([100, 0], (await reading).Select(body => body.Length));
+    }
+
     [Theory]
     [InlineData(0, true)]
     [InlineData(56, false)]

@@ -165,7 +165,7 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
         string[] options = ["--mode", "edge", "--server", link.Address];
         await using (await StartAsync("large", null, options))
             link.Freeze();
-        var ceiling = new MemoryCeiling(new NoMemory(), 32 * 100_000);
+        var ceiling = new MemoryCeiling(new Collector(new NoMemory(), new BufferBudget().Pool, TimeProvider.System), 32 * 100_000);
         await using var agent = new TestAgent(shared.Server, "large", _folder.Path, null, ceiling, options);
         await agent.UntilAsync("/v1/agent/edge", reply => reply.Status == HttpStatusCode.OK);
         await agent.PutAsync("/v1/kv/large/a/1", new string('a', 60_000));
