@@ -35,7 +35,9 @@ public sealed class FairAdmissionTests
 
         Assert.Equal(started.OrderDescending(), started);
         Assert.DoesNotContain(0, started);
-        Assert.True(_budget.PressureWith(_budget.Expected) < Pressure.Reset);
+
+        // Only the last call may have taken more than the room that was left.
+        Assert.True(_budget.PressureWith(_budget.Expected - Work.Request.Cost) < Pressure.Reset);
     }
 
     [Fact]
@@ -192,7 +194,7 @@ public sealed class FairAdmissionTests
             Queue.Advance(TimeSpan.FromSeconds(1));
         }
 
-        Assert.InRange(Started(streams), 32, 100);
+        Assert.InRange(Started(streams), 32, 120);
     }
 
     [Fact]

@@ -38,7 +38,9 @@ public sealed partial class Http2ServerTests
 
         var reading = Task.WhenAll(ReadToEndAsync(early), ReadToEndAsync(late));
 
-        Assert.Equal($"WindowUpdate 1 {65_535 - 8192}", await rig.ExchangeAsync());
+        var (update, increment) = (await rig.ReadAsync())!.Value;
+        Assert.Equal(1, update.Stream);
+        Assert.Equal(Number(65_535 - 8192), increment);
         Assert.Equal("", await rig.ExchangeAsync(Frame(Data, 0, 1, new byte[100])));
         await rig.SendAsync([.. Frame(Data, EndStream, 1), .. Frame(Data, EndStream, 3)]);
         Assert.Equal([100, 0], (await reading).Select(body => body.Length));
