@@ -107,7 +107,7 @@ internal sealed class PermissionMatcher
         return results.Count == 1 ? results[0] : null;
     }
 
-    /// <summary>A proxy reports /cart;jsessionid=1 as "/cart;", from which nobody can tell whether a rule names its parameters.</summary>
+    /// <summary>A proxy reports /cart;jsessionid=1 as "/cart;", which does not show whether a rule names its parameters.</summary>
     private bool SpellsRedactedParameters(string path)
     {
         var isRedacted = path.EndsWith(';') || path.Contains(";/", StringComparison.Ordinal);

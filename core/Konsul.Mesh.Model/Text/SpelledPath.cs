@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Model.Text;
 
 /// <summary>
-/// The readings of a path in which the part that a rule itself spells stays as it is written. Whoever allows <c>/api/queues/%2F/</c> has
+/// The readings of a path in which the part that a rule itself spells stays as it is written. A rule for <c>/api/queues/%2F/</c> has
 /// chosen that escape, whatever the app makes of it. Only the rest of the path is the client's choice.
 /// </summary>
 /// <remarks>

@@ -2,7 +2,7 @@ namespace Konsul.Mesh.Transport.Buffers;
 
 /// <summary>
 /// The one owner of a process's forced garbage collections. Each pauses all requests, so a caller says how much growth makes one worth its
-/// pause, and how long ago the last must have been, whoever asked for that one. Thread-safe.
+/// pause, and how long ago the last collection of any caller must have been. Thread-safe.
 /// </summary>
 /// <param name="pool">Its unneeded blocks are garbage too.</param>
 public sealed class Collector(IProcessMemory memory, BlockPool pool, TimeProvider time)

@@ -38,7 +38,7 @@ public enum Arrival
     Waves,
 }
 
-/// <summary>Traffic that harms nobody: every client and app reads promptly. Each client has one connection.</summary>
+/// <summary>Ordinary traffic, in which every client and app reads promptly. Each client has one connection.</summary>
 public sealed record Workload(WorkloadProtocol Protocol, CallKind Kind, int Clients, Arrival Arrival)
 {
     private const int KiB = 1024;

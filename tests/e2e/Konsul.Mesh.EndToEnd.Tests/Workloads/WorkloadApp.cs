@@ -44,7 +44,7 @@ internal static class WorkloadApp
         }
     }
 
-    /// <summary>Reads to the end. All readers share one buffer, because nobody looks at the data.</summary>
+    /// <summary>Reads to the end. All readers share one buffer, because the tests check only lengths.</summary>
     public static async Task<long> CountAsync(Stream stream, CancellationToken cancel)
     {
         var total = 0L;
