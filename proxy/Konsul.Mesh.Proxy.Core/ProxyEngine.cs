@@ -12,6 +12,7 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
+using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core;
@@ -102,6 +103,9 @@ public sealed class ProxyEngine : IAsyncDisposable
     public IEnumerable<ServedCertificate> ServedCertificates => _parts.Identity.Current is { } own
         ? _parts.Model.Listeners.SelectMany(l => l.Model.Ingress?.Served(l.Model.Name, own.Identity.Handshake) ?? [])
         : [];
+
+    /// <summary>For tests that wait for the event loops.</summary>
+    internal SocketTransport Sockets => _parts.Sockets;
 
     /// <inheritdoc cref="ClusterModule.HasUnannouncedRenewals"/>
     internal bool HasUnannouncedRenewals => _parts.Clusters.HasUnannouncedRenewals;

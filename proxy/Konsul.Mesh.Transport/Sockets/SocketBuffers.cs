@@ -252,7 +252,7 @@ internal sealed class SocketBuffers : BufferHolder
     /// </summary>
     private void ReserveForTransfer(bool isStalled)
     {
-        var isTransferring = IsTls ? _isAwake : _hasRoom;
+        var isTransferring = IsTls ? _isAwake : _hasRoom && _phase != Phase.Closed;
         var reserved = IsTls && isStalled ? TlsReadCost
             : isTransferring ? TlsReadCost / 2
             : 0;

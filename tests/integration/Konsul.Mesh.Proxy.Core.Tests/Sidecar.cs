@@ -204,8 +204,20 @@ internal sealed class Sidecar : IAsyncDisposable
     public long RequestsIn(Lane lane) => (long)Metrics.Lanes.Requests(lane.ToString().ToLowerInvariant()).Value;
 
     /// <summary>Waits until exactly this many requests have ended, in all lanes together.</summary>
-    public Task EndedAsync(int requests) =>
-        Eventually.HoldsAsync("the requests are counted", () => Task.FromResult(Enum.GetValues<Lane>().Sum(RequestsIn) == requests));
+    /// <remarks>
+    /// A request is counted just before its connection is free again, and one that arrives in between counts as pipelined. So this also
+    /// waits for each event loop to finish what it is doing.
+    /// </remarks>
+    public async Task EndedAsync(int requests)
+    {
+        await Eventually.HoldsAsync("the requests are counted", () => Task.FromResult(Enum.GetValues<Lane>().Sum(RequestsIn) == requests));
+        for (var loop = 0; loop < Loops; loop++)
+        {
+            await Engine.Sockets.SwitchToLoop(loop);
+        }
+
+        await Task.Yield();
+    }
 
     public int Port(string listener) => Engine.Describe().Listeners.Single(l => l.Name == listener).Port;
 

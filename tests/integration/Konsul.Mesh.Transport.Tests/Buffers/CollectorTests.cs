@@ -44,6 +44,25 @@ public sealed class CollectorTests : IProcessMemory
         Assert.Equal(1, _collections);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    [InlineData(4)]
+    public void FreeBlocks_WhetherFilledOrNot_LeaveTheBudgetAsItWas(int filledMebibytes)
+    {
+        var monitor = new BufferMonitor(128 * MiB, _budget, _collector, _budget.Pool);
+        monitor.Sample(Second);
+        var withoutBlocks = _budget.Size;
+
+        var blocks = Enumerable.Range(0, 4 * MiB / BlockPool.BulkBlock).Select(_ => _budget.Pool.Rent(BlockPool.BulkBlock)).ToList();
+        blocks.ForEach(block => block.Dispose());
+        _garbage = filledMebibytes * MiB;
+        monitor.Sample(Second);
+
+        Assert.Equal(4 * MiB, _budget.Pool.KeptBytes);
+        Assert.Equal(withoutBlocks, _budget.Size);
+    }
+
     [Fact]
     public void ReadingTheLevel_CollectsNothing()
     {

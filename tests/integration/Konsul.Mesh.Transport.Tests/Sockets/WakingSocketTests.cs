@@ -133,6 +133,23 @@ public sealed class WakingSocketTests
     }
 
     [Fact]
+    public async Task Http2Upload_KeepsRoomForItsWindow_UntilItsSocketCloses()
+    {
+        await using var pair = await Pair.OpenAsync("loops", _budget);
+        await pair.Peer.SendAsync(new byte[Bulk]);
+        _ = await pair.Own.ReadAsync(Memory<byte>.Empty);
+        await pair.Own.WaitBeforeBulkReadAsync();
+        await pair.Own.ReadExactlyAsync(new byte[Bulk]);
+
+        _budget.Holders.Sample(TimeSpan.Zero);
+        var whileUploading = _budget.Reserved;
+        await pair.Own.DisposeAsync();
+        _budget.Holders.Sample(TimeSpan.Zero);
+
+        Assert.Equal((64 * 1024, 0), (whileUploading, _budget.Reserved));
+    }
+
+    [Fact]
     public async Task TlsData_WhileConnectionsHaveTakenTheLimit_ResetsTheSocket()
     {
         await using var pair = await Pair.OpenAsync("loops", _budget);
