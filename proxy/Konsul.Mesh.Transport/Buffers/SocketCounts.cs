@@ -12,6 +12,7 @@ internal sealed class SocketCounts
     private int _open;
     private int _awake;
     private int _tlsSessions;
+    private int _warmTlsSessions;
     private int _recentWakes;
 
     /// <summary>Excludes parked connections.</summary>
@@ -26,13 +27,19 @@ internal sealed class SocketCounts
     public long HeldBytes => ((long)Open * BufferBudget.SocketCost) + ((long)Volatile.Read(ref _tlsSessions) * BufferBudget.TlsCost);
 
     /// <summary>What the connections need if they all wake at once. Their peers fill the receive buffers without asking.</summary>
-    public long WakeReserve => ((long)Open * SocketWakeCost) + ((long)Volatile.Read(ref _tlsSessions) * TlsWakeCost);
+    /// <remarks>OpenSSL keeps the buffer of a direction that has carried bulk data, so that half is measured with the process.</remarks>
+    public long WakeReserve => ((long)Open * SocketWakeCost)
+        + ((long)Volatile.Read(ref _tlsSessions) * TlsWakeCost)
+        - ((long)Volatile.Read(ref _warmTlsSessions) * TlsWakeCost / 2);
 
     public void AddOpen(int count) => Interlocked.Add(ref _open, count);
 
     public void AddAwake(int count) => Interlocked.Add(ref _awake, count);
 
     public void AddTlsSessions(int count) => Interlocked.Add(ref _tlsSessions, count);
+
+    /// <summary>Counts those of the sessions that have carried bulk data.</summary>
+    public void AddWarmTlsSessions(int count) => Interlocked.Add(ref _warmTlsSessions, count);
 
     public void CountWake() => Interlocked.Increment(ref _recentWakes);
 

@@ -37,6 +37,9 @@ internal sealed class SocketBuffers : BufferHolder
     /// <summary>Ends at the next sample, which shows what the transfer really takes.</summary>
     private IDisposable? _lead;
     private bool _isAwake;
+
+    /// <summary>Whether its TLS session has carried bulk data.</summary>
+    private bool _isWarm;
     private Phase _phase;
 
     public SocketBuffers(SocketStream socket, BufferBudget budget)
@@ -134,6 +137,11 @@ internal sealed class SocketBuffers : BufferHolder
 
         _transferred = 0;
         Track(_budget);
+        if (count >= BulkBytes && IsTls && !_isWarm)
+        {
+            SetWarm(true);
+        }
+
         if (_isLocal is null)
         {
             _isLocal = _socket is not { RemoteEndPoint: IPEndPoint peer, LocalEndPoint: IPEndPoint own }
@@ -170,6 +178,7 @@ internal sealed class SocketBuffers : BufferHolder
         _firstBuffer.OnClosed();
         Count(0);
         SetAwake(false);
+        SetWarm(false);
     }
 
     internal override bool TryReset()
@@ -241,6 +250,20 @@ internal sealed class SocketBuffers : BufferHolder
         if (Interlocked.Exchange(ref _isAwake, counts) != counts)
         {
             _budget.Sockets.AddAwake(counts ? 1 : -1);
+        }
+    }
+
+    private void SetWarm(bool isWarm)
+    {
+        if (Interlocked.Exchange(ref _isWarm, isWarm) != isWarm)
+        {
+            _budget.Sockets.AddWarmTlsSessions(isWarm ? 1 : -1);
+        }
+
+        // It may have been closed on another thread meanwhile.
+        if (isWarm && _phase == Phase.Closed)
+        {
+            SetWarm(false);
         }
     }
 

@@ -150,6 +150,21 @@ public sealed class WakingSocketTests
     }
 
     [Fact]
+    public async Task TlsSession_ThatHasCarriedBulkData_NeedsLessToWakeAgain()
+    {
+        await using var pair = await Pair.OpenAsync("loops", _budget);
+        var (own, peer) = await TlsStreamTests.HandshakeAsync(pair);
+        var before = _budget.Sockets.WakeReserve;
+
+        await own.WriteAsync(new byte[2 * Bulk]);
+        await peer.ReadExactlyAsync(new byte[2 * Bulk]);
+        var after = _budget.Sockets.WakeReserve;
+        await own.DisposeAsync();
+
+        Assert.Equal((34 * 1024, 22 * 1024, 0), (before, after, _budget.Sockets.WakeReserve));
+    }
+
+    [Fact]
     public async Task TlsData_WhileConnectionsHaveTakenTheLimit_ResetsTheSocket()
     {
         await using var pair = await Pair.OpenAsync("loops", _budget);
