@@ -15,10 +15,13 @@ public sealed record Message
     /// <summary>0 on local messages and on what is forwarded to the leader.</summary>
     public ulong Term { get; init; }
 
-    /// <summary>App: term of the entry before <see cref="Entries"/>. Vote: term of the candidate's last entry. AppResp that rejects: hint term.</summary>
+    /// <summary>The term of the entry at <see cref="Index"/>. AppResp that rejects: hint term.</summary>
     public ulong LogTerm { get; init; }
 
-    /// <summary>App: index of the entry before <see cref="Entries"/>. AppResp: what is now held, or what is rejected.</summary>
+    /// <summary>
+    /// App: the entry before <see cref="Entries"/>. AppResp: what is now held, or what is rejected. Vote: the candidate's last entry.
+    /// Heartbeat, and a response that rejects it: what the follower has acknowledged. StorageAppend: <see cref="HardState.CatchUpTo"/>.
+    /// </summary>
     public ulong Index { get; init; }
 
     public ImmutableArray<Entry> Entries { get; init; } = [];
@@ -35,7 +38,7 @@ public sealed record Message
 
     public bool Reject { get; init; }
 
-    /// <summary>AppResp that rejects: the last index that may match.</summary>
+    /// <summary>AppResp or HeartbeatResp that rejects: the last index that may match.</summary>
     public ulong RejectHint { get; init; }
 
     /// <summary>

@@ -65,5 +65,11 @@ internal enum RaftRules : uint
 
     /// <summary>A candidate leads only when its own vote is durable too, however many others it has (Raft thesis, 3.8).</summary>
     LeadsWithOwnVote = 1 << 26,
-    All = (1 << 27) - 1,
+
+    /// <summary>A node that knows of entries that it has acknowledged and lost neither votes nor campaigns until it has caught up.</summary>
+    AbstainsUntilCaughtUp = 1 << 27,
+
+    /// <summary>A heartbeat names the follower's last acknowledged entry, so that another entry at that index is not committed.</summary>
+    HeartbeatNamesMatch = 1 << 28,
+    All = (1 << 29) - 1,
 }

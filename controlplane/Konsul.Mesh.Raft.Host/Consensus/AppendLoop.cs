@@ -141,7 +141,7 @@ internal sealed class AppendLoop
         {
             var old = _storage.HardState;
             var next = _hardState ?? old;
-            var mustSync = _entries.Count > 0 || (next.Term, next.Vote) != (old.Term, old.Vote);
+            var mustSync = _entries.Count > 0 || next.NeedsSyncAfter(old);
             RetryWhileDiskFull(() => _storage.Append(CollectionsMarshal.AsSpan(_entries), _hardState, mustSync));
             _entries.Clear();
             _hardState = null;
@@ -186,8 +186,11 @@ internal sealed class AppendLoop
         }
     }
 
-    private static HardState? HardStateOf(Message message) =>
-        message.Term == 0 && message.Vote == 0 && message.Commit == 0 ? null : new HardState(message.Term, message.Vote, message.Commit);
+    private static HardState? HardStateOf(Message message)
+    {
+        var state = new HardState(message.Term, message.Vote, message.Commit) { CatchUpTo = new EntryId(message.LogTerm, message.Index) };
+        return state.IsEmpty ? null : state;
+    }
 
     /// <summary>Retries until there is space: pending writes can be neither dropped nor acknowledged.</summary>
     private void RetryWhileDiskFull(Action write)

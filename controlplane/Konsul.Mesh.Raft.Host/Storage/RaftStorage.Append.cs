@@ -29,12 +29,13 @@ public sealed partial class RaftStorage
         var (current, durable) = _hardState;
         var next = hardState ?? current;
         Check(entries, current, next);
-        if (entries.IsEmpty && (next == durable || (!mustSync && (next.Term, next.Vote) == (durable.Term, durable.Vote))))
+        if (entries.IsEmpty && (next == durable || (!mustSync && !next.NeedsSyncAfter(durable))))
         {
             Volatile.Write(ref _hardState, new StateHolder(next, durable));
             return;
         }
 
+        WriteCatchUp(durable, next);
         _records.Clear();
         foreach (var entry in entries)
         {
@@ -68,6 +69,18 @@ public sealed partial class RaftStorage
         Volatile.Write(ref _hardState, new StateHolder(next, next));
         _records.Clear();
         _slots.Clear();
+    }
+
+    private void WriteCatchUp(HardState durable, HardState next)
+    {
+        if (next.CatchUpTo != durable.CatchUpTo)
+        {
+            Guarded(() =>
+            {
+                CatchUpFile.Write(_directory, next.CatchUpTo);
+                return true;
+            });
+        }
     }
 
     /// <summary>One batch and its sync.</summary>

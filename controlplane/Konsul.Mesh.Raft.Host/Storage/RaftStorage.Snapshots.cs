@@ -88,7 +88,7 @@ public sealed partial class RaftStorage
             return false;
         }
 
-        var (current, _) = _hardState;
+        var (current, durable) = _hardState;
         var next = hardState ?? current;
         next = next with { Commit = Math.Max(Math.Max(next.Commit, current.Commit), meta.Index) };
         var reset = TryGetTerm(meta.Index, out var held) != LogRead.Ok || held != meta.Term;
@@ -103,6 +103,7 @@ public sealed partial class RaftStorage
         }
 
         Check([], current with { Commit = 0 }, next with { Commit = 0 });
+        WriteCatchUp(durable, next);
         var based = BaseAt(staged.Saved, reset);
         Guarded(() =>
         {

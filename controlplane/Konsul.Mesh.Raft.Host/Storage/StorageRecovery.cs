@@ -17,6 +17,7 @@ internal static class StorageRecovery
                 directory.FileOf(SegmentFile.NameOf(1)), 0, "the identity file exists, but the log segments are missing.");
         }
 
+        var catchUpTo = CatchUpFile.Read(directory);
         var check = SnapshotCheck.OfNewest(directory);
         var found = new StorageReplay(memoryBytes);
         var replay = SegmentReplay.Run(directory, run, found);
@@ -47,7 +48,7 @@ internal static class StorageRecovery
             throw;
         }
 
-        return new Result(log, found.Entries, found.HardState, based with { Current = usable }, repair);
+        return new Result(log, found.Entries, found.HardState with { CatchUpTo = catchUpTo }, based with { Current = usable }, repair);
     }
 
     /// <summary>Deletes segments and snapshots that the log's base does not reference.</summary>

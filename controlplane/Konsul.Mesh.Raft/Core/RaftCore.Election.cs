@@ -49,6 +49,11 @@ internal sealed partial class RaftCore
             _electionElapsed = 0;
             Step(new Message { Type = MessageType.Hup, From = Id });
         }
+        else if (Abstains && _electionElapsed >= _electionTimeout)
+        {
+            // Other voters forget a silent leader when they campaign.
+            Leader = 0;
+        }
     }
 
     private void TickLeader()
@@ -87,7 +92,7 @@ internal sealed partial class RaftCore
         _electionTimeout = _options.ElectionTicks + draw;
     }
 
-    private bool IsPromotable() => _tracker.Find(Id) is { IsLearner: false } && Log.Unstable.Snapshot is null;
+    private bool IsPromotable() => _tracker.Find(Id) is { IsLearner: false } && Log.Unstable.Snapshot is null && !Abstains;
 
     private void Hup(Campaign campaign)
     {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Konsul.Mesh.Raft.Log;
 using Konsul.Mesh.Raft.Membership;
 
 namespace Konsul.Mesh.Raft.Core;
@@ -18,8 +17,7 @@ internal sealed partial class RaftCore
                 return HandleAppend(message);
             case MessageType.Heartbeat:
                 HearLeader(message);
-                Log.CommitTo(message.Commit);
-                Send(new Message { Type = MessageType.HeartbeatResp, To = message.From, Context = message.Context });
+                HandleHeartbeat(message);
                 break;
             case MessageType.Snap:
                 HearLeader(message);
@@ -67,6 +65,50 @@ internal sealed partial class RaftCore
         }
 
         Leader = message.From;
+    }
+
+    /// <summary>A heartbeat names the last entry that this node has acknowledged. If that is gone, its disk was put back in time.</summary>
+    private void HandleHeartbeat(Message message)
+    {
+        // A leader of release 0.4.0 or older sends only the commit index, which is never beyond that entry.
+        var acknowledged = Math.Max(message.Index, message.Commit);
+        var knowsTerm = message.LogTerm != 0;
+        var hasOtherEntry = knowsTerm && message.Index > Log.Committed && !Log.Matches(new EntryId(message.LogTerm, message.Index));
+        if (acknowledged > Log.LastIndex || hasOtherEntry)
+        {
+            ReportLoss(message.From, acknowledged);
+            return;
+        }
+
+        // If the leader has compacted that entry, nothing shows that the logs agree. It then sends a snapshot.
+        if (knowsTerm || message.Index == 0)
+        {
+            Log.CommitTo(message.Commit);
+        }
+
+        Send(new Message { Type = MessageType.HeartbeatResp, To = message.From, Context = message.Context });
+    }
+
+    private void ReportLoss(ulong leader, ulong acknowledged)
+    {
+        var lost = new EntryId(Term, acknowledged);
+        if (_catchUpTo.IsBefore(lost))
+        {
+            _catchUpTo = lost;
+            _trace.Warning(string.Create(
+                CultureInfo.InvariantCulture,
+                $"This server has lost log entries up to {acknowledged} that it had acknowledged, as after restoring an earlier copy of its "
+                + $"disk. It gets them from the leader, and does not vote until it has caught up"));
+        }
+
+        Send(new Message
+        {
+            Type = MessageType.HeartbeatResp,
+            To = leader,
+            Index = acknowledged,
+            Reject = true,
+            RejectHint = Math.Min(Log.LastIndex, acknowledged - 1),
+        });
     }
 
     private StepResult ForwardProposal(Message message)

@@ -43,6 +43,9 @@ internal sealed partial class RaftCore
             case MessageType.AppResp:
                 progress.RecentActive = true;
                 return HandleAppended(message, progress);
+            case MessageType.HeartbeatResp when message.Reject:
+                HandleLostEntries(message, progress);
+                break;
             case MessageType.HeartbeatResp:
                 HandleHeartbeatResponse(message, progress);
                 break;

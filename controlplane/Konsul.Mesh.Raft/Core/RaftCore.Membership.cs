@@ -121,6 +121,11 @@ internal sealed partial class RaftCore
     {
         var applied = Math.Max(index, Log.Applied);
         Log.AppliedTo(applied, bytes);
+        if (_catchUpTo != default && !new EntryId(Log.TermOrZero(applied), applied).IsBefore(_catchUpTo))
+        {
+            _catchUpTo = default;
+        }
+
         LeaveJointIfDue();
     }
 

@@ -1,5 +1,4 @@
 using Konsul.Mesh.Raft.Diagnostics;
-using Konsul.Mesh.Raft.Log;
 using Konsul.Mesh.Raft.Replication;
 
 namespace Konsul.Mesh.Raft.Core;
@@ -113,6 +112,20 @@ internal sealed partial class RaftCore
         {
             AcknowledgeReads(message.From, message.Context);
         }
+    }
+
+    /// <summary>The follower no longer holds what it has acknowledged. A late or repeated report only costs a probe.</summary>
+    private void HandleLostEntries(Message message, Progress progress)
+    {
+        progress.RecentActive = true;
+        if (progress.Match < message.Index)
+        {
+            return;
+        }
+
+        _trace.Warning($"Server {message.From:x16} has lost log entries that it had acknowledged, and gets them again");
+        progress.ForgetMatch(next: Math.Min(message.RejectHint, Log.LastIndex) + 1);
+        SendAppend(message.From);
     }
 
     private void HandleSnapshotStatus(Message message, Progress progress)

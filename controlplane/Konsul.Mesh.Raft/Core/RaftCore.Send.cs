@@ -28,7 +28,9 @@ internal sealed partial class RaftCore
             message = message with { Term = Term };
         }
 
-        if (message.Type.WaitsForDurability() && (message.To == Id || Has(RaftRules.ResponsesWaitForDurability)))
+        // The leader names a loss only until it is reported, so the follower must remember it first.
+        var reportsLoss = message is { Type: MessageType.HeartbeatResp, Reject: true };
+        if ((message.Type.WaitsForDurability() || reportsLoss) && (message.To == Id || Has(RaftRules.ResponsesWaitForDurability)))
         {
             MessagesAfterAppend.Add(message);
             return;
@@ -132,7 +134,16 @@ internal sealed partial class RaftCore
             // The follower's log may diverge after Match.
             var progress = _tracker.Progress.GetValueAtIndex(i);
             var commit = Has(RaftRules.HeartbeatCommitIsCapped) ? Math.Min(progress.Match, Log.Committed) : Log.Committed;
-            Send(new Message { Type = MessageType.Heartbeat, To = id, Commit = commit, Context = number });
+            var match = Has(RaftRules.HeartbeatNamesMatch) ? progress.Match : 0;
+            Send(new Message
+            {
+                Type = MessageType.Heartbeat,
+                To = id,
+                Index = match,
+                LogTerm = Log.TermOrZero(match),
+                Commit = commit,
+                Context = number,
+            });
             progress.SentCommit = commit;
         }
     }

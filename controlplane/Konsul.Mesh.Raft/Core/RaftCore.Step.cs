@@ -1,5 +1,3 @@
-using Konsul.Mesh.Raft.Log;
-
 namespace Konsul.Mesh.Raft.Core;
 
 /// <summary>Message dispatch: term checks, then role-independent handling, then the role's handler.</summary>
@@ -136,7 +134,7 @@ internal sealed partial class RaftCore
             || (message.Type == MessageType.PreVote && message.Term > Term)
             || !Has(RaftRules.VoteOncePerTerm);
         var candidate = new EntryId(message.LogTerm, message.Index);
-        if (!canVote || (Has(RaftRules.VoteNeedsUpToDateLog) && !Log.IsUpToDate(candidate)))
+        if (!canVote || Abstains || (Has(RaftRules.VoteNeedsUpToDateLog) && !Log.IsUpToDate(candidate)))
         {
             TraceVote("rejected", message);
             RefuseVote(message);

@@ -29,6 +29,9 @@ internal sealed partial class RaftCore
     /// <summary>Payload of the entries a leader appended and did not commit: an estimate, never too high.</summary>
     private ulong _uncommittedBytes;
 
+    /// <inheritdoc cref="HardState.CatchUpTo"/>
+    private EntryId _catchUpTo;
+
     private int _electionElapsed;
     private int _heartbeatElapsed;
 
@@ -78,9 +81,12 @@ internal sealed partial class RaftCore
 
     public SoftState SoftState => new(Leader, Role);
 
-    public HardState HardState => new(Term, Vote, Log.Committed);
+    public HardState HardState => new(Term, Vote, Log.Committed) { CatchUpTo = _catchUpTo };
 
     private bool IsLearner => _tracker.Find(Id) is { IsLearner: true };
+
+    /// <summary>With a shorter log than it has acknowledged, it could elect a leader that lacks committed entries.</summary>
+    private bool Abstains => _catchUpTo != default && Log.LastId.IsBefore(_catchUpTo) && Has(RaftRules.AbstainsUntilCaughtUp);
 
     private bool Has(RaftRules rule) => (_rules & rule) != 0;
 
@@ -94,7 +100,7 @@ internal sealed partial class RaftCore
         }
 
         Log.CommitTo(committed);
-        (Term, Vote) = (stored.Term, stored.Vote);
+        (Term, Vote, _catchUpTo) = (stored.Term, stored.Vote, stored.CatchUpTo);
     }
 
     private void Reset(ulong term)

@@ -6,7 +6,7 @@ namespace Konsul.Mesh.Raft.Core;
 /// </summary>
 internal sealed class RaftInvariants(RaftCore core)
 {
-    private readonly SortedList<ulong, ulong> _matches = [];
+    private readonly SortedList<ulong, (ulong Match, int Losses)> _matches = [];
     private HardState _seen = core.HardState;
     private ulong _applied = core.Log.Applied;
     private bool _wasLeader;
@@ -47,25 +47,29 @@ internal sealed class RaftInvariants(RaftCore core)
             var (id, progress) = (core.Tracker.Progress.GetKeyAtIndex(i), core.Tracker.Progress.GetValueAtIndex(i));
             Require(progress.Match < progress.Next, "the match index is not below the next index");
             Require(progress.Match <= core.Log.LastIndex, "the match index is beyond the end of the log");
-            Require(!_matches.TryGetValue(id, out var before) || progress.Match >= before, "the match index decreased within a term");
+            Require(progress.Match >= _matches.GetValueOrDefault(id).Match || HasJustLost(id), "the match index decreased within a term");
             Require(progress.Inflights.Count <= progress.Inflights.MaxMessages, "too many messages are in flight");
             Require(!progress.IsLearner || !core.Tracker.IsVoter(id), "a node is both a voter and a learner");
-        }
-
-        _matches.Clear();
-        for (var i = 0; i < core.Tracker.Progress.Count; i++)
-        {
-            _matches.Add(core.Tracker.Progress.GetKeyAtIndex(i), core.Tracker.Progress.GetValueAtIndex(i).Match);
         }
 
         foreach (var message in core.Messages)
         {
             Require(
                 message.Type != MessageType.Heartbeat || message.Term != core.Term || core.Tracker.Find(message.To) is not { } progress
-                    || message.Commit <= progress.Match,
+                    || message.Commit <= progress.Match || HasJustLost(message.To),
                 "a heartbeat's commit index exceeds the follower's match index");
         }
+
+        _matches.Clear();
+        for (var i = 0; i < core.Tracker.Progress.Count; i++)
+        {
+            var progress = core.Tracker.Progress.GetValueAtIndex(i);
+            _matches.Add(core.Tracker.Progress.GetKeyAtIndex(i), (progress.Match, progress.Losses));
+        }
     }
+
+    /// <summary>Whether the follower has reported lost entries since the last check.</summary>
+    private bool HasJustLost(ulong id) => core.Tracker.Find(id)?.Losses > _matches.GetValueOrDefault(id).Losses;
 
     private void Require(bool holds, string what)
     {

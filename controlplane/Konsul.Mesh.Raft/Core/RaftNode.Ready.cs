@@ -52,7 +52,7 @@ public sealed partial class RaftNode
             CommittedEntries = [.. _committed],
             Messages = [.. _core.Messages],
             MessagesAfterAppend = [.. _core.MessagesAfterAppend],
-            MustSync = !entries.IsEmpty || hard.Term != _hardState.Term || hard.Vote != _hardState.Vote,
+            MustSync = !entries.IsEmpty || hard.NeedsSyncAfter(_hardState),
         };
         ready = _options.AsyncStorageWrites ? WithStorageMessages(ready) : HoldForAdvance(ready);
         Accept(ready);
@@ -124,6 +124,8 @@ public sealed partial class RaftNode
                 Term = ready.HardState?.Term ?? 0,
                 Vote = ready.HardState?.Vote ?? 0,
                 Commit = ready.HardState?.Commit ?? 0,
+                LogTerm = ready.HardState?.CatchUpTo.Term ?? 0,
+                Index = ready.HardState?.CatchUpTo.Index ?? 0,
                 Entries = ready.Entries,
                 Snapshot = ready.Snapshot,
                 Responses = stored is null ? ready.MessagesAfterAppend : ready.MessagesAfterAppend.Add(stored),

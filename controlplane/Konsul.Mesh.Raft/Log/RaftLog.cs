@@ -73,11 +73,7 @@ internal sealed partial class RaftLog
     public bool Matches(EntryId id) => TryGetTerm(id.Index, out var term) == LogRead.Ok && term == id.Term;
 
     /// <summary>Whether a log that ends with this entry holds at least what this one does: newer term first, then longer.</summary>
-    public bool IsUpToDate(EntryId theirs)
-    {
-        var ours = LastId;
-        return theirs.Term > ours.Term || (theirs.Term == ours.Term && theirs.Index >= ours.Index);
-    }
+    public bool IsUpToDate(EntryId theirs) => !theirs.IsBefore(LastId);
 
     /// <summary>Appends a leader's entries if this log contains <paramref name="previous"/>.</summary>
     /// <param name="previous">The entry before the first.</param>

@@ -27,6 +27,9 @@ internal sealed class Progress
     /// <summary>The highest commit index told to the follower.</summary>
     public ulong SentCommit { get; set; }
 
+    /// <summary>How often <see cref="ForgetMatch"/> was called, which is the only way for Match to decrease.</summary>
+    public int Losses { get; private set; }
+
     public bool IsPaused => State == ProgressState.Snapshot || FlowPaused;
 
     public Progress Clone() => (Progress)MemberwiseClone();
@@ -52,6 +55,19 @@ internal sealed class Progress
         PendingSnapshot = index;
         Next = index + 1;
         SentCommit = index;
+    }
+
+    /// <summary>Nothing is known of the follower's log any more. A snapshot that is on its way still serves.</summary>
+    /// <param name="next">Where probing begins.</param>
+    public void ForgetMatch(ulong next)
+    {
+        Match = 0;
+        Losses++;
+        if (State != ProgressState.Snapshot)
+        {
+            Enter(ProgressState.Probe);
+            (Next, SentCommit) = (next, 0);
+        }
     }
 
     /// <summary>An append with so many entries, from Next on, was sent.</summary>

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Raft.Tests;
 public sealed class DeterminismTests
 {
     /// <summary>Changes only when the behaviour changes; then look at why before replacing it.</summary>
-    private const string Pinned = "91630A3BDBEB2CF5D1C83BEEE3F398CE86E01621AA3B0F563709638A3D2F24A0";
+    private const string Pinned = "36282C41CDDF458F342044B3C33B8460B40AB19AC19A44D811078558341F683C";
 
     [Fact]
     public void Run_SameInputsTwice_GivesTheSameReadyStream()

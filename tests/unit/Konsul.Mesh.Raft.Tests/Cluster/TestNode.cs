@@ -17,7 +17,7 @@ internal sealed class TestNode
         Raft = Start();
     }
 
-    public MemoryStorage Disk { get; }
+    public MemoryStorage Disk { get; private set; }
 
     public RaftNode Raft { get; private set; }
 
@@ -53,6 +53,22 @@ internal sealed class TestNode
         Reads.Clear();
         IsDown = false;
         Raft = Start();
+    }
+
+    public MemoryStorage CopyDisk()
+    {
+        List<Entry> entries = [];
+        Disk.TryGetEntries(Disk.Snapshot.Index + 1, Disk.LastIndex + 1, ulong.MaxValue, entries);
+        var copy = new MemoryStorage { HardState = Disk.HardState };
+        copy.ApplySnapshot(Disk.Snapshot);
+        copy.Append([.. entries]);
+        return copy;
+    }
+
+    public void RestartOn(MemoryStorage disk)
+    {
+        Disk = disk;
+        Restart();
     }
 
     /// <summary>Takes one Ready; with synchronous storage, processes it immediately.</summary>
@@ -94,7 +110,8 @@ internal sealed class TestNode
     public List<Message> PersistOne()
     {
         var message = _appends.Dequeue();
-        Persist(message.Term == 0 ? null : new HardState(message.Term, message.Vote, message.Commit), message.Entries, message.Snapshot);
+        var state = new HardState(message.Term, message.Vote, message.Commit) { CatchUpTo = new EntryId(message.LogTerm, message.Index) };
+        Persist(message.Term == 0 ? null : state, message.Entries, message.Snapshot);
         return Respond(message);
     }
 

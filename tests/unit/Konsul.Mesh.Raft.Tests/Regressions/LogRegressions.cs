@@ -220,14 +220,18 @@ public sealed class LogRegressions
         Assert.Equal([4UL], node.ApplyConfChange(ConfChange.Of(ConfChangeType.Remove, 5), index: 11).Learners);
     }
 
-    /// <summary>The disk lost acknowledged entries. The node stops so that the loss cannot spread.</summary>
+    /// <summary>The disk lost acknowledged entries. The node commits nothing that it lacks, and tells the leader.</summary>
     [Fact]
-    public void Heartbeat_CommitsWhatTheDiskLost_StopsTheNode()
+    public void Heartbeat_CommitsWhatTheDiskLost_IsRejected()
     {
         var cluster = new TestCluster(3);
+        var committed = cluster[2].Status.HardState.Commit;
 
-        Assert.Throws<RaftInvariantException>(() =>
-            cluster[2].Raft.Step(new Message { Type = MessageType.Heartbeat, From = 1, To = 2, Term = 2, Commit = 50 }));
+        cluster[2].Raft.Step(new Message { Type = MessageType.Heartbeat, From = 1, To = 2, Term = 2, Commit = 50 });
+        cluster.Pump(2);
+
+        Assert.Equal(committed, cluster[2].Status.HardState.Commit);
+        Assert.Single(cluster.Take(m => m is { Type: MessageType.HeartbeatResp, To: 1, Reject: true }));
     }
 
     [Fact]

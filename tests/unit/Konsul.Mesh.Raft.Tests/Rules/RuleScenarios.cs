@@ -35,6 +35,8 @@ internal static class RuleScenarios
         RaftRules.AppendRefreshesElection => RefusedAppendCountsAsContact,
         RaftRules.VoteRefusalTellsCommit => RemovedLeaderLeavesAnElectableNode,
         RaftRules.LeadsWithOwnVote => CandidateWaitsForTheOwnDisk,
+        RaftRules.AbstainsUntilCaughtUp => RestoredDiskScenarios.CommittedEntrySurvivesTheLeader,
+        RaftRules.HeartbeatNamesMatch => RestoredDiskScenarios.EntryOfADeposedLeaderIsNotApplied,
         _ => throw new ArgumentOutOfRangeException(nameof(rule), rule, "no scenario"),
     };
 

@@ -51,6 +51,8 @@ internal static class InteractionText
 
     public static string Message(Message message, string indent = "")
     {
+        // The heartbeats of etcd-io/raft name no entry.
+        message = message.Type == MessageType.Heartbeat ? message with { LogTerm = 0, Index = 0 } : message;
         var text = new StringBuilder().Append(
             CultureInfo.InvariantCulture,
             $"{indent}{Target(message.From)}->{Target(message.To)} Msg{message.Type} Term:{message.Term} Log:{message.LogTerm}/{message.Index}");
