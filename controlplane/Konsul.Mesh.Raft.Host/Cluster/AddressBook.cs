@@ -58,6 +58,7 @@ internal sealed class AddressBook
     {
         lock (_lock)
         {
+            _selfReported.Remove(node);
             if (!_addresses.Remove(node))
             {
                 return false;

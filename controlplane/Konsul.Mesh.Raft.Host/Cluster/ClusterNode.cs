@@ -69,6 +69,9 @@ public sealed class ClusterNode : IConsensus, IAuditedLog, IAsyncDisposable
 
     public int Voters => Log.Consensus.Members.Count(m => m.IsVoter);
 
+    /// <summary>The number of servers that this one was told to expect, or else that of the cluster's founders.</summary>
+    public int ExpectedVoters => _options.BootstrapExpect > 1 ? _options.BootstrapExpect : _bootstrapView?.Founders.Length ?? 0;
+
     /// <summary>Null until the server has joined a cluster.</summary>
     internal ConsensusLog? OpenLog => _log;
 
@@ -120,7 +123,8 @@ public sealed class ClusterNode : IConsensus, IAuditedLog, IAsyncDisposable
             Recovery = new RecoveryTimes(_time.GetElapsedTime(started, read), entries, _time.GetElapsedTime(read), bytes, index);
         }, cancellationToken);
         _peers.UpdatePeers();
-        _discovery = Task.Run(() => _peers.DiscoverPeersAsync(_stopping.Token), CancellationToken.None);
+        var readmission = new Readmission(this, _time, _logger);
+        _discovery = Task.Run(() => _peers.DiscoverPeersAsync(readmission, _stopping.Token), CancellationToken.None);
         if (_storage!.Members.Voters is not [var only] || only != NodeId)
         {
             // A sole voter becomes leader immediately and needs no warm-up.

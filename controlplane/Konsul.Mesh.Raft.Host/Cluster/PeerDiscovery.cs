@@ -12,17 +12,23 @@ internal sealed class PeerDiscovery(ClusterNode self, ClusterOptions options, IC
     private const int DuplicateProbeRounds = 20;
 
     private readonly Lock _updatingPeers = new();
+    private HashSet<ulong> _listed = [];
 
-    /// <summary>Updates peer addresses and removed servers from the replicated state.</summary>
+    /// <summary>Updates peer addresses and removed servers from the replicated state. One call at a time.</summary>
     public void SetAddresses(IEnumerable<(ulong Node, string Address)> servers, IEnumerable<ulong> removed)
     {
         var changed = false;
+        HashSet<ulong> listed = [];
         foreach (var (node, text) in servers.Where(s => s.Node != self.NodeId))
         {
+            listed.Add(node);
             changed |= PeerAddress.TryParse(text, out var address) && book.Suggest(node, address);
         }
 
-        foreach (var node in removed)
+        // The leader may have been replaced and readmitted in entries that this server has yet to get from it.
+        var replaced = _listed.Except(listed).Where(node => node != self.OpenLog?.Leader).ToList();
+        _listed = listed;
+        foreach (var node in removed.Concat(replaced))
         {
             changed |= book.Remove(node);
         }
@@ -75,14 +81,14 @@ internal sealed class PeerDiscovery(ClusterNode self, ClusterOptions options, IC
     /// Probes all join addresses while there is no leader, since peers may have moved. Otherwise occasionally probes addresses of no known
     /// peer, to find a duplicate of this server that was unreachable at startup.
     /// </summary>
-    public async Task DiscoverPeersAsync(CancellationToken stopping)
+    public async Task DiscoverPeersAsync(Readmission readmission, CancellationToken stopping)
     {
         try
         {
             for (var round = 1; !self.Log.Completion.IsCompleted; round++)
             {
                 await Task.Delay(options.DiscoveryInterval, time, stopping);
-                var isLeaderless = self.Log.Status.Leader.Length == 0;
+                var isLeaderless = self.Log.Status.Leader.Length == 0 || readmission.IsDue;
                 if (!isLeaderless && round % DuplicateProbeRounds != 0)
                 {
                     continue;
@@ -91,6 +97,10 @@ internal sealed class PeerDiscovery(ClusterNode self, ClusterOptions options, IC
                 var addresses = await JoinAddresses.ResolveAsync(options.Join, stopping);
                 var unknown = addresses.Where(a => isLeaderless || (!book.All.Values.Contains(a) && a.ToString() != self.Addresses.Raft));
                 await Task.WhenAll(unknown.Select(address => ProbeAsync(address, stopping)));
+                if (readmission.IsDue)
+                {
+                    await Task.WhenAll(book.All.Keys.Select(peer => readmission.AskAsync(peer, stopping)));
+                }
             }
         }
         catch (OperationCanceledException)

@@ -19,6 +19,13 @@ public sealed class SliceTests
         [EventKind.DamageFound] = 2,
         [EventKind.Wiped] = 2,
         [EventKind.BitFlipped] = 3,
+
+        // Only the plans of ReplacementTests have these.
+        [EventKind.DiskRestored] = 0,
+        [EventKind.LossReported] = 0,
+        [EventKind.Destroyed] = 0,
+        [EventKind.Isolated] = 0,
+        [EventKind.Readmitted] = 0,
     };
 
     private const int Often = 5;

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Simulation.Engine;
+using Konsul.Mesh.Simulation.Faults;
 using Konsul.Mesh.Simulation.Servers;
 using Konsul.Mesh.Simulation.Traffic;
 using Konsul.Mesh.TestKit.Linearizability;
@@ -33,7 +34,13 @@ internal sealed partial class World
         }
 
         Nemesis.Start();
+        Restores.Start();
         Operator.Start();
+        if (Plan.ReplacesServers)
+        {
+            new ScalingGroup(this).Start();
+        }
+
         RunUntilTime(Plan.FaultMilliseconds * Scheduler.Millisecond);
         EndTroubles();
         Converge();
@@ -81,10 +88,8 @@ internal sealed partial class World
         }
 
         Trace.Note(EventKind.Converged, 0, Checker.NewestCommit);
-        Checker.Final([.. Members(Leader()!)!]);
+        Checker.Final([.. Members(Leader!)!]);
     }
-
-    private ServerRun? Leader() => Running.Where(r => r.Log.Driver.IsLeader).MaxBy(r => r.Seen.Term);
 
     /// <summary>All who belong to the cluster; null when one of them is down.</summary>
     private List<ServerRun>? Members(ServerRun leader)
@@ -102,7 +107,7 @@ internal sealed partial class World
             return false;
         }
 
-        if (Leader() is not { } leader || leader.Log.Driver.Members.IsJoint || Members(leader) is not { } members)
+        if (Leader is not { } leader || leader.Log.Driver.Members.IsJoint || Members(leader) is not { } members)
         {
             return false;
         }

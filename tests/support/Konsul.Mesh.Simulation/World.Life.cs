@@ -14,7 +14,7 @@ internal sealed partial class World
 {
     private const string Folder = "/data";
 
-    public void StartSoon(Server server, long delay)
+    public void StartSoon(SimulatedServer server, long delay)
     {
         if (!server.IsStarting)
         {
@@ -67,7 +67,7 @@ internal sealed partial class World
         Crash(run, powerCut: false, EventKind.Killed);
     }
 
-    private void Start(Server server)
+    private void Start(SimulatedServer server)
     {
         server.IsStarting = false;
         if (server.Run is not null || server.IsLost || server.IsRetired)

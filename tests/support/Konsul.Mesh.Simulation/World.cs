@@ -26,6 +26,7 @@ internal sealed partial class World
         Network = new Network(this);
         Nemesis = new Nemesis(this);
         Operator = new Operator(this);
+        Restores = new DiskRestores(this);
         _founders = new ConfState { Voters = [.. Enumerable.Range(1, Plan.Servers).Select(i => (ulong)i)] };
     }
 
@@ -47,7 +48,12 @@ internal sealed partial class World
 
     public Operator Operator { get; }
 
-    public List<Server> Servers { get; } = [];
+    public DiskRestores Restores { get; }
+
+    /// <summary>The one with the newest term, if several believe that they lead.</summary>
+    public ServerRun? Leader => Running.Where(r => r.Log.Driver.IsLeader).MaxBy(r => r.Seen.Term);
+
+    public List<SimulatedServer> Servers { get; } = [];
 
     public IEnumerable<ServerRun> Running => Servers.Where(s => s.Run is { IsUp: true, IsDead: false }).Select(s => s.Run!);
 
@@ -72,10 +78,10 @@ internal sealed partial class World
         return violation;
     }
 
-    public Server NewServer()
+    public SimulatedServer NewServer()
     {
         var rate = 1 + (Plan.Drift * (Random.Next(201) - 100) / 100);
-        var server = new Server((ulong)Servers.Count + 1, rate);
+        var server = new SimulatedServer((ulong)Servers.Count + 1, rate);
         Servers.Add(server);
         return server;
     }

@@ -22,10 +22,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Cluster;
 
-/// <summary>
-/// Registers this server and, on the leader, runs autopilot: promotes learners that have been healthy long enough, and removes a dead
-/// server if one with the same name replaced it and the others have a quorum.
-/// </summary>
+/// <summary>Registers this server, reports the health of all servers, and runs autopilot.</summary>
 internal sealed class Membership : IAsyncDisposable
 {
     private static readonly TimeSpan RetryEvery = TimeSpan.FromMilliseconds(100);
@@ -36,11 +33,12 @@ internal sealed class Membership : IAsyncDisposable
     private readonly ClusterNode? _node;
     private readonly EtcdLog? _etcd;
     private readonly ServerHealthEvaluator _evaluator;
+    private readonly RaftAutopilot? _raftAutopilot;
+    private readonly EtcdAutopilot? _etcdAutopilot;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private Task _loop = Task.CompletedTask;
     private Task _advertising = Task.CompletedTask;
-    private volatile ClusterHealth? _lastHealth;
     private ServerIdentity? _identity;
 
     /// <param name="state">With its log attached.</param>
@@ -51,12 +49,14 @@ internal sealed class Membership : IAsyncDisposable
     {
         (_state, _node, _etcd, _time, _log) = (state, node, etcd, time, log);
         _evaluator = new ServerHealthEvaluator(distrusted, time);
+        _raftAutopilot = node is null ? null : new RaftAutopilot(state, node, _evaluator, time, log);
+        _etcdAutopilot = node is null ? new EtcdAutopilot(state, PresentAsync, time, log) : null;
         state.Changed += OnChanged;
         Follow();
     }
 
-    /// <summary>The latest evaluation; null unless this server is the leader.</summary>
-    public ClusterHealth? LastHealth => _lastHealth;
+    /// <inheritdoc cref="RaftAutopilot.LastHealth"/>
+    public ClusterHealth? LastHealth => _raftAutopilot?.LastHealth;
 
     public bool IsAlone() => _node is null || !_node.Consensus.Members.Any(m => m.Id != _node.NodeId);
 
@@ -72,7 +72,13 @@ internal sealed class Membership : IAsyncDisposable
         {
             try
             {
+                var isNew = _state.View.Cluster.Server(Self(identity).Id) is null;
                 await OwnRegistration.EnsureAsync(_state, identity, Self(identity), cancellationToken);
+                if (isNew)
+                {
+                    _etcdAutopilot?.OnJoinedAsNew();
+                }
+
                 _identity = identity;
                 await token.EnsureAsync(cancellationToken);
                 await declared.EnsureAsync(cancellationToken);
@@ -173,7 +179,7 @@ internal sealed class Membership : IAsyncDisposable
 
     public void Start()
     {
-        _loop = _node is null ? Task.CompletedTask : Task.Run(() => RunAsync(_node));
+        _loop = Task.Run(RunAutopilotAsync);
         _advertising = Task.Run(() => AdvertiseAsync(_identity!));
     }
 
@@ -204,7 +210,10 @@ internal sealed class Membership : IAsyncDisposable
 
     private static ulong Parse(string id) => ServerId.TryParse(id, out var node) ? node : 0;
 
-    /// <summary>Registers this server's node again if a snapshot restore or a client removed the features that it advertises.</summary>
+    /// <summary>
+    /// Registers this server again if a snapshot restore or a client removed the features that it advertises, or if autopilot took it for
+    /// dead. With Raft, it first has to be readmitted.
+    /// </summary>
     private async Task AdvertiseAsync(ServerIdentity identity)
     {
         while (!_stopping.IsCancellationRequested)
@@ -212,14 +221,16 @@ internal sealed class Membership : IAsyncDisposable
             await Task.Delay(_time.UntilNextRound(ReconcileInterval), _time, _stopping.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var view = _state.View;
-            if (view.Cluster.Server(Self(identity).Id) is not { } self || AnnouncedFeatures.IsCurrent(view, self))
+            var listed = view.Cluster.Server(Self(identity).Id);
+            var isDue = listed is null ? _node is null : !AnnouncedFeatures.IsCurrent(view, listed);
+            if (!isDue)
             {
                 continue;
             }
 
             try
             {
-                await _state.ProposeAsync(OwnRegistration.Of(identity), _stopping.Token);
+                await OwnRegistration.EnsureAsync(_state, identity, Self(identity), _stopping.Token);
             }
             catch (Exception e) when (e is ApiException or OperationCanceledException)
             {
@@ -228,17 +239,14 @@ internal sealed class Membership : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync(ClusterNode cluster)
+    private async Task RunAutopilotAsync()
     {
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
                 await Task.Delay(_time.UntilNextRound(ReconcileInterval), _time, _stopping.Token);
-                if (cluster.Consensus.Leader == cluster.NodeId)
-                    await RunAutopilotAsync(cluster);
-                else
-                    _lastHealth = null;
+                await (_raftAutopilot?.RunRoundAsync(_stopping.Token) ?? _etcdAutopilot!.RunRoundAsync(_stopping.Token));
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
             {
@@ -248,24 +256,6 @@ internal sealed class Membership : IAsyncDisposable
             {
                 _log.LogDebug("Autopilot reconciliation failed: {Reason}", e.Message);
             }
-        }
-    }
-
-    private async Task RunAutopilotAsync(ClusterNode cluster)
-    {
-        var config = _state.View.Cluster.Autopilot;
-        var health = _evaluator.Evaluate(cluster.Consensus, _state.View.Cluster);
-        _lastHealth = health;
-        var plan = AutopilotPlan.Make(health, config);
-        if (plan.Remove is { } dead)
-        {
-            _log.LogWarning("Autopilot is removing dead server {Server} ({Name})", dead.Id, dead.Name);
-            await cluster.RemoveAsync(Parse(dead.Id), _stopping.Token);
-        }
-        else if (plan.Promote is { } learner)
-        {
-            _log.LogInformation("Autopilot is promoting server {Server} ({Name}) to voter", learner.Id, learner.Name);
-            await cluster.PromoteAsync(Parse(learner.Id), _stopping.Token);
         }
     }
 }

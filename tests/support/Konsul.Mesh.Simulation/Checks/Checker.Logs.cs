@@ -9,6 +9,7 @@ internal sealed partial class Checker
     /// <summary>Every entry that was ever durable, by index and term: its predecessor's term and its hash.</summary>
     private readonly Dictionary<(ulong Index, ulong Term), (ulong TermBefore, ulong Hash)> _entries = [];
     private readonly Dictionary<ulong, (RunView View, ulong Snapshot)> _lastSeen = [];
+    private readonly List<(ulong Server, RunView View, ulong Snapshot)> _beforeRestores = [];
     private readonly List<Entry> _read = [];
 
     /// <summary>Looks at what is new in a storage. Two logs with the same entry have the same before it (I3), since every entry has one predecessor.</summary>
@@ -59,9 +60,21 @@ internal sealed partial class Checker
         }
     }
 
+    /// <summary>The disk of a server that has just ended is put back in time, so it breaks its promises.</summary>
+    public void Restored(ulong server)
+    {
+        _beforeRestores.Add((server, _lastSeen[server].View, _lastSeen[server].Snapshot));
+        _promisedTerms.Remove(server);
+    }
+
     /// <summary>Whether an entry is durable there, or was before its disk was lost.</summary>
     private bool Holds(ulong server, ulong index, ulong term)
     {
+        if (_beforeRestores.Exists(b => b.Server == server && (index <= b.Snapshot || b.View.Stored.GetValueOrDefault(index) == term)))
+        {
+            return true;
+        }
+
         if (world.RunOf(server) is { } run)
         {
             return index <= run.Storage.Snapshot.Index || (run.Storage.TryGetTerm(index, out var held) == LogRead.Ok && held == term);

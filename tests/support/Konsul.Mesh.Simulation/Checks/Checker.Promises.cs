@@ -21,7 +21,8 @@ internal sealed partial class Checker
                     "I10", $"{from.Id} acknowledges {message.Index}, its storage ends at {from.Storage.LastIndex}");
                 Promise(from, message);
                 break;
-            case MessageType.Heartbeat when message.Term == NewestTerm && world.RunOf(message.To) is { } receiver:
+            case MessageType.Heartbeat when message.Term == NewestTerm && world.RunOf(message.To) is { } receiver
+                && !_beforeRestores.Exists(lost => lost.Server == message.To):
                 Require(
                     receiver.Storage.LastIndex >= message.Commit || receiver.Seen.Term > message.Term,
                     "I14", $"{from.Id} tells {message.To} that {message.Commit} is committed, whose storage ends at {receiver.Storage.LastIndex}");

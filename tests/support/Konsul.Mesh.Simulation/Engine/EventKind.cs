@@ -72,4 +72,9 @@ internal enum EventKind
     ReadFailed,
     WaitedInside,
     Converged,
+    DiskRestored,
+    LossReported,
+    Destroyed,
+    Isolated,
+    Readmitted,
 }

@@ -93,6 +93,12 @@ internal sealed record FaultPlan
     /// <summary>Freezes the leader's disk or state machine for nine seconds. Needs a plan without other faults.</summary>
     public int FreezeEvery { get; init; }
 
+    /// <summary>Puts a follower's disk back to an earlier copy. Needs at least three servers, and no membership changes.</summary>
+    public int RestoreEvery { get; init; }
+
+    /// <summary>Lets the <see cref="ScalingGroup"/> and autopilot manage the members. Needs a plan without partitions.</summary>
+    public bool ReplacesServers { get; init; }
+
     public int ChangeEvery { get; init; }
 
     public int TransferEvery { get; init; }

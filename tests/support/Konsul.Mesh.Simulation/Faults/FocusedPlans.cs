@@ -83,6 +83,34 @@ internal static class FocusedPlans
         FreezeEvery = 1000,
     };
 
+    /// <summary>Followers lose what they have acknowledged, and the leader is often cut off just when they have learned of it.</summary>
+    public static FaultPlan RestoredDisks { get; } = Busy with
+    {
+        ThinkMilliseconds = 20,
+        OperationsPerClient = 100,
+        FaultMilliseconds = 6000,
+        RestoreEvery = 150,
+        KillEvery = 1500,
+        TransferEvery = 1500,
+        SnapshotEvery = 40,
+        TrailingEntries = 5,
+        Duplicate = 0.05,
+        Reorder = true,
+    };
+
+    /// <summary>One server after another is destroyed or cut off, and replaced. Those that were cut off return.</summary>
+    public static FaultPlan Replacements { get; } = new()
+    {
+        ThinkMilliseconds = 2000,
+        OperationsPerClient = 60,
+        FaultMilliseconds = 90_000,
+        ReplacesServers = true,
+        KillEvery = 15_000,
+        TransferEvery = 15_000,
+        SnapshotEvery = 40,
+        Drop = 0.01,
+    };
+
     public static FaultPlan? Find(string name) => name switch
     {
         nameof(Removals) => Removals,
@@ -94,6 +122,8 @@ internal static class FocusedPlans
         nameof(Transfers) => Transfers,
         nameof(LossyLinks) => LossyLinks,
         nameof(FrozenLeaders) => FrozenLeaders,
+        nameof(RestoredDisks) => RestoredDisks,
+        nameof(Replacements) => Replacements,
         _ => null,
     };
 }

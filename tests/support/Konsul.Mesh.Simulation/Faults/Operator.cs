@@ -21,14 +21,26 @@ internal sealed class Operator(World world)
     {
         Repeat(world.Plan.ChangeEvery, ChangeMembers);
         Repeat(world.Plan.TransferEvery, Transfer);
-        Repair();
+        if (!world.Plan.ReplacesServers)
+        {
+            Repair();
+        }
+    }
+
+    /// <summary>Proposes a change that others have decided on, unless one is under way.</summary>
+    public void Change(ServerRun leader, ConfChange change, Predicate<ConfState> reached, EventKind done)
+    {
+        if (_change is null)
+        {
+            Propose(leader, change, reached, done, () => { });
+        }
     }
 
     /// <summary>Whether the cluster keeps its data and its quorum without this server.</summary>
     public bool CanLose(ulong id) =>
         !_isUnsure && _change is null
         && world.Servers.TrueForAll(s => !s.IsLost && !s.IsFlipped)
-        && Leader() is { } leader && leader.Log.Driver.Members is { IsJoint: false, Voters.Length: >= 3 } members
+        && world.Leader is { } leader && leader.Log.Driver.Members is { IsJoint: false, Voters.Length: >= 3 } members
         && members.Voters.Contains(id);
 
     private void Repeat(int milliseconds, Action act)
@@ -49,7 +61,7 @@ internal sealed class Operator(World world)
     /// <summary>A lost server is taken out, also when all troubles have ended, and another one comes in.</summary>
     private void Repair() => world.Scheduler.After(_random.Time(50 * Scheduler.Millisecond, 600 * Scheduler.Millisecond), () =>
     {
-        if (Leader() is { } leader && _change is null)
+        if (world.Leader is { } leader && _change is null)
         {
             var members = leader.Log.Driver.Members;
             var lost = world.Servers.Find(s => s.IsLost && (members.Voters.Contains(s.Id) || members.Learners.Contains(s.Id)));
@@ -74,11 +86,9 @@ internal sealed class Operator(World world)
         Repair();
     });
 
-    private ServerRun? Leader() => world.Running.Where(r => r.Log.Driver.IsLeader && !r.IsDead).MaxBy(r => r.Seen.Term);
-
     private void ChangeMembers()
     {
-        if (Leader() is not { } leader || _change is not null)
+        if (world.Leader is not { } leader || _change is not null)
         {
             return;
         }
@@ -211,7 +221,7 @@ internal sealed class Operator(World world)
 
     private void Transfer()
     {
-        if (Leader() is not { } leader)
+        if (world.Leader is not { } leader)
         {
             return;
         }

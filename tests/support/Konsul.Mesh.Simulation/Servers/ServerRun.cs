@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Simulation.Servers;
 /// <summary>One process of a server, from its start to its end: the real log on a fake disk, whose turns a simulation takes.</summary>
 internal sealed class ServerRun
 {
-    public ServerRun(World world, Server server)
+    public ServerRun(World world, SimulatedServer server)
     {
         (World, Server, Disk) = (world, server, server.Disk);
         Clock = new ServerClock(world.Scheduler, server.ClockRate, () => IsDead);
@@ -24,7 +24,7 @@ internal sealed class ServerRun
 
     public World World { get; }
 
-    public Server Server { get; }
+    public SimulatedServer Server { get; }
 
     public ulong Id => Server.Id;
 

@@ -11,17 +11,27 @@ internal sealed class Network(World world)
 {
     private readonly MessageCodec _codec = new(MessageLimits.Default);
     private readonly HashSet<(ulong From, ulong To)> _cut = [];
+    private readonly HashSet<ulong> _isolated = [];
     private readonly Dictionary<(ulong From, ulong To), long> _lastArrival = [];
     private readonly Dictionary<(ulong From, ulong To), int> _connections = [];
 
     /// <summary>While false, nothing is lost or spoilt, whatever the plan says.</summary>
     public bool HasFaults { get; set; } = true;
 
-    public bool IsCut(ulong from, ulong to) => _cut.Contains((from, to));
+    public bool IsCut(ulong from, ulong to) => _cut.Contains((from, to)) || _isolated.Contains(from) || _isolated.Contains(to);
 
     public void Cut(ulong from, ulong to) => _cut.Add((from, to));
 
-    public void Heal() => _cut.Clear();
+    /// <summary>Cuts a server off from all others, including those that do not exist yet.</summary>
+    public void Isolate(ulong id) => _isolated.Add(id);
+
+    public void Reconnect(ulong id) => _isolated.Remove(id);
+
+    public void Heal()
+    {
+        _cut.Clear();
+        _isolated.Clear();
+    }
 
     /// <summary>A random network delay.</summary>
     public long Delay() => world.Random.Time(200, (world.Plan.MaxDelayMicroseconds * 10) + 200);
@@ -29,6 +39,12 @@ internal sealed class Network(World world)
     public void Send(ServerRun from, Message message)
     {
         world.Checker.Sending(from, message);
+        world.Restores.OnSending(message);
+        if (world.Restores.Withholds(message))
+        {
+            return;
+        }
+
         if (message.Type == MessageType.Snap)
         {
             new SnapshotTransfer(world, from, message).Begin();
@@ -134,7 +150,8 @@ internal sealed class Network(World world)
 
     private void Arrive((ulong From, ulong To) link, int connection, Message sent, byte[] bytes)
     {
-        if (world.RunOf(link.To) is not { } run || IsCut(link.From, link.To) || connection != ConnectionOf(link.From, link.To))
+        var isLost = IsCut(link.From, link.To) || connection != ConnectionOf(link.From, link.To) || world.Restores.Withholds(sent);
+        if (isLost || world.RunOf(link.To) is not { } run)
         {
             world.Trace.Note(EventKind.MessageDropped, link.From, link.To, (ulong)sent.Type);
             if (world.RunOf(link.From) is { } sender && world.Random.Chance(0.3))

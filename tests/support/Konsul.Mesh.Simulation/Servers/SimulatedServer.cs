@@ -3,7 +3,7 @@ using Konsul.Mesh.Simulation.Disks;
 namespace Konsul.Mesh.Simulation.Servers;
 
 /// <summary>One server of a world: what outlives its process.</summary>
-internal sealed class Server(ulong id, double clockRate)
+internal sealed class SimulatedServer(ulong id, double clockRate)
 {
     public ulong Id => id;
 
