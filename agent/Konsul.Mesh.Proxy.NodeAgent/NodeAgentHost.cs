@@ -149,7 +149,9 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     private async Task JoinAsync(List<Task> loops, int httpPort, GrpcForwarder? grpc, ReadinessCondition ready)
     {
         var (stop, time) = (_stop.Token, _context.Time);
-        await _node.StartAsync(httpPort, _log, stop);
+        var address = await _node.StartAsync(httpPort, _log, stop);
+        address.Changed += _pool.AbortAll;
+        loops.Add(new NodeAddressWatch(_local, address, time, _log).RunAsync(stop));
         loops.AddRange(SyncAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
         loops.AddRange(new[] { grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
         loops.AddRange(_local.FlushPeriodicallyAsync(time, stop), _trust.RetrySavesAsync(stop));

@@ -93,6 +93,13 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         }
     }
 
+    /// <summary>Fails all connections with their requests and streams, for a host whose address has changed.</summary>
+    public void AbortAll() => RemoveAll(link =>
+    {
+        link.Dispose();
+        link.Activity.Abort();
+    });
+
     /// <summary>Closes a link in favor of another one to the same address, which the pool then owns.</summary>
     public void Replace(ServerLink link, ServerLink replacement) =>
         Close(_links.TryUpdate(link.Address, replacement, link) ? link : replacement);

@@ -181,6 +181,9 @@ public sealed class ProxyEngine : IAsyncDisposable
     /// <returns>How many were removed; null when the proxy has no cache.</returns>
     public int? PurgeResponseCache(string? host, string? path, string? prefix) => _parts.Gateway.Cache?.Purge(host, path, prefix);
 
+    /// <summary>Makes new calls use new connections. Those in flight stay on theirs.</summary>
+    public void Reconnect() => _parts.Clusters.RetireLinks();
+
     /// <summary>Stops accepting, notifies peers and clients, and waits for in-flight traffic. Aborts the rest at the deadline.</summary>
     public async Task DrainAsync(TimeSpan limit, CancellationToken cancellation = default)
     {

@@ -99,8 +99,13 @@ internal sealed class XdsHost : IDataPlane
         .. ProxylessRoutes.Errors(_workload.Snapshot),
     ];
 
-    public ProxylessProbe CreateProbe(ServiceOptions service, string address) =>
+    public ProxylessProbe CreateProbe(ServiceOptions service, HostAddress address) =>
         new(service, address, () => _ads.HasServer, new HandshakeProbe(() => _workload.Identity));
+
+    public void Reconnect()
+    {
+        // The app's connections are its own.
+    }
 
     /// <summary>The app's connections are its own.</summary>
     public Task DrainAsync(TimeSpan limit, CancellationToken forced) => Task.CompletedTask;

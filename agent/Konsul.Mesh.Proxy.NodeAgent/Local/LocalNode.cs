@@ -47,7 +47,8 @@ internal sealed class LocalNode : IAsyncDisposable
     private ImmutableSortedDictionary<string, string> Meta => _options.Meta.SetItem(AgentNodes.InstanceKey, _instance);
 
     /// <summary>Finds the node's address, registers what the configuration defines, and resumes the TTLs.</summary>
-    public async Task StartAsync(int httpPort, ILogger log, CancellationToken cancellation)
+    /// <returns>That address.</returns>
+    public async Task<HostAddress> StartAsync(int httpPort, ILogger log, CancellationToken cancellation)
     {
         string? address;
         while ((address = _options.Address ?? (await LocalAddress.TowardsAsync(_options.Servers, cancellation))?.ToString()
@@ -73,6 +74,7 @@ internal sealed class LocalNode : IAsyncDisposable
 
         // Before the first sync, which would publish the saved status.
         await _checks.Ttl.RestoreAsync(_local.Catalog.Checks(_local.NodeName));
+        return _options.Address is null ? HostAddress.Detected(address, _options.Servers) : HostAddress.Configured(address);
     }
 
     public Task ResumeChecksAsync() => _checks.ResumeAsync();

@@ -49,7 +49,8 @@ internal sealed class SimulatedSidecar : IAsyncDisposable
             Time = time,
         });
         var (api, log) = (new ServerApi(servers, service.Namespace, time) { Discovery = _discovery }, NullLogger.Instance);
-        _registration = new SelfRegistration(service, service.Id!, service.Address!, SimulatedMesh.InboundPort, api, time, log)
+        _registration = new SelfRegistration(
+            service, service.Id!, HostAddress.Configured(service.Address!), SimulatedMesh.InboundPort, api, time, log)
         {
             Unavailability = () => null,
             OnRegistered = _ => _discovery.RetryNow(),

@@ -49,6 +49,7 @@ internal static class ImportTranslator
         if (isLocal && peering.VerifiedGateways.IsEmpty)
             return ([], EmptyReason.Unverified);
 
+        var farGateways = isLocal ? string.Join(' ', peering.VerifiedGateways) : "";
         var endpoints = import.Endpoints.Select(e => new Endpoint(e.Id, e.Address, e.Port, e.Weight)
         {
             Identities = e.Identity,
@@ -56,6 +57,7 @@ internal static class ImportTranslator
             Zone = e.Zone,
             IsSilent = e.IsSilent,
             Gateways = gateways,
+            FarGateways = farGateways,
         });
         return ([.. endpoints], EmptyReason.NoneAtPeer);
     }

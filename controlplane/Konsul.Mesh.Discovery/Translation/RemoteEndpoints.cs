@@ -29,9 +29,8 @@ internal static class RemoteEndpoints
             return instances;
         }
 
-        var gateways = target.MeshGateway == Local
-            ? [.. MeshGateways.Of(view, useWanAddress: false)]
-            : remote.Services.GetValueOrDefault(RemoteService.GatewaysOf(target.Datacenter));
+        var theirs = remote.Services.GetValueOrDefault(RemoteService.GatewaysOf(target.Datacenter));
+        var gateways = target.MeshGateway == Local ? [.. MeshGateways.Of(view, useWanAddress: false)] : theirs;
         if (gateways.IsDefaultOrEmpty)
         {
             return gateways;
@@ -40,7 +39,18 @@ internal static class RemoteEndpoints
         var names = instances.Select(e => e.Identities.Length > 0 ? e.Identities : QualifiedName.NameOf(target.Service));
         var identities = instances.All(e => e.Identities.Length == 0) ? "" : string.Join(',', names.Distinct().Order(StringComparer.Ordinal));
         var via = Join(gateways);
-        return [.. instances.Select(e => e with { Identities = identities, Gateways = via, DirectPort = 0, SecondaryAddress = "" })];
+        var far = target.MeshGateway == Local && !theirs.IsDefault ? Join(theirs) : "";
+        return
+        [
+            .. instances.Select(e => e with
+            {
+                Identities = identities,
+                Gateways = via,
+                FarGateways = far,
+                DirectPort = 0,
+                SecondaryAddress = "",
+            }),
+        ];
     }
 
     /// <summary>A mesh gateway's way to another datacenter: one endpoint, behind all of that datacenter's gateways.</summary>
@@ -56,7 +66,7 @@ internal static class RemoteEndpoints
 
     /// <summary>The remote services needed to resolve the target.</summary>
     public static IEnumerable<RemoteService> Needs(ClusterTarget target) =>
-        target.MeshGateway == Remote ? [target.Remote, RemoteService.GatewaysOf(target.Datacenter)] : [target.Remote];
+        target.MeshGateway is Local or Remote ? [target.Remote, RemoteService.GatewaysOf(target.Datacenter)] : [target.Remote];
 
     /// <summary>The topics that the target's endpoints depend on.</summary>
     public static IEnumerable<Topic> Topics(StateView view, ClusterTarget target) =>

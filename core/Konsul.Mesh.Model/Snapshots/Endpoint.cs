@@ -36,6 +36,9 @@ public sealed record Endpoint(string Id, string Address, int Port, int Weight)
     /// <summary>The mesh gateways to dial instead of its address, as HOST:PORT separated by spaces; empty to dial it directly.</summary>
     public string Gateways { get; init; } = "";
 
+    /// <summary>If <see cref="Gateways"/> are local, the gateways to which they relay, in the same form. Otherwise empty.</summary>
+    public string FarGateways { get; init; } = "";
+
     /// <summary>An instance without a sidecar: the address and port are the app's.</summary>
     public bool IsPlaintext { get; init; }
 

@@ -19,6 +19,7 @@ public static class EndpointsMapping
             if (e.Gateways.Length > 0 && wire.Endpoints_.Count == 0)
             {
                 wire.Endpoints_.Add(e.Gateways.Split(' ').Select(gateway => GatewayOf(gateway, e.Identities)));
+                wire.FarGateways = e.FarGateways;
             }
 
             (e.Gateways.Length > 0 ? wire.BehindGateways : e.IsDirectOnly ? wire.DirectOnly : wire.Endpoints_).Add(new V1.Endpoint
@@ -67,7 +68,8 @@ public static class EndpointsMapping
             }
 
             var gateways = string.Join(' ', read.Select(gateway => gateway.Authority()));
-            read = [.. Read(fields, name, [.. wire.BehindGateways], wire.BehindGateways.Count).Select(e => e with { Gateways = gateways })];
+            var instances = Read(fields, name, [.. wire.BehindGateways], wire.BehindGateways.Count);
+            read = [.. instances.Select(e => e with { Gateways = gateways, FarGateways = wire.FarGateways })];
         }
 
         // It goes into the grpc-message header.

@@ -36,6 +36,7 @@ internal class ClusterState
     private readonly ExcludedEndpoints _excluded;
     private readonly OutlierDetector _outliers;
     private readonly EmptyClusterLog _emptyLog;
+    private readonly EndpointWait _wait;
     private ClusterModelBuilder _models;
     private HealthChecker? _checker;
     private volatile ClusterModel _model;
@@ -62,6 +63,7 @@ internal class ClusterState
         _excluded = new ExcludedEndpoints(time);
         _outliers = new OutlierDetector(this, _excluded, time, random, log);
         _emptyLog = new EmptyClusterLog(time, log);
+        _wait = new EndpointWait(time);
         _circuit = deferMetrics ? null : Activate();
         Traffic = TrafficRecorders.ForCluster(metrics, sourceService, config);
     }
@@ -104,7 +106,19 @@ internal class ClusterState
         || (_primary is { } primary && FailoverChain.HasUsableEndpoint(primary, _time.GetTimestamp()));
 
     /// <summary>From the server; empty if an endpoint is ready, or if the server does not say.</summary>
-    public string EmptyReason { get; set; } = "";
+    public string EmptyReason
+    {
+        get;
+        set
+        {
+            if (field != value)
+            {
+                _wait.OnChanged();
+            }
+
+            field = value;
+        }
+    } = "";
 
     /// <summary>Unique to each uninterrupted period of <see cref="Cluster.AllowsAllRequests"/>; null outside of one.</summary>
     public string? AllowEpoch => _allowEpoch;
@@ -150,6 +164,9 @@ internal class ClusterState
         && Pick(hash, tried) is { Load: { ConnectFailures: 0, IsUnreachable: false } } endpoint
             ? endpoint
             : null;
+
+    /// <summary>Whether a call for which <see cref="Pick"/> found nothing should try again soon; see <see cref="EndpointWait"/>.</summary>
+    public bool AwaitsEndpoint(long callStarted) => EmptyReason.Length > 0 && _wait.Allows(callStarted);
 
     /// <summary>Logs why <see cref="Pick"/> found nothing, and returns the message for the client.</summary>
     public string ReportEmpty() => _emptyLog.Report(_model, EmptyReason);

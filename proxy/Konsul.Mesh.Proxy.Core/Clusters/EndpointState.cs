@@ -19,12 +19,18 @@ internal sealed class EndpointState(
     ClusterState cluster, Endpoint endpoint, PeerTarget target, EndpointLoad load,
     MeshDialer dialer, ProxyEngineOptions options, TimeProvider time, IRandom random, ILogger log)
 {
+    /// <summary>The local gateways learn that a far one has left when this proxy does. This allows for their being slower.</summary>
+    private static readonly TimeSpan GatewayLag = TimeSpan.FromSeconds(1);
+
     private readonly Lock _lock = new();
     private volatile PeerLink? _link;
     private volatile Endpoint _endpoint = endpoint;
     private volatile string _lastDialError = "";
     private volatile bool _isOpaque;
     private ReachabilityMonitor? _reachability;
+
+    /// <summary>When a far gateway left that the link may pass through; null if none has.</summary>
+    private long? _gatewayLeftAt;
     private bool _retired;
     private bool _isProbing;
 
@@ -32,7 +38,19 @@ internal sealed class EndpointState(
     public Endpoint Endpoint
     {
         get => _endpoint;
-        set => _endpoint = value;
+        set
+        {
+            var farGateways = _endpoint.FarGateways;
+            if (farGateways.Length > 0 && farGateways.Split(' ').Except(value.FarGateways.Split(' ')).Any())
+            {
+                lock (_lock)
+                {
+                    _gatewayLeftAt = time.GetTimestamp();
+                }
+            }
+
+            _endpoint = value;
+        }
     }
 
     /// <summary>The owning cluster, which after failover differs from the one that the request was routed to.</summary>
@@ -239,12 +257,17 @@ internal sealed class EndpointState(
         }
     }
 
-    /// <summary>Closes connections made with other credentials as soon as their last request ended.</summary>
+    /// <summary>
+    /// Closes connections as soon as their last request has ended, if they were made with other credentials or may pass through a mesh
+    /// gateway that has left. That gateway cannot ask for this itself, because it sees only TLS.
+    /// </summary>
     public void RetireStale(PeerCredentials? current)
     {
         lock (_lock)
         {
-            if (_link is { } link && !ReferenceEquals(link.Credentials, current))
+            var hasLostGateway = _gatewayLeftAt is { } leftAt && time.GetElapsedTime(leftAt) >= GatewayLag;
+            _gatewayLeftAt = hasLostGateway ? null : _gatewayLeftAt;
+            if (_link is { } link && (hasLostGateway || !ReferenceEquals(link.Credentials, current)))
             {
                 _link = null;
                 link.Release();

@@ -27,6 +27,7 @@ internal sealed class EndpointLoad
     private int _connectFailures;
     private int _exclusion;
     private long _notBefore;
+    private long _failingSince = long.MinValue / 2;
     private long _busySince;
     private long _pausesSince;
     private long _lastResponse;
@@ -245,12 +246,20 @@ internal sealed class EndpointLoad
         ConnectSucceeded();
     }
 
+    /// <summary>The timestamp of the first in the latest series of connect failures.</summary>
+    public long FailingSince => Volatile.Read(ref _failingSince);
+
     public void ConnectSucceeded() => Volatile.Write(ref _connectFailures, 0);
 
     /// <param name="jitter">In [0, 1): spreads the next attempts of many proxies.</param>
     public void ConnectFailed(long now, double jitter)
     {
         var failures = Interlocked.Increment(ref _connectFailures);
+        if (failures == 1)
+        {
+            Volatile.Write(ref _failingSince, now);
+        }
+
         _isRefusing = true;
         var pause = Math.Min(_maxBackoff, _minBackoff << Math.Min(failures - 1, 10));
         Volatile.Write(ref _notBefore, now + (long)(pause * (0.5 + (jitter / 2))));

@@ -45,8 +45,10 @@ internal sealed class ClusterCompiler(Func<Cluster, ProxySnapshot, RoutedCluster
                 ? []
                 : [.. config.Failover.Where(other => other != name).Select(other => clusters.GetValueOrDefault(other))
                     .OfType<RoutedCluster>()];
-            state.EmptyReason = next.EmptyReasons.GetValueOrDefault(name, "");
+
+            // In this order, a call that waits for an endpoint finds either a reason to go on waiting or the endpoint.
             state.Update(config, endpoints.IsDefault ? [] : endpoints, own);
+            state.EmptyReason = next.EmptyReasons.GetValueOrDefault(name, "");
         }
     }
 

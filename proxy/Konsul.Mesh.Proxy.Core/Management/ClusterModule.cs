@@ -74,6 +74,15 @@ internal sealed class ClusterModule : IDisposable
         }
     }
 
+    /// <summary>Closes all connections to endpoints once their last request has ended.</summary>
+    public void RetireLinks()
+    {
+        foreach (var cluster in All)
+        {
+            cluster.RetireStale(current: null);
+        }
+    }
+
     /// <summary>Stops probing mesh gateways. The clusters serve until they are disposed.</summary>
     public void StopProbing() => _meshGateways.Dispose();
 

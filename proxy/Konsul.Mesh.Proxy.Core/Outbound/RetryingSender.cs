@@ -51,8 +51,11 @@ internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
                     return await SendAsync(request, policy);
                 }
 
-                var reason = cluster.ReportEmpty();
-                return LocalReply.Unavailable(ResponseFlag.UH, IsPublic(request) ? "no healthy upstream for the service" : reason);
+                if (!await WaitForEndpointAsync(request, cluster, policy))
+                {
+                    var reason = cluster.ReportEmpty();
+                    return LocalReply.Unavailable(ResponseFlag.UH, IsPublic(request) ? "no healthy upstream for the service" : reason);
+                }
             }
 
             while (true)
@@ -85,6 +88,23 @@ internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
             attempts.End();
             LeaveCircuit(request, cluster.Circuit, isUpgrade);
         }
+    }
+
+    /// <returns>Whether the request has its first endpoint now.</returns>
+    private async ValueTask<bool> WaitForEndpointAsync(ProxyRequest request, ClusterState cluster, RoutePolicy policy)
+    {
+        while (cluster.AwaitsEndpoint(request.Started) && !request.Aborted.IsCancellationRequested && !IsOverdue())
+        {
+            await request.DelayAsync(EndpointWait.Interval);
+            if (request.Attempts.TryPickFirst())
+            {
+                return true;
+            }
+        }
+
+        return request.Attempts.TryPickFirst();
+
+        bool IsOverdue() => policy.RequestTimeout > TimeSpan.Zero && time.GetElapsedTime(request.Started) >= policy.RequestTimeout;
     }
 
     private static void EndAttempt(ProxyRequest request, EndpointState endpoint, PeerLink link)

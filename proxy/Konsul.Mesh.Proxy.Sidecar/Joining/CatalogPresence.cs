@@ -1,5 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
 using Konsul.Mesh.Wire.V1;
@@ -27,15 +28,17 @@ internal sealed class CatalogPresence(
             return;
         }
 
-        var address = service.Address ?? await FindAddressAsync(plane.Inbound, cancellation);
-        var id = ServiceIds.Of(options, address);
+        var address = await FindAddressAsync(service, plane.Inbound, cancellation);
+        address.Changed += servers.Pool.AbortAll;
+        address.Changed += plane.Reconnect;
+        var id = ServiceIds.Of(options, address.Current);
         node.ProxyId = ServiceIds.ProxyId(service, id);
 
         // Until this process serves, the one before it takes the traffic. A proxyless app serves without it.
         var proxyless = plane.CreateProbe(service, address);
         var isServedByAnother = hooks.HasPredecessor || proxyless is not null;
         var port = plane.Inbound?.Port ?? service.Gateway?.Listen.Port ?? 0;
-        state.Registration = new SelfRegistration(service, id, address, port, servers.Api, time, log)
+        var registration = new SelfRegistration(service, id, address, port, servers.Api, time, log)
         {
             Unavailability = () => isServedByAnother && !state.Serving.IsCompleted ? null : state.Unavailability,
             Spelling = options.Spelling,
@@ -47,12 +50,14 @@ internal sealed class CatalogPresence(
         };
         if (proxyless is not null)
         {
-            state.Registration.Probe = proxyless.CheckAsync;
+            registration.Probe = proxyless.CheckAsync;
         }
         else if (hooks.AppProblem is { } appProblem)
         {
-            state.Registration.Probe = (_, _, _) => Task.FromResult(appProblem());
+            registration.Probe = (_, _, _) => Task.FromResult(appProblem());
         }
+
+        state.Watch(registration);
     }
 
     /// <summary>Registers, and keeps the registration alive until it is canceled.</summary>
@@ -72,8 +77,11 @@ internal sealed class CatalogPresence(
         await running;
     }
 
-    private async Task<string> FindAddressAsync(IPEndPoint? inbound, CancellationToken cancellation) =>
-        inbound is not null && !DualStack.IsWildcard(inbound.Address)
-            ? inbound.Address.ToString()
-            : await servers.FindLocalAddressAsync(cancellation);
+    private async Task<HostAddress> FindAddressAsync(ServiceOptions service, IPEndPoint? inbound, CancellationToken cancellation)
+    {
+        var bound = inbound is not null && !DualStack.IsWildcard(inbound.Address) ? inbound.Address.ToString() : null;
+        return (service.Address ?? bound) is { } configured
+            ? HostAddress.Configured(configured)
+            : HostAddress.Detected(await servers.FindLocalAddressAsync(cancellation), options.Servers);
+    }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
 using Konsul.Mesh.Proxy.Sidecar.Reporting;
@@ -23,7 +24,10 @@ internal interface IDataPlane
     IEnumerable<SettingError> FindSettingErrors();
 
     /// <returns>The health check of an app that serves its peers itself; null for an app behind a proxy.</returns>
-    ProxylessProbe? CreateProbe(ServiceOptions service, string address);
+    ProxylessProbe? CreateProbe(ServiceOptions service, HostAddress address);
+
+    /// <summary>Makes new calls use new connections to peers, because the host's address has changed.</summary>
+    void Reconnect();
 
     /// <summary>Waits for the traffic in flight, and aborts what is left at the limit or when it is forced to.</summary>
     Task DrainAsync(TimeSpan limit, CancellationToken forced);

@@ -96,7 +96,9 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
 
     public IEnumerable<SettingError> FindSettingErrors() => [.. Engine.FindSettingErrors(), .. _hosted?.Errors ?? []];
 
-    public ProxylessProbe? CreateProbe(ServiceOptions service, string address) => null;
+    public ProxylessProbe? CreateProbe(ServiceOptions service, HostAddress address) => null;
+
+    public void Reconnect() => Engine.Reconnect();
 
     public Task DrainAsync(TimeSpan limit, CancellationToken forced) => Engine.DrainAsync(limit, forced);
 

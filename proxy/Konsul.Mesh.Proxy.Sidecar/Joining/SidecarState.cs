@@ -16,11 +16,15 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>A proxy that serves from its cache is ready without servers.</summary>
+    private static readonly TimeSpan AnnouncementTimeout = TimeSpan.FromSeconds(2);
+
     private readonly ReadinessCondition _identity = context.Readiness.Add("identity", "no certificate yet");
     private readonly ReadinessCondition _snapshot = context.Readiness.Add("snapshot", "no configuration yet");
     private readonly ReadinessCondition _memory = Met(context.Readiness.Add("memory"));
     private readonly ReadinessCondition _registration = Met(context.Readiness.Add("registration"));
     private readonly ReadinessCondition _inbound = Met(context.Readiness.Add("inbound"));
+    private readonly ReadinessCondition _catalog = Met(context.Readiness.Add("catalog"));
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<IDisposable> _owned = [];
     private readonly CertificateNameMonitor _names = new(context.Time);
@@ -28,7 +32,7 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
     private volatile IdentityClient? _certificates;
 
     /// <summary>Null while nothing is registered by this process.</summary>
-    public SelfRegistration? Registration { get; set; }
+    public SelfRegistration? Registration { get; private set; }
 
     /// <summary>Completes when there is an identity and a configuration in force: the sidecar can take traffic.</summary>
     public Task Serving => _serving.Task;
@@ -67,6 +71,14 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
     public Task WriteLivenessAsync(HttpContext http) => LivenessFailure is { } reason
         ? PlainResponse.WriteAsync(http, 503, $"not live: {reason}\n")
         : PlainResponse.WriteAsync(http, "alive\n");
+
+    /// <summary>Readiness then waits until the servers know that the proxy serves, so that a ready instance can be called.</summary>
+    public void Watch(SelfRegistration registration)
+    {
+        Registration = registration;
+        _catalog.NotMet("the servers do not know yet that the proxy serves");
+        _ = AwaitAnnouncementAsync(registration);
+    }
 
     /// <summary>Takes the instance out of its callers' load balancing, for good. Listeners stay open.</summary>
     public void Withdraw()
@@ -138,6 +150,13 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
     {
         condition.Met();
         return condition;
+    }
+
+    private async Task AwaitAnnouncementAsync(SelfRegistration registration)
+    {
+        await Serving;
+        await registration.Announced.WaitAsync(AnnouncementTimeout, context.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _catalog.Met();
     }
 
     private void UpdateServing()

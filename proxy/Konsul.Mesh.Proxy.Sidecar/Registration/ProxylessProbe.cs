@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Registration;
@@ -8,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Registration;
 /// <summary>Whether a proxyless app accepts connections where its callers make them, and answers them.</summary>
 /// <param name="address">The advertised address. One that was given may be behind NAT, so then loopback counts too.</param>
 /// <param name="hasServer">Whether a gRPC server subscribes to its listener.</param>
-internal sealed class ProxylessProbe(ServiceOptions service, string address, Func<bool> hasServer, HandshakeProbe handshakes)
+internal sealed class ProxylessProbe(ServiceOptions service, HostAddress address, Func<bool> hasServer, HandshakeProbe handshakes)
 {
     private const string Loopback = "127.0.0.1";
     private const int MaxClosedConnections = 3;
@@ -30,12 +31,12 @@ internal sealed class ProxylessProbe(ServiceOptions service, string address, Fun
         var isSubscribed = hasServer();
         var problem = _wasServing && isSubscribed ? null : await FindHostAsync(port, time, cancellation);
         _wasServing = isSubscribed && problem is null;
-        return problem ?? await handshakes.CheckAsync(new(_isBehindNat ? Loopback : address, port), time, cancellation);
+        return problem ?? await handshakes.CheckAsync(new(_isBehindNat ? Loopback : address.Current, port), time, cancellation);
     }
 
     private async Task<string?> FindHostAsync(int port, TimeProvider time, CancellationToken cancellation)
     {
-        var problem = await ConnectAsync(address, port, time, cancellation);
+        var problem = await ConnectAsync(address.Current, port, time, cancellation);
         _isBehindNat = problem is not null && service.Address is not null && await ConnectAsync(Loopback, port, time, cancellation) is null;
         return _isBehindNat ? null : problem;
     }

@@ -18,7 +18,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Registration;
 /// deregistration through the API holds until the proxy restarts.
 /// </summary>
 internal sealed class SelfRegistration(
-    ServiceOptions service, string id, string address, int inboundPort, ServerApi api, TimeProvider time, ILogger log)
+    ServiceOptions service, string id, HostAddress address, int inboundPort, ServerApi api, TimeProvider time, ILogger log)
 {
     private const int DeregisterAttempts = 3;
 
@@ -31,6 +31,7 @@ internal sealed class SelfRegistration(
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource _registered = NewSignal();
+    private readonly TaskCompletionSource _announced = NewSignal();
     private volatile TaskCompletionSource _wake = NewSignal();
     private volatile ServiceOptions _service = service;
     private volatile int _inboundPort = inboundPort;
@@ -62,6 +63,9 @@ internal sealed class SelfRegistration(
 
     /// <summary>Completes at the first successful registration.</summary>
     public Task Registered => _registered.Task;
+
+    /// <summary>Completes after the first attempt to tell the servers that the proxy takes traffic, whatever its outcome.</summary>
+    public Task Announced => _announced.Task;
 
     /// <summary>Why the servers keep the instance out of the catalog; null if they do not.</summary>
     public string? Rejection { get; private set; }
@@ -134,7 +138,14 @@ internal sealed class SelfRegistration(
     /// <returns>The time until the next round.</returns>
     private async Task<TimeSpan> SyncAsync(CancellationToken cancellation)
     {
-        var problem = Unavailability() ?? (_service.Gateway is null ? await Probe(_service.Port, time, cancellation) : null);
+        if (await address.RefreshAsync(cancellation))
+        {
+            log.LogWarning("This host's address has changed to {Address}; registering {Id} there.", address.Current, id);
+            _isStale = true;
+        }
+
+        var unavailability = Unavailability();
+        var problem = unavailability ?? address.Problem ?? (_service.Gateway is null ? await Probe(_service.Port, time, cancellation) : null);
         var status = problem is null ? "passing" : "critical";
         var output = problem ?? (_service.Gateway is null ? "The app accepts connections." : "The gateway is ready.");
 
@@ -147,6 +158,8 @@ internal sealed class SelfRegistration(
         if (_isStale && !IsDeregistered)
             await RegisterAsync(status, cancellation);
         UpdateKeepalive();
+        if (unavailability is null)
+            _announced.TrySetResult();
 
         return _failures > 0 ? BackoffPolicy.Delay(Math.Min(_failures, 5), SystemRandom.Instance)
             : problem is not null ? UnhealthyProbeInterval
@@ -173,7 +186,8 @@ internal sealed class SelfRegistration(
         // Cleared before the definition is read, so that a concurrent change is sent next time.
         _isStale = false;
         _reportedAt = time.GetTimestamp();
-        var result = await api.RegisterAsync(RegistrationBody.Create(_service, id, address, _inboundPort, status), _version, cancellation);
+        var body = RegistrationBody.Create(_service, id, address.Current, _inboundPort, status);
+        var result = await api.RegisterAsync(body, _version, cancellation);
         if (!result.IsSuccess)
         {
             _isStale = true;
@@ -181,7 +195,8 @@ internal sealed class SelfRegistration(
             return;
         }
 
-        log.LogInformation("Registered {Id} ({Service}) at {Address} on node {Node}: {Status}.", id, _service.Name, address, result.Node, status);
+        log.LogInformation(
+            "Registered {Id} ({Service}) at {Address} on node {Node}: {Status}.", id, _service.Name, address.Current, result.Node, status);
         _version = result.Version ?? _version with { ModifyIndex = 0 };
         Succeeded(status);
         OnRegistered(result.Node);
@@ -236,7 +251,7 @@ internal sealed class SelfRegistration(
         if (check is null || (string?)check["Output"] == LivenessChecks.NoHeartbeat || proxy["Service"] is not { } entry)
             return false;
         var owner = new HostPort((string?)entry["Address"] ?? "", (int?)entry["Port"] ?? 0);
-        if (owner.Host == address && (_inboundPort == 0 || owner.Port == _inboundPort))
+        if (owner.Host == address.Current && (_inboundPort == 0 || owner.Port == _inboundPort))
             return false;
 
         Rejection = $"{id} is registered on this node by another proxy, at {owner}; "

@@ -123,6 +123,23 @@ public sealed class ManualTimeProvider : TimeProvider
         return Task.FromResult(false);
     });
 
+    /// <summary>Fires each timer below <paramref name="length"/> as soon as it is armed, until the task ends. Other time stands still.</summary>
+    public Task FireShortTimersUntilAsync(Task task, TimeSpan length) => Eventually.HoldsAsync("the task ends", () =>
+    {
+        DateTimeOffset? due;
+        lock (_lock)
+        {
+            due = _timers.Where(t => t.Length < length).Min(t => t.Due);
+        }
+
+        if (due is { } next)
+        {
+            AdvanceTo(next);
+        }
+
+        return Task.FromResult(task.IsCompleted);
+    });
+
     private void AdvanceTo(DateTimeOffset end)
     {
         while (TakeNextDue(end) is { } timer)

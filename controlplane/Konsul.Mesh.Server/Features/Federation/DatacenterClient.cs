@@ -25,6 +25,9 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
     /// <summary>How much longer than its wait a blocking query may take: for jitter, and for trying several servers.</summary>
     private static readonly TimeSpan PollGrace = TimeSpan.FromSeconds(20);
 
+    /// <summary>Probes use every known address once a second. An unused connection would hold up the drain of a mesh gateway.</summary>
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(3);
+
     private readonly ConcurrentDictionary<string, Link> _links = new(StringComparer.Ordinal);
 
     private sealed record Link(SslStreamCertificateContext Shown, TrustBundle Trusted, HttpMessageInvoker Invoker);
@@ -70,15 +73,21 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
     public async Task<HttpResponseMessage> PollAsync(string datacenter, string target, TimeSpan wait, CancellationToken cancellation)
     {
         using var deadline = new CancellationTokenSource(wait + PollGrace, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        var departure = directory.NextDepartureIn(datacenter);
+        using var any = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, departure, cancellation);
         var waiting = string.Create(CultureInfo.InvariantCulture, $"{target}&wait={wait.TotalSeconds}s");
         try
         {
-            return await SendAsync(datacenter, server => new(HttpMethod.Get, $"https://{server}{waiting}"), either.Token);
+            return await SendAsync(datacenter, server => new(HttpMethod.Get, $"https://{server}{waiting}"), any.Token);
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
             throw ApiException.DatacenterUnreachable("a blocking query got no response");
+        }
+        catch (OperationCanceledException) when (departure.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        {
+            // It may be waiting behind a mesh gateway that wants to drain.
+            return await PollAsync(datacenter, target, wait, cancellation);
         }
     }
 
@@ -149,6 +158,11 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
 
         bool IsCurrent(Link link) => ReferenceEquals(link.Shown, shown) && ReferenceEquals(link.Trusted, trusted);
 
-        Link Make(string name) => new(shown, trusted, new HttpMessageInvoker(NewHandler(certificate.Dial(shown, name))));
+        Link Make(string name)
+        {
+            var handler = NewHandler(certificate.Dial(shown, name));
+            handler.PooledConnectionIdleTimeout = name == directory.Own ? handler.PooledConnectionIdleTimeout : IdleTimeout;
+            return new Link(shown, trusted, new HttpMessageInvoker(handler));
+        }
     }
 }

@@ -15,6 +15,7 @@ internal sealed class DatacenterDirectory(string own, TimeProvider time)
     private const int MaxDatacenters = 256;
 
     private readonly Lock _writing = new();
+    private readonly Dictionary<string, CancellationTokenSource> _departures = new(StringComparer.Ordinal);
     private volatile ImmutableSortedDictionary<string, KnownDatacenter> _others =
         ImmutableSortedDictionary.Create<string, KnownDatacenter>(StringComparer.Ordinal);
 
@@ -30,6 +31,19 @@ internal sealed class DatacenterDirectory(string own, TimeProvider time)
         _others.Values.OrderBy(d => d.IsReachable ? d.RoundTrip : TimeSpan.MaxValue).Select(d => d.Name).Prepend(own);
 
     public KnownDatacenter? Find(string name) => _others.GetValueOrDefault(name);
+
+    /// <summary>Canceled when the datacenter no longer has one of its present addresses.</summary>
+    public CancellationToken NextDepartureIn(string name)
+    {
+        lock (_writing)
+        {
+            if (!_others.ContainsKey(name))
+                return CancellationToken.None;
+            if (!_departures.TryGetValue(name, out var departure))
+                _departures[name] = departure = new CancellationTokenSource();
+            return departure.Token;
+        }
+    }
 
     /// <summary>A datacenter's own announcement is authoritative. Addresses from others are used only while it is unreachable.</summary>
     public void RecordAnnouncement(string name, ImmutableArray<string> servers, bool fromItself) => Change(name, known =>
@@ -62,15 +76,20 @@ internal sealed class DatacenterDirectory(string own, TimeProvider time)
     private void Change(string name, Func<KnownDatacenter?, KnownDatacenter?> change)
     {
         var before = _others.Count;
+        CancellationTokenSource? departure = null;
         lock (_writing)
         {
-            var next = name == own ? null : change(_others.GetValueOrDefault(name));
+            var known = _others.GetValueOrDefault(name);
+            var next = name == own ? null : change(known);
+            if (known is not null && known.Servers.Except(next?.Servers ?? []).Any())
+                _departures.Remove(name, out departure);
             if (next is null)
                 _others = _others.Remove(name);
             else if (_others.Count < MaxDatacenters || _others.ContainsKey(name))
                 _others = _others.SetItem(name, next);
         }
 
+        departure?.Cancel();
         if (_others.Count != before)
             NamesChanged?.Invoke();
     }

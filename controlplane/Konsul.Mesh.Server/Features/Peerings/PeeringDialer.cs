@@ -62,6 +62,28 @@ internal sealed class PeeringDialer(ServerContext server, StreamRegistry registr
         }
 
         (_preferred, _failures) = (address, 0);
-        await new PeeringStream(server, registry, metrics, call.ResponseStream, call.RequestStream).RunAsync(peering, cancellation);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var stream = new PeeringStream(server, registry, metrics, call.ResponseStream, call.RequestStream).RunAsync(peering, stop.Token);
+        await Task.WhenAny(stream, WaitForDepartureAsync(address, stop.Token));
+        await stop.CancelAsync();
+        await stream;
+    }
+
+    /// <summary>Ends when the address was that of one of the peer's mesh gateways, and is no longer. The gateway wants to drain.</summary>
+    private async Task WaitForDepartureAsync(string address, CancellationToken cancellation)
+    {
+        var wasGateway = false;
+        while (true)
+        {
+            var gateways = server.State.View.Peerings.Find(name)?.Mesh?.Gateways ?? [];
+            if (wasGateway && gateways is [var successor, ..] && !gateways.Contains(address))
+            {
+                _preferred = successor;
+                return;
+            }
+
+            wasGateway |= gateways.Contains(address);
+            await Task.Delay(PeeringSupervisor.Interval, server.Time, cancellation);
+        }
     }
 }

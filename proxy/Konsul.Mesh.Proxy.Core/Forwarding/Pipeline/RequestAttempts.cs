@@ -82,6 +82,12 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         }
 
         _hash = hash.Value;
+        return TryPickFirst();
+    }
+
+    /// <summary>Repeats the last step of a <see cref="TryBegin"/> that has failed.</summary>
+    public bool TryPickFirst()
+    {
         if (Pick(allowRepeat: false) is not { } first)
         {
             return false;
@@ -218,9 +224,8 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             return false;
         }
 
-        var next = isExtra
-            ? _cluster!.PickExtra(_hash, CollectionsMarshal.AsSpan(_tried))
-            : Pick(allowRepeat: outcome != AttemptOutcome.Unsent && !isTooLate);
+        var mayRepeat = outcome != AttemptOutcome.Unsent || Redial.IsWorthwhile(Endpoint, Started, Rules.MaxRetries is not null, time);
+        var next = isExtra ? _cluster!.PickExtra(_hash, CollectionsMarshal.AsSpan(_tried)) : Pick(allowRepeat: mayRepeat && !isTooLate);
         if (next is null)
         {
             return false;

@@ -1,10 +1,12 @@
 using System.Net;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
+using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
@@ -181,7 +183,8 @@ internal sealed class TcpProxy(
         var hash = cluster.HashOf(traffic?.Remote);
         EndpointLoad?[] tried = [];
         var flag = ResponseFlag.UH;
-        while (Next() is { } endpoint)
+        var next = Next() ?? await WaitForEndpointAsync(cluster, hash);
+        while (next is { } endpoint)
         {
             var start = time.GetTimestamp();
             endpoint.Load.Begin(start);
@@ -217,6 +220,14 @@ internal sealed class TcpProxy(
                 (flag, tried) = (ResponseFlag.UF, [.. tried, endpoint.Load]);
                 log.LogDebug("{Cluster}: {Reason}", cluster.Model.Config.Name, e.Message);
             }
+
+            // Behind a mesh gateway, the caller has chosen the endpoint and retries by itself.
+            next = Next();
+            if (next is null && pinned is null && tried.Length < maxAttempts && Redial.IsWorthwhile(endpoint, start, isAskedFor: false, time))
+            {
+                await Task.Delay(BackOff.Before(tried.Length, SystemRandom.Instance.NextDouble()), time.OnCurrentLoop());
+                next = cluster.Pick(hash, []);
+            }
         }
 
         if (flag == ResponseFlag.UH)
@@ -229,5 +240,21 @@ internal sealed class TcpProxy(
         EndpointState? Next() => pinned is not null ? (tried.Length == 0 ? pinned : null)
             : tried.Length < maxAttempts ? cluster.Pick(hash, tried)
             : cluster.PickExtra(hash, tried);
+    }
+
+    /// <summary>For a connection that has found no endpoint; see <see cref="EndpointWait"/>.</summary>
+    private async ValueTask<EndpointState?> WaitForEndpointAsync(ClusterState cluster, ulong? hash)
+    {
+        var started = time.GetTimestamp();
+        while (cluster.AwaitsEndpoint(started))
+        {
+            await Task.Delay(EndpointWait.Interval, time.OnCurrentLoop());
+            if (cluster.Pick(hash, []) is { } first)
+            {
+                return first;
+            }
+        }
+
+        return cluster.Pick(hash, []);
     }
 }

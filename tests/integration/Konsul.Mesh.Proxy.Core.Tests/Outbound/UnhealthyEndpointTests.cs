@@ -84,7 +84,10 @@ public sealed partial class UnhealthyEndpointTests : IAsyncDisposable
         await StartAsync(ServiceProtocol.Tcp, [api.InboundPort]);
         await ConfigureAsync(c => c with { Failover = [] });
 
-        Assert.Equal("", await CallAsync());
+        var call = CallAsync();
+        await _time.FireShortTimersUntilAsync(call, Tick);
+
+        Assert.Equal("", await call);
         var (_, edge) = await _web.EdgeAsync(stats => stats.Errors > 0);
         Assert.Equal(1, edge.Errors);
     }

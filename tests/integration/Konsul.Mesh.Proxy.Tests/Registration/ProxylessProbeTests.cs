@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
 
@@ -14,7 +15,7 @@ public sealed class ProxylessProbeTests
         app.Start();
         var port = ((IPEndPoint)app.LocalEndpoint).Port;
         var service = new ServiceOptions("api", null, port, null, "auto", []);
-        var probe = new ProxylessProbe(service, "127.0.0.1", hasServer: () => true, new HandshakeProbe(() => null));
+        var probe = new ProxylessProbe(service, HostAddress.Configured("127.0.0.1"), hasServer: () => true, new HandshakeProbe(() => null));
 
         var checking = probe.CheckAsync(port, TimeProvider.System, default);
         (await app.AcceptSocketAsync()).Dispose();

@@ -81,7 +81,7 @@ public sealed class DuplicateSidecarTests : IAsyncLifetime
         {
             var service = new ServiceOptions("api", null, 9001, null, "auto", []);
             var api = new ServerApi(pool, "", _clock);
-            Registration = new SelfRegistration(service, "api", "127.0.0.1", port, api, _clock, NullLogger.Instance)
+            Registration = new SelfRegistration(service, "api", HostAddress.Configured("127.0.0.1"), port, api, _clock, NullLogger.Instance)
             {
                 OnRegistered = _ => { },
                 Unavailability = () => null,

@@ -44,7 +44,8 @@ public sealed class KeepaliveTests : IAsyncLifetime
         _pool = new ServerPool([address], trust, secret, _time, log) { Node = "host" };
         _pool.Keepalive.Acknowledged += _ => Interlocked.Increment(ref _acks);
         var service = new ServiceOptions("shop/api", null, 9001, null, "auto", []);
-        _registration = new SelfRegistration(service, "api", "127.0.0.1", 21000, new ServerApi(_pool, "shop", _time), _time, log)
+        _registration = new SelfRegistration(
+            service, "api", HostAddress.Configured("127.0.0.1"), 21000, new ServerApi(_pool, "shop", _time), _time, log)
         {
             OnRegistered = _ => { },
             Unavailability = () => null,
