@@ -28,6 +28,9 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
     /// <summary>Probes use every known address once a second. An unused connection would hold up the drain of a mesh gateway.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>No gateway stands between the servers of one datacenter.</summary>
+    private static readonly TimeSpan LocalIdleTimeout = TimeSpan.FromMinutes(1);
+
     private readonly ConcurrentDictionary<string, Link> _links = new(StringComparer.Ordinal);
 
     private sealed record Link(SslStreamCertificateContext Shown, TrustBundle Trusted, HttpMessageInvoker Invoker);
@@ -124,6 +127,7 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         UseCookies = false,
         ConnectCallback = HappyEyeballs.ConnectShuffledAsync,
         ConnectTimeout = ConnectTimeout,
+        PooledConnectionIdleTimeout = IdleTimeout,
         KeepAlivePingDelay = PingAfter,
         KeepAlivePingTimeout = PingAfter,
         KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
@@ -161,7 +165,8 @@ internal sealed class DatacenterClient(DatacenterDirectory directory, ServerCert
         Link Make(string name)
         {
             var handler = NewHandler(certificate.Dial(shown, name));
-            handler.PooledConnectionIdleTimeout = name == directory.Own ? handler.PooledConnectionIdleTimeout : IdleTimeout;
+            if (name == directory.Own)
+                handler.PooledConnectionIdleTimeout = LocalIdleTimeout;
             return new Link(shown, trusted, new HttpMessageInvoker(handler));
         }
     }

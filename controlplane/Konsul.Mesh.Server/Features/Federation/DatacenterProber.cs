@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery.Translation;
@@ -16,6 +17,7 @@ internal sealed class DatacenterProber(
     public const string Path = "/v1/internal/federation/greet";
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
     private readonly HashSet<string> _reachable = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _datacenterOfSeed = new(StringComparer.Ordinal);
 
     /// <summary>
     /// This server's announcement. It omits unreachable datacenters, which servers would otherwise re-announce to each other forever.
@@ -36,7 +38,8 @@ internal sealed class DatacenterProber(
     public async Task ProbeAllAsync(CancellationToken cancellationToken)
     {
         var known = directory.Others.SelectMany(d => d.Servers.Select(s => (d.Name, Server: s))).ToList();
-        var unmet = seeds.Select(s => s.ToString()).Where(s => !known.Exists(k => k.Server == s)).Select(s => (Name: "", Server: s));
+        var unmet = seeds.Select(s => s.ToString()).Where(s => !known.Exists(k => k.Server == s) && !HasLedToReachable(s))
+            .Select(s => (Name: "", Server: s));
         await Task.WhenAll(known.Concat(unmet).Select(t => ProbeAsync(t.Name, t.Server, cancellationToken)));
         foreach (var datacenter in directory.Others)
         {
@@ -49,6 +52,10 @@ internal sealed class DatacenterProber(
         }
     }
 
+    /// <summary>A seed may be a name for mesh gateways. Its connection would keep one of them from draining.</summary>
+    private bool HasLedToReachable(string seed) =>
+        _datacenterOfSeed.TryGetValue(seed, out var name) && directory.Find(name) is { IsReachable: true };
+
     private async Task ProbeAsync(string datacenter, string server, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(ProbeTimeout, time);
@@ -59,7 +66,10 @@ internal sealed class DatacenterProber(
             using var request =
                 new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}") { Content = new ByteArrayContent(Write()) };
             using var answer = await client.SendToAsync(datacenter, request, either.Token);
-            Take(datacenter, await DatacenterClient.ReadAsync(answer, either.Token));
+            var announcement = await DatacenterClient.ReadAsync(answer, either.Token);
+            Take(datacenter, announcement);
+            if (datacenter.Length == 0)
+                _datacenterOfSeed[server] = DatacenterAnnouncement.Read(announcement)[0].Datacenter;
             directory.RecordResponse(datacenter, server, time.GetElapsedTime(started));
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested
