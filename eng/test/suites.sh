@@ -134,7 +134,11 @@ suite repeat 'new and changed test classes, several times beside a busy loop (SI
   'tests/'{unit,integration}'/**/*.cs' "$e2e/**/*.cs"
 suite soak 'one minute of random faults; make soak runs longer (root)' \
   runs=alone namespaces=Soak command='eng/suites/soak.sh 1 1' -- \
-  "${harness[@]}" "$e2e"/{Deployments,Soak} eng/suites/soak.sh project:Etcd "$features"/{Ca,Issuers,Storage}
+  "${harness[@]}" "$e2e"/{Deployments,Replacements,Soak} eng/suites/soak.sh project:Etcd "$features"/{Ca,Issuers,Storage}
+suite replacements 'mesh gateways, servers, disks and addresses that are replaced under load (root)' \
+  runs=alone namespaces=Replacements -- \
+  "${harness[@]}" "$e2e"/{Deployments,Replacements,Soak} "${server[@]}" "${engine[@]}" project:Proxy.NodeAgent \
+  "$features"/{Autopilot,Cluster,Federation,Peerings}
 suite neighbors 'steady clients beside others that cancel, reconnect, stall, idle or flood' \
   runs=alone namespaces=Neighbors -- \
   "${harness[@]}" "$e2e/Neighbors" "${engine[@]}"

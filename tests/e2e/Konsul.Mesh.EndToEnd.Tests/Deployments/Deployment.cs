@@ -98,6 +98,8 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
 
     public void Start(string unit, string host, string command) => _units[unit] = (host, command, Launch(unit, host, command));
 
+    public string CommandOf(string unit) => _units[unit].Command;
+
     public void StartAgain(string unit) => Start(unit, _units[unit].Host, _units[unit].Command);
 
     public Task SetIntentionAsync(string source, string destination, string action) => CallAsync(

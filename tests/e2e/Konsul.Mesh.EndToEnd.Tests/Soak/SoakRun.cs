@@ -9,7 +9,9 @@ internal sealed class SoakRun(ITestOutputHelper output)
 {
     private readonly List<string> _violations = [];
 
-    public Random Random { get; } = new(Setting("SOAK_SEED"));
+    public static int Seed => Setting("SOAK_SEED");
+
+    public Random Random { get; } = new(Seed);
 
     public TimeSpan Duration { get; } = TimeSpan.FromMinutes(Setting("SOAK_MINUTES"));
 
@@ -22,15 +24,17 @@ internal sealed class SoakRun(ITestOutputHelper output)
             File.WriteAllLines(Path.Combine(folder, $"{unit}.log"), deployment[unit].Lines);
     }
 
+    public static bool IsWanted(string kind) => (Environment.GetEnvironmentVariable("SOAK_FAULTS") ?? "").Split(',')
+        .Any(prefix => kind.StartsWith(prefix, StringComparison.Ordinal));
+
     /// <summary>Deals rounds of faults that may overlap, and every kind once before any repeats.</summary>
     /// <param name="draw">Gives one fault of each kind, shuffled.</param>
     /// <param name="size">Gives the most faults that the next round may have.</param>
     public static IEnumerable<List<Fault>> Deal(Func<Fault[]> draw, Func<int> size)
     {
-        var wanted = (Environment.GetEnvironmentVariable("SOAK_FAULTS") ?? "").Split(',');
         while (true)
         {
-            var deck = draw().Where(f => wanted.Any(prefix => f.Kind.StartsWith(prefix, StringComparison.Ordinal))).ToList();
+            var deck = draw().Where(f => IsWanted(f.Kind)).ToList();
             Assert.True(deck.Count > 0, "FAULTS matches no kind of fault");
             while (deck.Count > 0)
             {

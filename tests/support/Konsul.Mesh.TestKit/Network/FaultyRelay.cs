@@ -34,6 +34,9 @@ public sealed class FaultyRelay : IDisposable
     /// <summary>The latency added to everything that the target sends.</summary>
     public TimeSpan ResponseDelay { get; set; }
 
+    /// <summary>So many of the first connections are reset as soon as their client has sent something.</summary>
+    public int ResetsFirst { get; init; }
+
     /// <summary>The connections accepted so far.</summary>
     public int Connections => Volatile.Read(ref _connections);
 
@@ -88,6 +91,13 @@ public sealed class FaultyRelay : IDisposable
     {
         var number = Interlocked.Increment(ref _connections);
         using TcpClient client = accepted, server = new();
+        if (number <= ResetsFirst)
+        {
+            await client.Client.ReceiveAsync(new byte[1]);
+            client.Client.Close(timeout: 0);
+            return;
+        }
+
         client.NoDelay = server.NoDelay = true;
         await server.ConnectAsync(TargetAddress, Target);
         var (downstream, upstream) = (client.GetStream(), server.GetStream());

@@ -15,7 +15,7 @@ namespace Konsul.Mesh.TestKit.Network;
 /// </summary>
 public sealed class NetworkNamespaces : IAsyncDisposable
 {
-    private const int MaxSites = 9;
+    private const int MaxSites = 32;
     private const int FirstHost = 10;
     private static readonly Lazy<Task<string?>> Obstacle = new(FindObstacleAsync);
     private readonly string _word = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(4));
@@ -32,10 +32,13 @@ public sealed class NetworkNamespaces : IAsyncDisposable
     /// <summary>The random token in the names of all its resources.</summary>
     public string Name => _word;
 
+    /// <summary>Where the sites reach the test itself.</summary>
+    public IPAddress BridgeAddress => IPAddress.Parse($"{_network}.1");
+
     /// <summary>The reason to skip the test if namespaces are unavailable; otherwise null.</summary>
     public static Task<string?> WhyNotAsync() => Obstacle.Value;
 
-    /// <param name="sites">1 to 9.</param>
+    /// <param name="sites">1 to 32.</param>
     /// <exception cref="InvalidOperationException">A command failed; what was made is removed again.</exception>
     public static async Task<NetworkNamespaces> CreateAsync(int sites)
     {
@@ -63,6 +66,17 @@ public sealed class NetworkNamespaces : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(percent, 99);
         ArgumentOutOfRangeException.ThrowIfLessThan(percent, 1);
         return FilterAsync(links, string.Create(CultureInfo.InvariantCulture, $"numgen random mod 100 < {percent} drop"));
+    }
+
+    /// <summary>Gives a site another address, as a new DHCP lease does. A second call gives it the first one back.</summary>
+    public async Task ReaddressAsync(Site site)
+    {
+        var index = Sites.ToList().IndexOf(site);
+        var (first, second) = ($"{_network}.{FirstHost + index}", $"{_network}.{FirstHost + MaxSites + index}");
+        var next = site.Address == first ? second : first;
+        var commands = $"address delete {site.Address}/24 dev eth0\naddress add {next}/24 dev eth0\n";
+        await OutputAsync("ip", ["-n", Namespace(index), "-batch", "-"], commands);
+        site.Address = next;
     }
 
     public Task HealAsync() => FilterAsync([], "");

@@ -18,7 +18,7 @@ public sealed class Site
     /// <param name="enter">The command before a program that starts it there; none for this network namespace.</param>
     internal Site(string address, params string[] enter) => (Address, _enter) = (address, enter);
 
-    public string Address { get; }
+    public string Address { get; internal set; }
 
     /// <summary>So many addresses of this machine's loopback that no other test has.</summary>
     public static Site[] OnLoopback(int count)
