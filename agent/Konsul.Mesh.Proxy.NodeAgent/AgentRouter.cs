@@ -31,6 +31,9 @@ internal sealed class AgentRouter(
             {
                 ["", "metrics"] => _metrics.HandleAsync(http),
                 ["", "health", "ready"] => _ready.HandleAsync(http),
+
+                // Once the agent is ready, a server adds whether there is a leader.
+                ["", "ready"] when context.Readiness.Missing.Any() => _ready.HandleAsync(http),
                 ["", "health", "live"] => PlainResponse.WriteAsync(http, "alive\n"),
                 ["", "v1", "agent", not ("members" or "join" or "force-leave" or "connect"), ..] => local(http),
                 _ => ForwardAsync(http, request),

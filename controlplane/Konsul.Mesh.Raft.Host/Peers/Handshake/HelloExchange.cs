@@ -28,6 +28,9 @@ internal sealed class HelloExchange(
     /// </summary>
     private bool _isProven;
 
+    /// <summary>The listener's MAC, once the dialer has proven the token. A refusal carries it, to be believed.</summary>
+    private byte[] _refusalMac = [];
+
     private JoinToken? Token => owner.Options.Token;
 
     public async Task<PeerHello> RunAsync(Func<HelloExchange, Task<PeerHello>> exchange)
@@ -78,8 +81,10 @@ internal sealed class HelloExchange(
 
         await ExpectAsync(FrameKind.Proof, TokenProof.Size, cancellationToken);
         CheckMac(proof, PeerRole.Dialer, Bytes());
+        var mac = Mac(proof, PeerRole.Listener);
+        _refusalMac = mac;
         Admit(new PeerHello(new PeerFacts(hello.NodeId, hello.ClusterId, "", "", ""), hello.Class, proof, hello.Version));
-        await _writer.WriteAsync(FrameKind.Welcome, Welcome.Encode(Mac(proof, PeerRole.Listener), _self));
+        await _writer.WriteAsync(FrameKind.Welcome, Welcome.Encode(mac, _self));
 
         await ExpectAsync(FrameKind.Welcome, Welcome.MaxSize, cancellationToken);
         var facts = Welcome.Decode(reader.Body, hello, out _);
@@ -183,9 +188,7 @@ internal sealed class HelloExchange(
         var arrived = await reader.ReadAsync(maxBody, cancellationToken);
         if (arrived && reader.Kind == FrameKind.Refusal)
         {
-            var refusal = (PeerRefusal)new BodyReader(reader.Body).U8();
-            throw new PeerRefusedException(
-                refusal, byPeer: true, isProven: _isProven || (refusal == PeerRefusal.DuplicateNodeId && HasOwnIdentity()));
+            throw ReadRefusal();
         }
 
         if (!arrived || reader.Kind != kind)
@@ -194,6 +197,17 @@ internal sealed class HelloExchange(
                 arrived ? PeerFault.UnknownFrame : PeerFault.CutOff,
                     $"The connection closed during the handshake while waiting for a {kind} frame.");
         }
+    }
+
+    private PeerRefusedException ReadRefusal()
+    {
+        var body = new BodyReader(reader.Body);
+        var refusal = (PeerRefusal)body.U8();
+        var hasMac = role == PeerRole.Dialer && Token is not null && body.Remaining == TokenProof.Size;
+        var isProven = _isProven
+            || (hasMac && TokenProof.Verify(body.Bytes(TokenProof.Size), Token!, PeerRole.Listener, Transcript()))
+            || (refusal == PeerRefusal.DuplicateNodeId && HasOwnIdentity());
+        return new PeerRefusedException(refusal, byPeer: true, isProven: isProven);
     }
 
     /// <summary>Whether the peer presents a mesh certificate for this server's own ID.</summary>
@@ -205,7 +219,7 @@ internal sealed class HelloExchange(
     {
         try
         {
-            await _writer.WriteAsync(FrameKind.Refusal, [(byte)refusal]);
+            await _writer.WriteAsync(FrameKind.Refusal, [(byte)refusal, .. _refusalMac]);
             await tls.ShutdownAsync();
         }
         catch (Exception e) when (PeerErrors.IsConnectionEnd(e))

@@ -19,7 +19,7 @@ namespace Konsul.Mesh.Raft.Host.Peers.Handshake;
 /// </code>
 /// Both have a certificate of the mesh: each must be valid and name the node of the hello. Else both prove the join token, see
 /// <see cref="TokenProof"/>; the listener only after the dialer has. Without a token on both ends, both addresses must be loopback. At any
-/// point an end may send a Refusal {number:u8} instead, and close.
+/// point an end may send a Refusal {number:u8} instead, and close. After a valid Proof, the listener appends its MAC to a Refusal.
 /// </summary>
 internal sealed class PeerHandshake(
     PeerTransportOptions options,

@@ -6,23 +6,25 @@ using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Autopilot;
 
-/// <summary>What becomes of the records of a server that autopilot has replaced.</summary>
+/// <summary>What becomes of the records of a server that leaves the cluster.</summary>
 internal static class Retirement
 {
-    /// <summary>
-    /// It may only have been unreachable, so it can return unless another server has taken its name. Its node leaves the catalog too,
-    /// unless users have registered services on it.
-    /// </summary>
-    public static Command Of(StateView view, string id)
+    /// <summary>A replaced server may only have been unreachable, so it can return unless another server has taken its name.</summary>
+    public static Command Of(StateView view, string id) => Of(view, id, mayReturn: !HasNamesake(view, id));
+
+    /// <summary>Its node leaves the catalog too, unless another server has its name or users have registered services on it.</summary>
+    public static Command Of(StateView view, string id, bool mayReturn)
     {
-        if (view.Cluster.Server(id) is not { } server)
+        var removal = new RemoveServer { Id = id, MayReturn = mayReturn };
+        if (view.Cluster.Server(id) is not { Name.Length: > 0 } server || HasNamesake(view, id))
         {
-            return new RemoveServer { Id = id, MayReturn = true };
+            return removal;
         }
 
-        var isNameTaken = view.Cluster.Servers.Any(other => other.Id != id && other.Name == server.Name);
-        var removal = new RemoveServer { Id = id, MayReturn = !isNameTaken };
-        var isNodeUsed = isNameTaken || view.Catalog.InstancesOn(server.Name).Any(instance => instance.Id != Names.ServerService);
-        return isNodeUsed ? removal : new Batch { Commands = [removal, new Deregister { Node = server.Name }] };
+        var hasServices = view.Catalog.InstancesOn(server.Name).Any(instance => instance.Id != Names.ServerService);
+        return hasServices ? removal : new Batch { Commands = [removal, new Deregister { Node = server.Name }] };
     }
+
+    private static bool HasNamesake(StateView view, string id) =>
+        view.Cluster.Server(id) is { } server && view.Cluster.Servers.Any(other => other.Id != id && other.Name == server.Name);
 }

@@ -5,6 +5,7 @@ using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
+using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Replication;
@@ -38,7 +39,7 @@ internal sealed class ClusterHost(
             : WriteAsync(new RegisterServer { Server = Describe(node, addresses, "") }, cancellationToken);
 
     public Task ForgetAsync(ulong node, CancellationToken cancellationToken) =>
-        WriteAsync(new RemoveServer { Id = ServerId.Format(node) }, cancellationToken);
+        WriteAsync(Retirement.Of(state.View, ServerId.Format(node), mayReturn: false), cancellationToken);
 
     private async Task WriteAsync(Command command, CancellationToken cancellationToken)
     {

@@ -156,7 +156,7 @@ internal sealed class Membership : IAsyncDisposable
             throw ApiException.Failed($"id \"{JsonValues.Shown(id)}\" was not found among the servers");
         if ((await EvaluateOnEtcdAsync(cancellationToken)).Servers.Any(s => s.Id == id && s.SinceContact is not null))
             throw ApiException.Failed($"Server {id} is still running: with --log etcd, remove a server by stopping it");
-        await _state.ProposeAsync(new RemoveServer { Id = id, MayReturn = true }, cancellationToken);
+        await _state.ProposeAsync(Retirement.Of(_state.View, id, mayReturn: true), cancellationToken);
     }
 
     /// <exception cref="ApiException">etcd is unreachable.</exception>

@@ -18,7 +18,7 @@ internal static partial class MetricNames
         "konsul_discovery_nacks_total", "konsul_log_dropped_total", "konsul_proxy_retries_total", "konsul_proxy_retries_refused_total",
         "konsul_proxy_hedges_total", "konsul_proxy_hedges_heard_total", "konsul_proxy_bounds_reached_total",
         "konsul_proxy_snapshot_rejected_total", "konsul_proxy_upstream_connect_failures_total", "konsul_proxy_upstream_ejections_total",
-        "konsul_proxy_upstream_overflows_total",
+        "konsul_proxy_upstream_overflows_total", "konsul_overload_shed_total",
     ];
 
     public static HashSet<string> Parse(string page)

@@ -201,6 +201,19 @@ public sealed class HandshakeTests
         Assert.Equal(PeerRefusal.NodeRemoved, await RefusalAsync(one, two));
     }
 
+    /// <summary>A server that has just started has no certificate yet, and stops only for a refusal that it can believe.</summary>
+    [Fact]
+    public async Task Hello_RemovedNodeWithOnlyTheToken_GetsAProvenRefusal()
+    {
+        await using var one = PeerNode.Start(1);
+        await using var two = PeerNode.Start(2);
+        two.Handler.Admission = _ => PeerRefusal.NodeRemoved;
+
+        var refused = await Assert.ThrowsAsync<PeerRefusedException>(() => one.Transport.HelloAsync(two.Address));
+
+        Assert.Equal((PeerRefusal.NodeRemoved, true), (refused.Refusal, refused.IsProven));
+    }
+
     [Fact]
     public async Task Streams_AnotherNodeAnswersAtTheAddress_AreNotOpened()
     {

@@ -126,6 +126,7 @@ public sealed class ClusterTests : IAsyncLifetime
         await _cluster.StopAsync(leader);
         await _cluster.WriteAsync((leader + 1) % 3, "/v1/kv/after");
         Assert.NotEqual(leader, await _cluster.LeaderAsync());
+        await _cluster[(leader + 1) % 3].UntilAsync("/v1/catalog/nodes", reply => reply.Json.GetArrayLength() == 2);
     }
 
     [Fact]

@@ -188,6 +188,8 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
 
         await second.UntilAsync("/health/ready", reply => reply.Text.Contains("taken by another agent", StringComparison.Ordinal));
         await first.ReadyAsync();
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await second.GetAsync("/ready")).Status);
+        Assert.Equal(HttpStatusCode.OK, (await first.GetAsync("/ready")).Status);
     }
 
     [Fact]
