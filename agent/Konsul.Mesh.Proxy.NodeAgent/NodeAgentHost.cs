@@ -79,6 +79,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         _sync = new NodeSync(_local, _servers, heartbeats, _cache, options.SyncInterval, _metrics, time, _log)
         {
             Reporter = options.ReportMetrics == "off" ? null : new MetricsReporter(context.Metrics, options.ReportMetrics == "node", time),
+            Conditions = context.Logging.Conditions,
         };
 
         // Writes that were queued before the mode was changed are still delivered.

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
 
@@ -27,6 +28,7 @@ public sealed class IdentityClient : IIdentitySource
     private readonly TimeProvider _time;
     private readonly IRandom _random;
     private readonly ILogger _logger;
+    private readonly Condition _renewal;
     private readonly IdentityCache? _cache;
     private readonly CacheWrites _cacheWrites = new();
     private volatile WorkloadIdentity? _current;
@@ -45,6 +47,10 @@ public sealed class IdentityClient : IIdentitySource
         _time = time;
         _random = random;
         _logger = logger;
+        _renewal = new Condition(logger, "certificate-renewal", "Check the proxy's token and clock, and that the servers can sign.")
+        {
+            FailureLasts = TimeSpan.FromMinutes(2),
+        };
         _cache = options.CacheDirectory is { } directory ? new IdentityCache(directory, options.CacheOwner) : null;
     }
 
@@ -268,6 +274,7 @@ public sealed class IdentityClient : IIdentitySource
             var left = RemainingLife is { } life ? $"the current certificate expires in {life}" : "no certificate has been issued yet";
             _logger.LogWarning(
                 "Certificate request failed (attempt {Attempt}): {Reason}; {Left}.", _consecutiveFailures, reason.TrimEnd('.'), left);
+            _renewal.Fail($"Certificate requests fail: {reason.TrimEnd('.')}; {left}.");
             return false;
         }
     }
@@ -278,6 +285,7 @@ public sealed class IdentityClient : IIdentitySource
         {
             _consecutiveFailures = 0;
             Denial = null;
+            _renewal.Clear();
             var bundle = BundleFor(identity);
             _dueForNewRoot = IsOfActiveRoot(identity.Leaf, bundle) ? null : _dueForNewRoot;
             Publish(identity with { Bundle = bundle });

@@ -5,6 +5,7 @@ using Konsul.Mesh.Etcd.Configuration;
 using Konsul.Mesh.Etcd.Leadership;
 using Konsul.Mesh.Etcd.Snapshots;
 using Konsul.Mesh.Log;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Etcd;
@@ -18,6 +19,9 @@ internal sealed class Snapshotter(
     SnapshotExchange exchange, LogCleaner cleaner, Func<bool> isDiskFull, Action publishStatus, ILogger logger)
 {
     private const int FetchTries = 5;
+
+    private readonly Condition _failing =
+        new(logger, "snapshot", "Check the data disk and etcd. Until a snapshot succeeds, the log keeps growing.");
     private readonly List<TaskCompletionSource> _snapshotRequests = [];
     private readonly List<TaskCompletionSource> _snapshotWaiters = [];
     private LocalSnapshot? _snapshot;
@@ -131,6 +135,7 @@ internal sealed class Snapshotter(
             error = e;
         }
 
+        _failing.Update(error is null ? null : $"The last snapshot of the log failed: {error.Message}");
         loop.Post(() => SnapshotEnded(error));
     }
 

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Logging;
 using Konsul.Mesh.Telemetry.Metrics;
@@ -13,6 +14,7 @@ public sealed class ProgramContext : IDisposable
 {
     private readonly OptionSchema _schema;
     private readonly ILogger _log;
+    private readonly Condition _reload;
     private readonly Lock _reloading = new();
 
     internal ProgramContext(OptionSchema schema, ProcessEnvironment environment, OptionValues values, TimeProvider time, string instanceId)
@@ -29,6 +31,7 @@ public sealed class ProgramContext : IDisposable
         Ports = new PortsFile(values.TextOrNull(CommonOptions.PortsFile));
         Drain = new Drain(time);
         _log = Logging.Factory.CreateLogger("Konsul.Mesh.Program");
+        _reload = new Condition(_log, "reload", "Correct the configuration and reload it. Until then, a restart would fail.");
     }
 
     public OptionValues Values { get; }
@@ -92,12 +95,14 @@ public sealed class ProgramContext : IDisposable
                     _log.LogInformation("Configuration reloaded.");
                 }
 
+                _reload.Clear();
                 return null;
             }
             catch (Exception e)
             {
                 // This runs on a timer or in a signal handler, where any exception would abort the process.
                 _log.LogError("Reload failed; keeping the previous configuration: {Reason}", e.Message);
+                _reload.Set($"The last reload failed, so the previous configuration stays in use: {e.Message}");
                 return e.Message;
             }
         }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
 
@@ -16,6 +17,7 @@ internal sealed class AclLogin(LoginOptions options, ServerPool servers, ServerA
     private static readonly TimeSpan LongestLifetime = TimeSpan.FromDays(30);
 
     private readonly TaskCompletionSource _loggedIn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Condition _login = new(log, "login", "Check the auth method, its binding rules and the bearer token.");
     private volatile string? _refusal;
     private volatile bool _isFailing;
 
@@ -81,6 +83,7 @@ internal sealed class AclLogin(LoginOptions options, ServerPool servers, ServerA
             if (result.IsSuccess && ReadToken(result.Body) is var (secret, lifetime))
             {
                 log.LogInformation("Logged in with auth method {Method}.", options.Method);
+                _login.Clear();
                 await UseAsync(secret, cancellation);
                 return lifetime;
             }
@@ -97,6 +100,7 @@ internal sealed class AclLogin(LoginOptions options, ServerPool servers, ServerA
             _isFailing = true;
             var level = _refusal is not null && reason != logged ? LogLevel.Warning : BackoffPolicy.LevelOf(failures);
             log.Log(level, "Login with auth method {Method} failed: {Reason}", options.Method, logged = reason);
+            _login.Fail($"Login with auth method {options.Method} fails: {reason}");
 
             // The app may be waiting for the first token, so the backoff stays under 2 s for the first minute or so.
             var step = LoggedIn.IsCompleted || failures > 64 ? failures : Math.Min(failures, 5);

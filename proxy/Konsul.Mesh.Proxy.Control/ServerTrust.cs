@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Control;
@@ -13,6 +14,8 @@ namespace Konsul.Mesh.Proxy.Control;
 /// </summary>
 internal sealed class ServerTrust
 {
+    public const string CacheFix = "Make the cache directory writable, or free space on its disk. Until then, a restart needs a server.";
+
     private static readonly EqualityComparer<ReadOnlyMemory<byte>> RootComparer =
         EqualityComparer<ReadOnlyMemory<byte>>.Create((a, b) => a.Span.SequenceEqual(b.Span), root => root.Length);
 
@@ -24,6 +27,7 @@ internal sealed class ServerTrust
     private readonly string? _path;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
+    private readonly Condition _caching;
     private volatile TrustBundle? _pinned;
     private TrustBundle? _given;
     private volatile bool _isUnsaved;
@@ -32,6 +36,7 @@ internal sealed class ServerTrust
     public ServerTrust(TrustBundle? given, string? cacheDirectory, TimeProvider time, ILogger log)
     {
         (_time, _log) = (time, log);
+        _caching = new Condition(log, "cache", CacheFix);
         _path = cacheDirectory is null ? null : Path.Combine(cacheDirectory, "server-roots.pem");
         _pinned = ReadCache();
         if (given is not null)
@@ -158,11 +163,13 @@ internal sealed class ServerTrust
 
             File.Move(path + ".new", path, overwrite: true);
             _isUnsaved = false;
+            _caching.Clear();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             _log.Log(_isUnsaved ? LogLevel.Debug : LogLevel.Warning, "Cannot cache the CA roots in {Path}: {Reason}", path, e.Message);
             _isUnsaved = true;
+            _caching.Set($"Cannot cache the CA roots in {path}: {e.Message}");
         }
     }
 }

@@ -46,7 +46,10 @@ internal sealed class SidecarHost : IAsyncDisposable
         _context = context;
         _options = options;
         _log = context.Logging.Factory.CreateLogger(LogCategories.Sidecar);
-        _member = new MeshMember(options, new MemberContext(context.Logging.Factory, context.Mesh, context.Readiness, context.Time));
+        _member = new MeshMember(options, new MemberContext(context.Logging.Factory, context.Mesh, context.Readiness, context.Time)
+        {
+            Conditions = context.Logging.Conditions,
+        });
         _workload = new WorkloadState(_member.Identity);
         _hotRestart = new HotRestart(
             options.HotRestart, options.HealthAddress is not null, options.Limits.Buffers.HotRestart, context.Time, _log);

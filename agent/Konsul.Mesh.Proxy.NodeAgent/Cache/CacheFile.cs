@@ -1,8 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.Proxy.NodeAgent.Storage;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Cache;
@@ -16,6 +18,8 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
 
     private readonly string _path = Path.Combine(directory, "cache.json");
     private readonly Lock _saving = new();
+    private readonly Condition _failing = new(log, "cache", ServerTrust.CacheFix);
+    private bool _isUnsaved;
     private (long All, long OfAccess) _saved;
 
     public void Load()
@@ -45,7 +49,7 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
             if (onlineSince is { } since && time.GetElapsedTime(since) >= RestoredLifetime)
                 cache.DropUnwatched();
             var isDue = last is null || time.GetElapsedTime(last.Value) >= interval;
-            if ((isDue || !servers.IsOnline || cache.Changes.OfAccess != _saved.OfAccess) && Save())
+            if ((isDue || _isUnsaved || !servers.IsOnline || cache.Changes.OfAccess != _saved.OfAccess) && Save())
                 last = time.GetTimestamp();
         }
     }
@@ -55,7 +59,7 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
     {
         lock (_saving)
         {
-            if (cache.Changes == _saved)
+            if (cache.Changes == _saved && !_isUnsaved)
                 return false;
             _saved = cache.Changes;
             try
@@ -66,10 +70,14 @@ internal sealed partial class CacheFile(string directory, WatchCache cache, Serv
                     using var json = new Utf8JsonWriter(new SegmentWriter(file.Write));
                     JsonSerializer.Serialize(json, content, CacheJson.Default.Content);
                 });
+                _isUnsaved = false;
+                _failing.Clear();
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                log.LogWarning("Cannot save the cache to {Path}: {Reason}", _path, e.Message);
+                log.Log(_isUnsaved ? LogLevel.Debug : LogLevel.Warning, "Cannot save the cache to {Path}: {Reason}", _path, e.Message);
+                _isUnsaved = true;
+                _failing.Set($"Cannot save the cache to {_path}: {e.Message}");
             }
 
             return true;

@@ -11,6 +11,7 @@ using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.Proxy.NodeAgent.Sync;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Discovery;
@@ -68,6 +69,7 @@ internal sealed class ExternalServices(
         var template = new ServiceInstance { Node = local.NodeName, Id = "", Name = QualifiedName.NameOf(option.Service) };
         template = template with { Meta = template.Meta.Add(MetaKey, option.Url.Scheme) };
         string? logged = null;
+        var source = new Condition(log, "discovery", "Make the source reachable, or correct `--discover`.");
         while (true)
         {
             var (isUp, pause) = (false, option.Refresh < RetryInterval ? option.Refresh : RetryInterval);
@@ -84,6 +86,7 @@ internal sealed class ExternalServices(
             }
 
             metrics.DiscoveryUp.With(option.Service).Set(isUp ? 1 : 0);
+            source.Update(isUp ? null : $"Discovery of {option.Service} fails; {problem}");
             if (problem != logged)
             {
                 var level = problem is null ? LogLevel.Information : LogLevel.Warning;

@@ -2,6 +2,7 @@ using System.Buffers;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Proxy.NodeAgent.Configuration;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
 using MQTTnet;
@@ -24,6 +25,8 @@ internal sealed class MqttBridge(
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
+    private readonly Condition _connection = new(log, "mqtt", "Start the broker, or correct the agent's MQTT options.");
+
     public async Task RunAsync(CancellationToken cancellation)
     {
         for (var failures = 1; ; failures++)
@@ -45,6 +48,7 @@ internal sealed class MqttBridge(
                 await ConnectAsync(client, cancellation);
                 log.LogInformation("Subscribed to {Topic} at the MQTT broker {Broker}.", options.Topic, options.Broker);
                 failures = 1;
+                _connection.Clear();
                 while (!lost.Task.IsCompleted && !inbox.NeedsRedelivery)
                 {
                     await Signal.WaitAsync([lost.Task], RetryInterval, time, cancellation);
@@ -59,6 +63,7 @@ internal sealed class MqttBridge(
             }
 
             log.Log(BackoffPolicy.LevelOf(failures), "No connection to the MQTT broker {Broker}: {Reason}", options.Broker, reason);
+            _connection.Fail($"No connection to the MQTT broker {options.Broker}: {reason}");
             await Task.Delay(BackoffPolicy.Delay(Math.Min(failures, 6), SystemRandom.Instance), time, cancellation);
         }
     }

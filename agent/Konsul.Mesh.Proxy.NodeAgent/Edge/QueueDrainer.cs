@@ -3,6 +3,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
 
@@ -16,6 +17,9 @@ internal sealed class QueueDrainer(
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
+    private readonly Condition _stuck =
+        new(log, "write-queue", "Later writes wait behind it. `/v1/agent/edge` on the agent shows the queue.") { IsError = true };
+
     private int _failures;
 
     public async Task RunAsync(CancellationToken cancellation)
@@ -25,7 +29,9 @@ internal sealed class QueueDrainer(
             Task[] changes = [queue.Changed.Next, servers.Changed.Next];
             if (!servers.IsOnline || queue.Pending.IsEmpty)
                 await Signal.WaitAsync(changes, Timeout.InfiniteTimeSpan, time, cancellation);
-            else if (!await TryReplayOldestAsync(cancellation))
+            else if (await TryReplayOldestAsync(cancellation))
+                _stuck.Clear();
+            else
                 await Task.Delay(RetryInterval, time, cancellation);
         }
     }
@@ -46,6 +52,7 @@ internal sealed class QueueDrainer(
         catch (Exception e) when (e is ApiException or IOException or UnauthorizedAccessException)
         {
             queue.Problem = e.Message;
+            _stuck.Fail($"The queue of offline writes is stuck until this file is mended or moved: {e.Message}");
             log.Log(BackoffPolicy.LevelOf(++_failures), "The write queue is stuck until this file is mended or moved: {Reason}", e.Message);
             return false;
         }
@@ -77,6 +84,7 @@ internal sealed class QueueDrainer(
             log.Log(
                 BackoffPolicy.LevelOf(_failures), "Retrying the offline write to {Key} ({Count} queued): {Status} {Reason}",
                 NamespacedKey.Split(write.Key).Name, queue.Pending.Count, response.Status, response.Text);
+            _stuck.Fail($"The servers keep failing the oldest offline write, with the status {response.Status}.");
             return false;
         }
 
@@ -109,6 +117,7 @@ internal sealed class QueueDrainer(
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             log.LogError("Cannot update the write queue: {Reason}", e.Message);
+            _stuck.Fail($"Cannot update the queue of offline writes: {e.Message}");
             return false;
         }
 

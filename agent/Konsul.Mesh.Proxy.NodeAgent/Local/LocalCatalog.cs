@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.NodeAgent.Storage;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -25,14 +26,17 @@ internal sealed class LocalCatalog
     private readonly Lock _lock = new();
     private readonly NodeFiles _files;
     private readonly ILogger _log;
+    private readonly Condition _saving;
     private volatile ImmutableDictionary<string, string?> _tokens = [];
     private bool _isUnsaved;
+    private bool _hasFailedToSave;
     private ulong _announced;
 
     /// <exception cref="StartupException">A file is damaged or from a newer version (65).</exception>
     public LocalCatalog(string directory, string node, ILogger? log = null)
     {
         (NodeName, _log) = (node, log ?? NullLogger.Instance);
+        _saving = new Condition(_log, "disk", "Make `--cache-dir` writable, or free space on its disk. Until then, registrations fail.");
         _files = new NodeFiles(directory, _log);
         if (_files.Load() is not var (saved, tokens))
             return;
@@ -140,16 +144,22 @@ internal sealed class LocalCatalog
         _files.TrySync();
         lock (_lock)
         {
-            if (_isUnsaved || _files.NeedsCompaction)
+            if (_isUnsaved || _hasFailedToSave || _files.NeedsCompaction)
                 TrySnapshot(Catalog, _tokens);
         }
     }
 
     public async Task FlushPeriodicallyAsync(TimeProvider time, CancellationToken cancellation)
     {
+        // A flush also waits for any registration that waits for the disk. Only one that lasts is reported.
+        var hanging = new Condition(_log, "disk", "Repair the disk of `--cache-dir`. The agent recovers by itself.") { IsError = true };
         using var timer = new PeriodicTimer(FlushInterval, time);
         while (await timer.WaitForNextTickAsync(cancellation))
+        {
+            hanging.Set("The disk does not respond, so registrations at this agent wait.");
             Flush();
+            hanging.Clear();
+        }
     }
 
     private static IEnumerable<string> ServicesWrittenBy(Command command) => command is Register register
@@ -183,6 +193,8 @@ internal sealed class LocalCatalog
     {
         var reason = _files.TrySnapshot(SavedNode.Of(catalog, NodeName, tokens));
         _isUnsaved &= reason is not null;
+        _hasFailedToSave = reason is not null;
+        _saving.Update(reason is null ? null : $"Cannot save the node's state: {reason}");
         return reason;
     }
 }

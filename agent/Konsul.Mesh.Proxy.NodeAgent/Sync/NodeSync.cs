@@ -8,6 +8,7 @@ using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Sync;
@@ -33,6 +34,9 @@ internal sealed class NodeSync(
     private readonly RemoteNode _remote = new(local.NodeName, retryInterval, time);
     private readonly HashSet<string> _changedNames = [];
     private readonly Signal _settled = new();
+    private readonly Condition _refusal =
+        new(log, "registration", "Register it again with a token that has service:write on it, or deregister it.") { IsError = true };
+
     private ulong _settledIndex;
     private long _heartbeatAt;
     private long _outputsSentAt;
@@ -48,6 +52,9 @@ internal sealed class NodeSync(
 
     /// <summary>Null if the agent reports no metrics.</summary>
     public MetricsReporter? Reporter { get; init; }
+
+    /// <summary>Those that last are sent with each heartbeat.</summary>
+    public ConditionRegistry? Conditions { get; init; }
 
     /// <summary>Why the node is not registered; null if it is.</summary>
     public string? Problem { get; private set; } = "no server has responded yet";
@@ -137,7 +144,7 @@ internal sealed class NodeSync(
     private async Task<Outcome> SyncOneAsync(CatalogRegistration registration, CancellationToken cancellation)
     {
         var isAnswered = await RegisterAsync(registration, cancellation);
-        metrics.Unsynced.With().Set(_remote.RejectedCount);
+        ReportRejections();
         return isAnswered && !_remote.NeedsManifest ? Outcome.Synced : Outcome.Unfinished;
     }
 
@@ -166,8 +173,15 @@ internal sealed class NodeSync(
                 return sendsHeartbeat ? Outcome.Failed : Outcome.Unfinished;
         }
 
-        metrics.Unsynced.With().Set(_remote.RejectedCount);
+        ReportRejections();
         return isUnfinished || _remote.NeedsManifest ? Outcome.Unfinished : Outcome.Synced;
+    }
+
+    private void ReportRejections()
+    {
+        metrics.Unsynced.With().Set(_remote.RejectedCount);
+        var others = _remote.RejectedCount > 1 ? $" and {_remote.RejectedCount - 1} more" : "";
+        _refusal.Update(_remote.FirstRejection is var (id, reason) ? $"The servers refuse to register {id}{others}: {reason}" : null);
     }
 
     private async Task<bool> SendAsync(SyncRequest request, CancellationToken cancellation)
@@ -208,7 +222,11 @@ internal sealed class NodeSync(
     private SyncRequest Heartbeat()
     {
         var node = local.Node!;
-        return new(node.Name, node.Id, node.Address, node.Meta.ToDictionary(), _remote.Version) { Predecessor = local.Predecessor };
+        return new(node.Name, node.Id, node.Address, node.Meta.ToDictionary(), _remote.Version)
+        {
+            Predecessor = local.Predecessor,
+            Conditions = Conditions?.Lasting is [_, ..] lasting ? lasting : null,
+        };
     }
 
     /// <summary>The heartbeat, with the check results and removals that the catalog lacks.</summary>
@@ -252,7 +270,7 @@ internal sealed class NodeSync(
         }
         else if (!response.IsTransient)
         {
-            _remote.RecordRejected(registration, token);
+            _remote.RecordRejected(registration, token, response.Text);
             log.LogWarning("The servers refuse to register {Id}: {Reason}", registration.Service?.Id ?? "the node's checks", response.Text);
         }
 

@@ -13,7 +13,7 @@ internal sealed class RemoteNode(string node, TimeSpan retryInterval, TimeProvid
     /// <summary>With the index that the registration gave the service in the catalog, once that is known.</summary>
     private readonly Dictionary<string, (CatalogRegistration Registration, ulong? Index)> _accepted = [];
 
-    private readonly Dictionary<string, (CatalogRegistration Registration, string? Token, long At)> _rejected = [];
+    private readonly Dictionary<string, (CatalogRegistration Registration, string? Token, long At, string Reason)> _rejected = [];
 
     /// <summary>Null until a server has responded.</summary>
     public NodeManifest? Manifest { get; private set; }
@@ -25,6 +25,10 @@ internal sealed class RemoteNode(string node, TimeSpan retryInterval, TimeProvid
     public bool NeedsManifest { get; private set; }
 
     public int RejectedCount => _rejected.Count;
+
+    public (string Id, string Reason)? FirstRejection => _rejected.Count > 0 && _rejected.Values.First() is var first
+        ? (first.Registration.Service?.Id ?? "the node's checks", first.Reason)
+        : null;
 
     public void RecordManifest(SyncResponse response)
     {
@@ -53,8 +57,8 @@ internal sealed class RemoteNode(string node, TimeSpan retryInterval, TimeProvid
         }
     }
 
-    public void RecordRejected(CatalogRegistration registration, string? token) =>
-        _rejected[registration.Id] = (registration, token, time.GetTimestamp());
+    public void RecordRejected(CatalogRegistration registration, string? token, string reason) =>
+        _rejected[registration.Id] = (registration, token, time.GetTimestamp(), reason);
 
     /// <summary>The registrations that changed locally, or are missing or modified on the servers.</summary>
     public List<CatalogRegistration> Outdated(CatalogView local, Func<CatalogRegistration, string?> tokenOf)

@@ -6,6 +6,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Sidecar;
 using Konsul.Mesh.Proxy.Sidecar.Joining;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
 using Microsoft.Extensions.Logging;
@@ -40,7 +41,9 @@ internal sealed class InProcessMember : IAsyncDisposable
         _metrics = new MetricRegistry(time, new MetricRegistryOptions { Meter = meter });
         _drain = new Drain(time);
         _peers = app.Peers;
-        _member = new MeshMember(options with { InstanceId = instanceId }, new(loggers, new MeshMetrics(_metrics), readiness, time));
+        var conditions = new ConditionRegistry(_metrics, time);
+        var context = new MemberContext(new ConditionLoggers(loggers, conditions), new MeshMetrics(_metrics), readiness, time);
+        _member = new MeshMember(options with { InstanceId = instanceId }, context with { Conditions = conditions });
         _plane = new ProxyDataPlane(_member) { OnApplying = snapshot => _peers.Use(snapshot.TrustBundle) };
         _ports = new OwnPorts(settings, _member, _plane.Engine, _drain);
         _health = new AppHealth(checks, settings, readiness, () => _member.State.Registration?.Wake(), time);

@@ -48,6 +48,9 @@ public sealed class ApiMiddleware
         _log = log;
     }
 
+    /// <summary>Raised for a routed request that fails, before its response is written.</summary>
+    public event Action<ApiContext, ApiException>? Failed;
+
     public IEnumerable<ApiRoute> Routes => _router.Routes;
 
     /// <summary>The server restarted without a leader and has its tokens, so a stale read need not wait for one.</summary>
@@ -71,6 +74,8 @@ public sealed class ApiMiddleware
         }
         catch (ApiException e)
         {
+            if (context is not null)
+                Failed?.Invoke(context, e);
             await RefuseAsync(http, e);
         }
         catch (DecodeException e)

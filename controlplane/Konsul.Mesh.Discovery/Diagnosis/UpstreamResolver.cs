@@ -194,8 +194,25 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
     public (IReadOnlyList<RateLimitRule> Shared, IReadOnlyList<RateLimitRule> PerInstance) RateLimits(string service) =>
         RateLimitsTranslator.Limits(view, service);
 
-    private IntentionPolicy PolicyOf(string identity) =>
+    public IntentionPolicy PolicyOf(string identity) =>
         _policies.GetOrAdd(identity, id => SidecarPolicy.Of(view, id, options.DefaultAllow));
+
+    public UpstreamResolver For(StateView other) => new(other, options);
+
+    /// <summary>The versions of a proxy's resources, without the clusters and endpoints of other services than these.</summary>
+    public HashSet<string> ResourceVersions(ServiceInstance proxy, IEnumerable<string> services)
+    {
+        var resources = ProxyTranslator.Translate(view, proxy.Node, proxy.Id, options, _cache)?.Resources ?? Resources.ResourceSet.Empty;
+        var clusters = services.Select(service => "." + ResourceNames.ClusterOf(service, datacenter: "")).ToList();
+        return
+        [
+            .. from type in Enum.GetValues<Wire.V1.ResourceType>()
+               from resource in resources.Of(type).Values
+               where type is not (Wire.V1.ResourceType.Cluster or Wire.V1.ResourceType.Endpoints)
+                   || clusters.Exists(cluster => $".{resource.Name}".Contains(cluster, StringComparison.Ordinal))
+               select $"{type} {resource.Name} {resource.Version}",
+        ];
+    }
 
     /// <summary>Empty for a cluster in another datacenter.</summary>
     private List<Endpoint> Healthy(ClusterTarget target) => !target.IsIn(options.Datacenter) ? [] : _healthy.GetOrAdd(

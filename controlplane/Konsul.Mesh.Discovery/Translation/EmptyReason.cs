@@ -11,6 +11,7 @@ public static class EmptyReason
     public const string NotRegistered = "the service is not registered";
     public const string Unreadable = "no instance is registered that this proxy's ACL token may read";
     public const string NoSidecar = "its instances have no sidecar";
+    public const string NoReadableSidecar = "its instances have no sidecar that this proxy's ACL token may read";
     public const string SidecarsDown = "its sidecars are down or cannot reach the servers";
     public const string Unhealthy = "every instance fails a health check";
     public const string NotSelected = "its Kubernetes Service selects no pod";
@@ -34,7 +35,8 @@ public static class EmptyReason
         var hasUnselected = proxies.RemoveAll(catalog.IsUnselected) > 0;
         if (proxies.Count == 0)
         {
-            return catalog.Instances(target.Service).Any(i => isVisible(i) && !catalog.IsUnselected(i)) ? NoSidecar
+            var hasInstances = catalog.Instances(target.Service).Any(i => isVisible(i) && !catalog.IsUnselected(i));
+            return hasInstances ? (sees is null ? NoSidecar : NoReadableSidecar)
                 : hasUnselected ? NotSelected
                 : sees is null ? NotRegistered : Unreadable;
         }

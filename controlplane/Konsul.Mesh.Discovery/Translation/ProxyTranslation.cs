@@ -28,8 +28,9 @@ public sealed record ProxyTranslation(string Service, ResourceSet Resources, IRe
     internal Topic[] RefreshedTopics { get; init; } = [];
 
     /// <summary>The clusters that are empty because the token cannot read their instances.</summary>
-    internal IEnumerable<string> Unreadable =>
-        Resources.Of(Wire.V1.ResourceType.Endpoints).Values.Where(r => r.EmptyReason == EmptyReason.Unreadable).Select(r => r.Name);
+    internal IEnumerable<string> Unreadable => Resources.Of(Wire.V1.ResourceType.Endpoints).Values
+        .Where(r => r.EmptyReason is EmptyReason.Unreadable or EmptyReason.NoReadableSidecar)
+        .Select(r => r.Name);
 
     /// <summary>Null for a gateway.</summary>
     internal OutboundSpec? Spec { get; init; }

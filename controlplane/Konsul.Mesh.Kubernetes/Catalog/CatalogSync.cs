@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Catalog;
@@ -10,6 +11,7 @@ internal sealed class CatalogSync(
     : IReconciler
 {
     private readonly WriteBarrier.Writer _barrier = cache.Writes.Join();
+    private readonly Condition _failing = new(log, "background-job", Condition.RemoveCause);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -39,6 +41,7 @@ internal sealed class CatalogSync(
                     if (!await writer.WriteAsync(cancellationToken))
                     {
                         _barrier.EndPass();
+                        _failing.Clear();
                         await wakes.Reader.ReadAsync(cancellationToken);
                     }
 
@@ -46,6 +49,7 @@ internal sealed class CatalogSync(
                 }
                 catch (Exception e) when (e is ServerException or HttpRequestException or IOException)
                 {
+                    _failing.Fail($"Writing pods to the catalog fails: {e.Message}");
                     if (++failures % 30 == 3)
                         log.LogWarning("Writing pods to the catalog failed, retrying: {Reason}", e.Message);
                     await Task.Delay(Backoff.After(failures), time, cancellationToken);

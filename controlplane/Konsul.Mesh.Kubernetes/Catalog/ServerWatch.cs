@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Catalog;
@@ -17,6 +18,7 @@ internal sealed class ServerWatch(ServerClient server, TimeProvider time, ILogge
     public async Task RunAsync(string path, Func<JsonNode, Task<TimeSpan>> handler, CancellationToken cancellationToken)
     {
         var (index, failures) = (0UL, 0);
+        var failing = new Condition(log, "background-job", Condition.RemoveCause);
         while (!cancellationToken.IsCancellationRequested)
         {
             var pause = RetryInterval;
@@ -24,10 +26,12 @@ internal sealed class ServerWatch(ServerClient server, TimeProvider time, ILogge
             {
                 (pause, index) = await ReadAsync(path, index, handler, cancellationToken);
                 failures = 0;
+                failing.Clear();
             }
             catch (Exception e)
             {
                 index = 0;
+                failing.Fail($"Syncing {path} fails: {e.Message}");
                 if (++failures % 240 == 20 && !cancellationToken.IsCancellationRequested)
                     log.LogWarning("Syncing {Path} failed, retrying: {Reason}", path, e.Message);
             }

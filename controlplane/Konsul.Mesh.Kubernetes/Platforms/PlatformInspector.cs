@@ -31,6 +31,10 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
 
     public required RefusedPodChecker RefusedPods { get; init; }
 
+    public required StalledResourceChecker StalledResources { get; init; }
+
+    public required ComponentChecker Components { get; init; }
+
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -67,7 +71,11 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
                     .. await Cilium.RunAsync(cancellationToken), await Calico.RunAsync(cancellationToken), .. Cni.Run(),
                     .. UncapturedPods.Run(),
                 ];
-                PlatformFinding?[] findings = [webhooks, .. ofNetwork, UserIds.Run(), .. refusedPods(), .. Gateways.Run()];
+                PlatformFinding?[] findings =
+                [
+                    webhooks, .. ofNetwork, UserIds.Run(), .. refusedPods(), .. Components.Run(), .. Gateways.Run(),
+                    .. StalledResources.Run(),
+                ];
                 await publisher.PublishAsync(findings.OfType<PlatformFinding>(), cancellationToken);
             }
 

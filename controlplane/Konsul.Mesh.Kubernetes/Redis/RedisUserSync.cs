@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using StackExchange.Redis;
+using Condition = Konsul.Mesh.Telemetry.Conditions.Condition;
 
 namespace Konsul.Mesh.Kubernetes.Redis;
 
@@ -13,6 +14,8 @@ internal sealed class RedisUserSync(
     private const int PollsPerConnection = 60;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
+    private readonly Condition _failing = new(log, "background-job", Condition.RemoveCause);
+
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         for (var failures = 0; !cancellationToken.IsCancellationRequested; await PauseAsync())
@@ -24,11 +27,13 @@ internal sealed class RedisUserSync(
                 {
                     await sync(admin);
                     failures = 0;
+                    _failing.Clear();
                     await PauseAsync();
                 }
             }
             catch (Exception e)
             {
+                _failing.Fail($"Writing the Redis users fails: {e.Message}");
                 if (++failures % 30 == 3 && !cancellationToken.IsCancellationRequested)
                     Report(e);
             }

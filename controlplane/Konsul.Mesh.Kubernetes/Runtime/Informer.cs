@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using k8s;
 using k8s.Autorest;
 using k8s.Models;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Runtime;
@@ -22,6 +23,8 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
     private string? _version;
     private bool _isMissing;
     private bool _hasListed;
+
+    private readonly Condition _failing = new(log, "background-job", Condition.RemoveCause);
 
     /// <summary>Completes after the first list. A type that is not installed counts as empty.</summary>
     public Task Synced => _synced.Task;
@@ -42,6 +45,7 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
                 else
                     await WatchAsync(cancellationToken);
                 failures = 0;
+                _failing.Clear();
             }
             catch (Exception e)
             {
@@ -50,6 +54,8 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
                     or HttpOperationException { Response.StatusCode: HttpStatusCode.TooManyRequests }
                     or KubernetesException { Status.Code: (int)HttpStatusCode.TooManyRequests }))
                     _version = null;
+                if (failures > 0)
+                    _failing.Fail($"Watching {type} fails: {e.Message}");
                 if (++failures % 30 == 2 && !cancellationToken.IsCancellationRequested)
                     log.LogWarning("Watching {Type} failed, retrying: {Reason}", type, e.Message);
                 delay = Backoff.After(failures);

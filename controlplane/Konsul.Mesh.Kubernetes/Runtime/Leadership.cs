@@ -1,4 +1,5 @@
 using k8s;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Runtime;
@@ -11,6 +12,7 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
 
     private static readonly TimeSpan RetryPeriod = TimeSpan.FromSeconds(1);
     private readonly ControllerLease _lease = new(client, ns, time);
+    private readonly Condition _election = new(log, "leader-election", Condition.RemoveCause);
     private int _failures;
 
     /// <summary>Returns when canceled, after releasing the Lease.</summary>
@@ -55,10 +57,12 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
             if (isHeld && RenewDeadline - time.GetElapsedTime(began) is { Ticks: > 0 } left)
                 deadline.CancelAfter(left);
             _failures = 0;
+            _election.Clear();
             return isHeld;
         }
         catch (Exception e)
         {
+            _election.Fail($"Leader election fails: {e.Message}");
             if (++_failures % 30 == 2)
                 log.LogWarning("Leader election failed, retrying: {Reason}", e.Message);
             return null;
@@ -67,6 +71,7 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
 
     private async Task SuperviseAsync(IReconciler reconciler, CancellationToken cancellationToken)
     {
+        var failing = new Condition(log, "background-job", Condition.RemoveCause);
         for (var failures = 1; !cancellationToken.IsCancellationRequested; failures++)
         {
             try
@@ -75,6 +80,7 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
             }
             catch (Exception e)
             {
+                failing.Fail($"{reconciler.GetType().Name} keeps failing: {e.Message}");
                 if (!cancellationToken.IsCancellationRequested)
                     log.LogWarning("{Reconciler} failed, restarting it: {Reason}", reconciler.GetType().Name, e.Message);
             }

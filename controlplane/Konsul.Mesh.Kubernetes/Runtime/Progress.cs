@@ -48,6 +48,13 @@ internal sealed class Progress
         _ => Waiting(problem),
     };
 
+    /// <summary>The message of the condition Stalled; null unless the resource's current generation has it.</summary>
+    public static string? CauseOfStall(CustomResource resource) => (resource.Status?["conditions"] as JsonArray)
+        ?.Where(condition => $"{condition?["type"]}" == Stalled && $"{condition?["status"]}" == "True")
+        .Where(condition => $"{condition?["observedGeneration"]}" == $"{resource.Metadata.Generation}")
+        .Select(condition => $"{condition?["message"]}")
+        .FirstOrDefault();
+
     /// <summary>When a refusal that the status already shows will stall the resource; otherwise null.</summary>
     public DateTimeOffset? StallsAt(Conditions conditions) =>
         _stage == Stage.Refused && Find(conditions, Reconciling)?["lastTransitionTime"] is { } since

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Runtime;
@@ -13,6 +14,7 @@ internal sealed class WorkQueue<TKey>(string name, TimeProvider time, ILogger lo
     private readonly HashSet<TKey> _dirty = [];
     private readonly HashSet<TKey> _active = [];
     private readonly Dictionary<TKey, int> _failures = [];
+    private readonly Condition _failing = new(log, "background-job", Condition.RemoveCause);
 
     public void Add(TKey key)
     {
@@ -66,6 +68,7 @@ internal sealed class WorkQueue<TKey>(string name, TimeProvider time, ILogger lo
         }
         catch (Exception e)
         {
+            _failing.Fail($"{name} fails for {key}: {e.Message}");
             if (++failures % 30 == 3 && !cancellationToken.IsCancellationRequested)
                 log.LogWarning("{Work} failed for {Key}, retrying: {Reason}", name, key, e.Message);
         }
@@ -75,6 +78,8 @@ internal sealed class WorkQueue<TKey>(string name, TimeProvider time, ILogger lo
             _active.Remove(key);
             if (failures > 0)
                 _failures[key] = failures;
+            if (_failures.Count == 0 && _active.Count == 0)
+                _failing.Clear();
             if (_dirty.Contains(key))
                 _ready.Writer.TryWrite(key);
             else if (failures > 0)

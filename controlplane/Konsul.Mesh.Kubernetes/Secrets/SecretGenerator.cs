@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using k8s;
 using k8s.Autorest;
 using k8s.Models;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Secrets;
@@ -26,6 +27,8 @@ internal sealed class SecretGenerator(IKubernetes client, string ns, IReadOnlyLi
     /// <summary>It polls, because a Role cannot allow the cluster-wide watch of an informer.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
 
+    private readonly Condition _failing = new(log, "secrets", Condition.RemoveCause);
+
     /// <param name="report">Takes why a Secret has no data, or null once all have.</param>
     public async Task RunAsync(Action<string?> report, CancellationToken stopping)
     {
@@ -35,6 +38,7 @@ internal sealed class SecretGenerator(IKubernetes client, string ns, IReadOnlyLi
             var problem = await FillAllAsync(stopping);
             if (problem is not null && problem != lastProblem && !stopping.IsCancellationRequested)
                 log.LogWarning("Cannot fill every Secret, retrying: {Reason}", problem);
+            _failing.Update(problem);
             report(lastProblem = problem);
             await Task.Delay(problem is null ? Interval : RetryInterval, time, stopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

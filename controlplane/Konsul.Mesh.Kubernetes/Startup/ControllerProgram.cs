@@ -73,8 +73,7 @@ internal static class ControllerProgram
         var resources = new ResourceReconciler(
             cache, gateways, server, kubernetes, () => injectorConfig.Current, settings.Namespace, time,
             loggers.CreateLogger<ResourceReconciler>());
-        reconcilers.AddRange(
-            PodReconcilers.Create(settings, cache, gateways, kubernetes, server, injectorConfig, resources, time, loggers));
+        reconcilers.AddRange(PodReconcilers.Create(settings, cache, gateways, kubernetes, server, injectorConfig, resources, context));
         var informers = Task.WhenAll(
             cache.RunAsync(kubernetes, time, loggers.CreateLogger<ClusterCache>(), stopping),
             FollowInjectorConfigAsync(context, settings, kubernetes, injectorConfig));

@@ -1,4 +1,5 @@
 using k8s;
+using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Configuration;
 using Konsul.Mesh.Kubernetes.Gateways;
@@ -18,8 +19,9 @@ internal static class PodReconcilers
     /// <summary>Call it before the cache runs.</summary>
     public static IEnumerable<IReconciler> Create(
         ControllerSettings settings, ClusterCache cache, GatewayCache gateways, IKubernetes client, ServerClient server,
-        InjectorConfigSource injector, ResourceReconciler resources, TimeProvider time, ILoggerFactory loggers)
+        InjectorConfigSource injector, ResourceReconciler resources, ProgramContext context)
     {
+        var (time, loggers) = (context.Time, context.Logging.Factory);
         var (catalog, trust) = (loggers.CreateLogger<CatalogSync>(), loggers.CreateLogger<LoginSetup>());
         var (meshed, events) = (new MeshedNamespaces(cache), new EventRecorder(client, time, catalog));
         new GatewayNamespaces(cache, gateways, meshed).Follow(ResourceKind.Routes.Select(kind => kind.Type));
@@ -51,6 +53,8 @@ internal static class PodReconcilers
                 Gateways = new GatewayChecker(gateways),
                 UserIds = new UserIdChecker(cache, settings.Namespace),
                 RefusedPods = new RefusedPodChecker(cache.Pods, settings.Namespace, meshed.Contains),
+                StalledResources = new StalledResourceChecker(cache),
+                Components = new ComponentChecker(context.Logging.Conditions, cache.Pods, settings.Namespace, time),
             },
         ];
         if (settings.TokenFile is null)

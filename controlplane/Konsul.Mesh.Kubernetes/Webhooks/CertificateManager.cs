@@ -8,6 +8,7 @@ using k8s.Models;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Webhooks;
@@ -27,6 +28,7 @@ internal sealed class CertificateManager(IKubernetes client, string ns, Readines
         [("mutatingwebhookconfigurations", "konsul-injector"), ("validatingwebhookconfigurations", "konsul-validator")];
 
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Condition _failing = new(log, "background-job", Condition.RemoveCause);
     private volatile SslStreamCertificateContext? _serving;
     private CertificateSet? _known;
     private string? _knownVersion;
@@ -46,12 +48,14 @@ internal sealed class CertificateManager(IKubernetes client, string ns, Readines
             {
                 await SyncAsync(cancellation);
                 failures = 0;
+                _failing.Clear();
             }
             catch (Exception e)
             {
                 // A replica that is ready stays so through an outage of the API server, which will need it first thing.
                 if (!ready.IsMet)
                     ready.NotMet(e.Message);
+                _failing.Fail($"Syncing the webhook certificate fails: {e.Message}");
                 if (++failures % 120 == 3 && !cancellation.IsCancellationRequested)
                     log.LogWarning("Syncing the webhook certificate failed, retrying: {Reason}", e.Message);
             }

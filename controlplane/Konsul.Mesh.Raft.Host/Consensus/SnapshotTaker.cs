@@ -1,5 +1,6 @@
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host.Storage;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Raft.Host.Consensus;
@@ -9,6 +10,9 @@ internal sealed class SnapshotTaker(
     ConsensusLog log, ConsensusLogOptions options, RaftStorage storage, IReplicatedStateMachine machine, TimeProvider time, ILogger logger)
 {
     private readonly List<TaskCompletionSource> _snapshotWaiters = [];
+    private readonly Condition _failing =
+        new(logger, "snapshot", "Repair the data disk, or free space on it. Until a snapshot succeeds, the log keeps growing.");
+
     private int _entriesSince;
     private long _bytesSince;
     private bool _writing;
@@ -65,12 +69,14 @@ internal sealed class SnapshotTaker(
             }
 
             options.Metrics?.SnapshotWritten(time.GetElapsedTime(started));
+            _failing.Clear();
             Array.ForEach(waiters, w => w.TrySetResult());
         }
         catch (Exception e) when (e is DiskFullException or IOException)
         {
             // The log still holds everything; the next attempt comes after as many entries again.
             logger.LogError("Failed to take a snapshot: {Message}", e.Message);
+            _failing.Set($"The last snapshot of the log failed: {e.Message}");
             Array.ForEach(waiters, w => w.TrySetException(e));
         }
         catch (Exception e)

@@ -1,9 +1,10 @@
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Scheduling;
 
-/// <summary>Runs an action repeatedly until disposed. It continues after a failure, and logs a repeated failure only once.</summary>
+/// <summary>Runs an action repeatedly until disposed. It continues after a failure, which it logs once, and reports if it lasts.</summary>
 /// <param name="what">Describes the action in failure logs.</param>
 /// <param name="round">Must end when it is cancelled.</param>
 /// <param name="pause">The longest delay between runs. After a failure the delay is at least one second.</param>
@@ -11,6 +12,7 @@ internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> ro
 {
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(1);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly Condition _failing = new(log, "background-job", Condition.RemoveCause);
     private Task _loop = Task.CompletedTask;
     private string _lastLogged = "";
 
@@ -20,6 +22,7 @@ internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> ro
     {
         await _stopping.CancelAsync();
         await _loop;
+        _failing.Clear();
         _stopping.Dispose();
     }
 
@@ -31,9 +34,11 @@ internal sealed class PeriodicTask(string what, Func<CancellationToken, Task> ro
             {
                 await round(_stopping.Token);
                 _lastLogged = "";
+                _failing.Clear();
             }
             catch (Exception e)
             {
+                _failing.Fail($"{what}: {e.Message}");
                 LogFailure(e);
             }
 

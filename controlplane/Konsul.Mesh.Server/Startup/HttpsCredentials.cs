@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Startup;
@@ -20,6 +21,7 @@ internal sealed class HttpsCredentials : IDisposable
     private readonly HttpsSettings _settings;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
+    private readonly Condition _reload;
     private readonly ITimer _poll;
     private readonly Lock _reloading = new();
     private volatile Identity? _identity;
@@ -30,6 +32,7 @@ internal sealed class HttpsCredentials : IDisposable
     public HttpsCredentials(HttpsSettings settings, TimeProvider time, ILogger<HttpsCredentials> log)
     {
         (_settings, _time, _log) = (settings, time, log);
+        _reload = new Condition(log, "tls-reload", "Put a valid certificate and its key in the files. No restart is needed.");
         if (Load() is { } error)
             throw new StartupException(ExitCode.BadFile, error);
         _poll = time.CreateTimer(_ => Reload(), null, PollInterval, PollInterval);
@@ -64,6 +67,7 @@ internal sealed class HttpsCredentials : IDisposable
             var error = Load();
             if (error is not null && error != _lastError)
                 _log.LogError("TLS reload failed; keeping the previous version: {Reason}", error);
+            _reload.Update(error is null ? null : $"The HTTPS files cannot be reloaded, so their previous version stays in use: {error}");
             return _lastError = error;
         }
     }

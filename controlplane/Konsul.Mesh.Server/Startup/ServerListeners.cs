@@ -90,7 +90,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                 {
                     clients.Watch(secure = listen);
                     listen.Protocols = HttpProtocols.Http1AndHttp2;
-                    listen.UseHttps(Tls(settings, () => credentials!.Handshake(() => certificate.Current), WarnThrough(listen), shedder));
+                    listen.UseHttps(Tls(settings, _ => credentials!.Handshake(() => certificate.Current), WarnThrough(listen), shedder));
 
                     // Inside TLS, where the client can read the 429.
                     connections.Watch(listen);
@@ -195,14 +195,15 @@ internal sealed class ServerListeners : IAsyncDisposable
     }
 
     private static TlsHandshakeCallbackOptions Tls(
-        ServerSettings settings, Func<SslServerAuthenticationOptions> handshake, Action<string> warn, LoadShedder shedder) => new()
+        ServerSettings settings, Func<EndPoint?, SslServerAuthenticationOptions> handshake,
+        Action<string> warn, LoadShedder shedder) => new()
         {
             OnConnection = async context =>
             {
                 var connection = context.Connection;
                 using var either = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, connection.ConnectionClosed);
                 await shedder.WaitForHandshakeAsync((connection.RemoteEndPoint as IPEndPoint)?.Address, either.Token);
-                var options = handshake();
+                var options = handshake(connection.RemoteEndPoint);
                 options.EnabledSslProtocols = settings.RequiresTls13 ? SslProtocols.Tls13 : TlsVersions.Available;
                 options.ApplicationProtocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
                 if (SharedTlsContext.Lease(options, warn) is { } lease)

@@ -139,8 +139,8 @@ internal sealed class ServerModules
         // Self-contained endpoints need no module.
         server.Map(
             new NodeAgentEndpoints(
-                new(state, server.Heartbeats, server.Identity, time), new(parts.Metrics) { Time = time }, queries, server.Acl, api,
-                () => Queries.Dns),
+                new(state, server.Heartbeats, server.Identity, time), new(parts.Metrics) { Time = time }, _diagnostics.Agents, queries,
+                server.Acl, api, () => Queries.Dns),
             new EventEndpoints(state, queries),
             new CoordinateEndpoints(state, queries, Cluster.Members, api),
             new TxnEndpoints(state, queries, api, server.Settings.ValueLimits),
@@ -154,6 +154,7 @@ internal sealed class ServerModules
             new DiscoveryChainEndpoints(queries, api),
             new WebUiEndpoints(settings.UiEnabled, settings.UiDirectory));
         Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>());
+        _diagnostics.WatchRefusals(Api, _callers);
     }
 
     public KeysModule Keys { get; }

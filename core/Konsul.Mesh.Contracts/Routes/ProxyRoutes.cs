@@ -3,6 +3,9 @@ namespace Konsul.Mesh.Contracts.Routes;
 /// <summary>The route that shows connected proxies.</summary>
 public static class ProxyRoutes
 {
+    /// <summary>On a list that is empty because the token may read none of the connected proxies.</summary>
+    public const string AllHiddenHeader = "X-Konsul-All-Proxies-Hidden";
+
     public static readonly MeshRoute List = new("GET", "/v1/mesh/proxies", "listProxies")
     {
         Summary = "Lists the proxies that are connected to any reachable server of the datacenter, sorted by ID. The default namespace "

@@ -11,6 +11,12 @@ public sealed record CallStats
     /// <summary>This counts the requests and connections that failed, without the denied ones.</summary>
     public long Errors { get; set; }
 
+    /// <summary>This counts those of the errors that a proxy produced, for want of a response to pass on.</summary>
+    public long MeshErrors { get; set; }
+
+    /// <summary>This counts the requests whose caller gave up before their response began. They are not errors.</summary>
+    public long Abandoned { get; set; }
+
     /// <summary>This counts the requests and connections that an intention denied.</summary>
     public long Denied { get; set; }
 
@@ -21,6 +27,12 @@ public sealed record CallStats
     /// This is the share of calls that succeeded, from 0 to 1. Denied calls do not count, and it is null if there are no others.
     /// </summary>
     public double? SuccessRate { get; set; }
+
+    /// <summary>
+    /// This is like the success rate, but an abandoned request counts as failed. One that was abandoned after 20 s or more may be a long
+    /// poll, and does not count. Servers before 0.5.0 leave the field out.
+    /// </summary>
+    public double? CompletionRate { get; set; }
 
     /// <summary>Half of the requests took at most this many milliseconds. It is null without requests.</summary>
     public double? LatencyP50Ms { get; set; }

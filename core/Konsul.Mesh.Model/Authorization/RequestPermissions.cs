@@ -33,6 +33,9 @@ public sealed class RequestPermissions
     /// <summary>Allows what matches, and nothing else.</summary>
     public static RequestPermissions Of(IntentionPermission permission) => new([new PermissionMatcher(permission)], otherwise: false);
 
+    /// <summary>The same rules, which allow nothing by default.</summary>
+    public RequestPermissions WithoutDefault() => new(_tests, otherwise: false);
+
     public bool Allow(PermissionRequest request)
     {
         try

@@ -7,4 +7,8 @@ public static class PlatformCheck
     public const string Admission = "kubernetes-admission";
     public const string Network = "kubernetes-network";
     public const string Gateways = "kubernetes-gateways";
+    public const string Resources = "kubernetes-resources";
+
+    /// <summary>Its findings join those of the servers, proxies and agents.</summary>
+    public const string Components = "components";
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Telemetry.Metrics;
 using Microsoft.Extensions.Logging;
 
@@ -20,10 +21,14 @@ public sealed class LoggingSetup : ILoggerProvider
         _level = (int)level;
         _time = time;
         _queue = new LogQueue(sink, format, metrics);
+        Conditions = new ConditionRegistry(metrics, time);
         Factory = LoggerFactory.Create(AddTo);
     }
 
     public ILoggerFactory Factory { get; }
+
+    /// <summary>Gets the conditions of every component that has a logger from <see cref="Factory"/>.</summary>
+    public ConditionRegistry Conditions { get; }
 
     public LogFormat Format { get; }
 
@@ -61,5 +66,9 @@ public sealed class LoggingSetup : ILoggerProvider
 
     public ILogger CreateLogger(string categoryName) => new QueueLogger(categoryName, this, _queue, _time);
 
-    public void Dispose() => _queue.Dispose();
+    public void Dispose()
+    {
+        Conditions.Dispose();
+        _queue.Dispose();
+    }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Telemetry.Logging;
@@ -50,6 +51,12 @@ internal sealed class QueueLogger(string category, LoggingSetup setup, LogQueue 
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
+        if (state is ConditionChange change)
+        {
+            setup.Conditions.Apply(change);
+            return;
+        }
+
         if (!IsEnabled(logLevel))
         {
             return;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Wire.Streaming;
 
-/// <summary>Writes the newest state to the cache in the background, at most once a second.</summary>
+/// <summary>Writes the newest state to the cache in the background, at most once a second, and retries until that succeeds.</summary>
 internal sealed class CacheWriter : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -16,11 +16,15 @@ internal sealed class CacheWriter : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _ending = new();
+    private readonly Action<string?> _report;
     private readonly Task _writing;
+    private ProxyConfiguration? _written;
+    private bool _isFailing;
 
-    public CacheWriter(SnapshotCache cache, TimeProvider time, ILogger log)
+    /// <param name="report">Takes the error of each write, or null.</param>
+    public CacheWriter(SnapshotCache cache, Action<string?> report, TimeProvider time, ILogger log)
     {
-        (_cache, _time, _log) = (cache, time, log);
+        (_cache, _report, _time, _log) = (cache, report, time, log);
         _writing = Task.Run(WriteAsync);
     }
 
@@ -37,20 +41,31 @@ internal sealed class CacheWriter : IAsyncDisposable
 
     private async Task WriteAsync()
     {
-        ProxyConfiguration? written = null;
-        await foreach (var held in _newest.Reader.ReadAllAsync())
+        while (await _newest.Reader.WaitToReadAsync())
         {
-            // The directory comes first, because the resources are of no use without it.
-            var error = held.Directory is { } directory ? _cache.Write(directory) : null;
-            var isWritten = ReferenceEquals(written?.Resources, held.Resources) && written.Revisions == held.Revisions;
-            error ??= isWritten ? null : _cache.Write(held.Resources.Export(), held.NeedsDirectory, held.Revisions);
-            written = error is null ? held : null;
-            if (error is not null)
+            ProxyConfiguration? held = null;
+            do
             {
-                _log.LogWarning("{Reason}", error);
+                held = _newest.Reader.TryRead(out var newer) ? newer : held;
+                Write(held!);
+                await Task.Delay(Pause, _time, _ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
-
-            await Task.Delay(Pause, _time, _ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            while (_written is null && !_ending.IsCancellationRequested);
         }
+    }
+
+    private void Write(ProxyConfiguration held)
+    {
+        // The directory comes first, because the resources are of no use without it.
+        var error = held.Directory is { } directory ? _cache.Write(directory) : null;
+        var isWritten = ReferenceEquals(_written?.Resources, held.Resources) && _written.Revisions == held.Revisions;
+        error ??= isWritten ? null : _cache.Write(held.Resources.Export(), held.NeedsDirectory, held.Revisions);
+        if (error is not null && !_isFailing)
+        {
+            _log.LogWarning("{Reason}", error);
+        }
+
+        (_written, _isFailing) = (error is null ? held : null, error is not null);
+        _report(error);
     }
 }

@@ -149,7 +149,7 @@ public sealed class DiscoveryClient
     /// <summary>Runs until cancelled; never ends otherwise, whatever the servers do.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        await using var writer = _options.Cache is { } cache ? new CacheWriter(cache, _options.Time, _log) : null;
+        await using var writer = _options.Cache is { } cache ? new CacheWriter(cache, _options.CacheWritten, _options.Time, _log) : null;
         var failures = 0;
         while (!cancellation.IsCancellationRequested)
         {

@@ -45,6 +45,9 @@ public sealed record DiscoveryClientOptions
     /// <summary>Null: nothing is kept on disk.</summary>
     public SnapshotCache? Cache { get; init; }
 
+    /// <summary>Takes the error of each write to <see cref="Cache"/>, or null.</summary>
+    public Action<string?> CacheWritten { get; init; } = static _ => { };
+
     /// <summary>How long the stream may be idle before the server is probed.</summary>
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(10);
 

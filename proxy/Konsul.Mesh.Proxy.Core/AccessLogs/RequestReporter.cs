@@ -16,6 +16,9 @@ internal sealed class RequestReporter
     /// <summary>A request that a report finds open for this long is counted then, because it may never end.</summary>
     public static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(5);
 
+    /// <summary>A client that waits for longer than this before it leaves may be ending a long poll, and not giving up.</summary>
+    private static readonly TimeSpan LongPollAfter = TimeSpan.FromSeconds(20);
+
     private readonly AccessLog _accessLog;
     private readonly string _instanceId;
     private readonly Counter.Child[] _lanes;
@@ -50,12 +53,14 @@ internal sealed class RequestReporter
     {
         var (request, connection, isGrpc) = (ended.Request, ended.Request.Connection, ended.GrpcStatus is not null);
         var (called, result) = (ended.Endpoint?.Cluster ?? ended.Cluster, ResultOf(ended));
+        var latency = ended.StreamLatency ?? ended.Duration;
 
         // A terminating gateway reports the peer's call to the external service, and not its own.
         var edge = Edges is null ? null : (connection.Traffic ?? called?.Traffic)?.HttpEdge(Edges, isGrpc);
         if (edge is not null)
         {
-            var sample = new RequestSample(result, ended.Flag, ended.Duration, ended.BytesReceived, ended.BytesSent)
+            var (received, sent) = (ended.BytesReceived - ended.ReportedBytes.Received, ended.BytesSent - ended.ReportedBytes.Sent);
+            var sample = new RequestSample(result, ended.Flag, latency, received, sent)
             {
                 Outcomes = OutcomesOf(ended, result),
                 Status = ended.Status,
@@ -79,7 +84,7 @@ internal sealed class RequestReporter
         // After a failover to another service, the metrics still name the one that was asked for.
         var labeled = called?.Model.Config.Service == ended.Cluster?.Model.Config.Service ? called : ended.Cluster;
         (labeled?.Traffic ?? connection.Traffic)?.Http(isGrpc)
-            .Record(ended.Status, ended.Flag, ended.Duration, ended.BytesReceived, ended.BytesSent, ended.GrpcStatus);
+            .Record(ended.Status, ended.Flag, latency, ended.BytesReceived, ended.BytesSent, ended.GrpcStatus);
         _lanes[(int)ended.Lane].Inc();
     }
 
@@ -141,15 +146,22 @@ internal sealed class RequestReporter
 
     private static RequestOutcomes OutcomesOf(in CompletedRequest ended, CallResult result)
     {
+        var hasClientLeft = ended.Flag == ResponseFlag.DC && result == CallResult.Success;
+        var isAbandoned = hasClientLeft && !ended.HasResponse;
+
         // An overdue request has been counted as incomplete already.
-        var isAbandoned = ended is { Flag: ResponseFlag.DC, IsOverdue: false } && result == CallResult.Success;
+        var isIncomplete = hasClientLeft && !ended.IsOverdue;
         var isRedirect = ended is { HasResponse: true, Status: >= 300 and < 400 and not 304 };
-        return (isAbandoned ? RequestOutcomes.Incomplete(ended.HasResponse) : default) with
+        return (isIncomplete ? RequestOutcomes.Incomplete(ended.HasResponse) : default) with
         {
             Late = ended.IsOverdue ? 1 : 0,
             LateErrors = ended.IsOverdue && result == CallResult.Error ? 1 : 0,
             Retried = ended.IsRetried && result != CallResult.Error ? 1 : 0,
             Redirects = isRedirect ? 1 : 0,
+            Abandoned = isAbandoned ? 1 : 0,
+            AbandonedLate = isAbandoned && ended.Duration >= LongPollAfter ? 1 : 0,
+            IdleTimeouts = ended is { Flag: ResponseFlag.UT, HasResponse: true, IsPeerFlag: false } ? 1 : 0,
+            LateStreams = ended is { IsOverdue: true, StreamLatency: not null } ? 1 : 0,
         };
     }
 
@@ -182,13 +194,20 @@ internal sealed class RequestReporter
         var peer = open.Request.Connection.Traffic;
         var spansInterval = peer is not null && open.Started < intervalStart;
         var becomesOverdue = !active.IsOverdue && Time.GetElapsedTime(open.Started) >= OverdueAfter;
-        if (!(spansInterval || becomesOverdue) || (peer ?? open.Called?.Traffic)?.HttpEdge(edges, open.IsGrpc) is not { } edge)
+        var bytes = active.TakeUnreportedBytes();
+        var hasNews = spansInterval || becomesOverdue || bytes != default;
+        if (!hasNews || (peer ?? open.Called?.Traffic)?.HttpEdge(edges, open.IsGrpc) is not { } edge)
         {
             return;
         }
 
         var method = RequestAuthorizer.MethodOf(open.Request);
         var path = edge.Key.IsInbound ? open.Request.Path : "";
+        if (bytes != default)
+        {
+            edge.AddBytes(bytes.Received, bytes.Sent);
+        }
+
         if (spansInterval)
         {
             edge.RecordOpenRequest(method, path);

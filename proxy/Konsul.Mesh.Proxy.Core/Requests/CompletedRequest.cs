@@ -27,6 +27,12 @@ internal readonly record struct CompletedRequest(IRequestView Request, Lane Lane
     /// <summary>Whether an upstream's response had begun.</summary>
     public bool HasResponse { get; init; }
 
+    /// <summary>For a stream, the time until its response began. Its lifetime says nothing about the service's speed.</summary>
+    public TimeSpan? StreamLatency { get; init; }
+
+    /// <summary>Those of the bytes that traffic reports have counted while it was open.</summary>
+    public ByteCounts ReportedBytes { get; init; }
+
     /// <summary>Whether an attempt failed and was followed by another.</summary>
     public bool IsRetried { get; init; }
 

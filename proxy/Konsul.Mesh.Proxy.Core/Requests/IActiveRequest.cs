@@ -14,6 +14,9 @@ internal interface IActiveRequest
     /// <summary>For traffic reports.</summary>
     OpenRequest Describe();
 
+    /// <summary>The bytes since the last call, for a request that counts them as it goes.</summary>
+    ByteCounts TakeUnreportedBytes() => default;
+
     bool IsAllowedBy(RequestPermissions permissions);
 
     /// <summary>Called only while the request is registered as active.</summary>

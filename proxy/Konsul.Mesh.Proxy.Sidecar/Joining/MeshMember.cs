@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Sidecar.Gateways;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Reporting;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Wire.Caching;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.Streaming;
@@ -91,7 +92,10 @@ internal sealed class MeshMember : IDisposable
         State.Watch(Identity);
         await using var reporter = new TrafficReporter(
             Options.Engine.ReportTraffic ? plane.Reports : null, _node, Servers.Pool.Keepalive,
-            () => ReportTarget.Of(Servers.Pool, State.Discovery), _time, Context.Loggers.CreateLogger(LogCategories.TrafficReporter));
+            () => ReportTarget.Of(Servers.Pool, State.Discovery), _time, Context.Loggers.CreateLogger(LogCategories.TrafficReporter))
+        {
+            Conditions = Context.Conditions,
+        };
 
         var leaving = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var registration = leave.Register(() => leaving.TrySetResult());
@@ -210,6 +214,7 @@ internal sealed class MeshMember : IDisposable
             Cache = Options.CacheDirectory is { } directory
                 ? new SnapshotCache(directory, new ProxyNode { ProxyId = _node.ProxyId, Node = Options.Node })
                 : null,
+            CacheWritten = new Condition(_log, "cache", ServerTrust.CacheFix).Update,
             UsesDirectory = true,
             Budget = ConfigurationMemory.BudgetOf(Options.Limits.Buffers),
             Refused = type => Context.Metrics.Snapshot.RejectedOf(ResourceKinds.Label(type)).Inc(),

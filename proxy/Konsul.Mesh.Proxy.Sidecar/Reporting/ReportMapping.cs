@@ -2,6 +2,7 @@ using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Traffic;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.V1;
@@ -25,6 +26,9 @@ internal static class ReportMapping
             ? new RedisStatus { Address = address, Error = Redactor.Redact(error), LatencyUs = (uint)latency.TotalMicroseconds }
             : null,
     };
+
+    public static ReportedCondition ToWire(LastingCondition condition) =>
+        new() { Name = condition.Name, IsError = condition.IsError, Message = condition.Message, Fix = condition.Fix };
 
     public static TrafficInterval ToWire(CollectedTraffic traffic) => new()
     {
@@ -118,6 +122,10 @@ internal static class ReportMapping
         Unfinished = (ulong)outcomes.Unfinished,
         Retried = (ulong)outcomes.Retried,
         Redirects = (ulong)outcomes.Redirects,
+        Abandoned = (ulong)outcomes.Abandoned,
+        AbandonedLate = (ulong)outcomes.AbandonedLate,
+        IdleTimeouts = (ulong)outcomes.IdleTimeouts,
+        LateStreams = (ulong)outcomes.LateStreams,
     };
 
     private static CallReport ToWire(CallCount call) => new()

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
@@ -56,6 +57,9 @@ internal sealed class TrafficReporter : IAsyncDisposable
         _timer = new PeriodicTimer(DefaultInterval, time);
         (_collecting, _streaming) = (CollectAsync(), StreamAsync());
     }
+
+    /// <summary>Those that last are sent with each status.</summary>
+    public ConditionRegistry? Conditions { get; init; }
 
     private ITapSource? Taps => _source as ITapSource;
 
@@ -303,5 +307,10 @@ internal sealed class TrafficReporter : IAsyncDisposable
 
     private Keepalive Keepalive() => new() { Heartbeat = _keepalive.Heartbeat };
 
-    private ProxyStatus? Status() => _source?.Status(_node.Version, _time.GetUtcNow());
+    private ProxyStatus? Status()
+    {
+        var status = _source?.Status(_node.Version, _time.GetUtcNow());
+        status?.Conditions.Add(Conditions?.Lasting.Select(ReportMapping.ToWire) ?? []);
+        return status;
+    }
 }

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Cli.Tests;
 /// <param name="script">JSON, "STATUS text", or one of the constants. The last response repeats.</param>
 internal sealed class ScriptedCli(params string[] script) : HttpMessageHandler
 {
-    public const string Reset = "reset", Hang = "hang", CtrlC = "ctrl-c";
+    public const string Reset = "reset", Hang = "hang", CtrlC = "ctrl-c", HiddenProxies = "hidden proxies";
     public const string OldServer = "404 Invalid URL path: not a recognized HTTP API endpoint";
 
     private readonly ManualTimeProvider _time = new();
@@ -57,6 +57,8 @@ internal sealed class ScriptedCli(params string[] script) : HttpMessageHandler
         if (response == CtrlC)
             await _interrupt!();
         cancellationToken.ThrowIfCancellationRequested();
+        if (response == HiddenProxies)
+            return new() { Content = new StringContent("[]"), Headers = { { "X-Konsul-All-Proxies-Hidden", "true" } } };
         return int.TryParse(response.Split(' ')[0], out var status)
             ? new((HttpStatusCode)status) { Content = new StringContent(response[4..]) }
             : new() { Content = new StringContent(response) };

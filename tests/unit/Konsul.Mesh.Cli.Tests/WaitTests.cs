@@ -80,6 +80,17 @@ public sealed class WaitTests
     }
 
     [Fact]
+    public async Task Wait_WithATokenThatSeesNoneOfTheProxies_IsDenied()
+    {
+        using var cli = new ScriptedCli(Ready, ScriptedCli.HiddenProxies);
+
+        var run = await cli.RunAsync("wait");
+
+        Assert.Equal(77, run.Code);
+        Assert.Contains("service:read and node:read", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Wait_OnATerminal_SaysOnceWhatIsMissing()
     {
         using var cli = new ScriptedCli("503 no cluster leader") { IsTerminal = true };

@@ -1,5 +1,8 @@
-import type { CallRates, MapEdge, MapNode, ServiceMap } from './mesh.generated';
+import type { CallRates, CallStats, MapEdge, MapNode, ServiceMap } from './mesh.generated';
 import { successStatus } from './traffic';
+
+/** The success rate that people expect: a call whose caller gave up has not succeeded. */
+export const shownSuccess = (stats: CallStats) => (stats.Abandoned > 0 ? stats.CompletionRate : stats.SuccessRate);
 
 /** The share of the admitted calls that succeeded, from counts or rates. */
 export function successRate(parts: CallRates[]): number | null {
@@ -10,12 +13,18 @@ export function successRate(parts: CallRates[]): number | null {
 
 export const isFailing = (ratio: number | null): ratio is number => ratio !== null && successStatus(ratio) !== 'ok';
 
+function withAbandonedAsErrors(stats: CallStats): CallRates {
+  if (!(stats.Abandoned > 0)) return stats;
+  const admitted = stats.Requests + stats.Connections - stats.Denied;
+  return { ...stats, Errors: admitted * (1 - (stats.CompletionRate ?? 1)) };
+}
+
 /** The groups of edges with too many errors, worst first. Unlike a service's own figures, edges include calls that never arrived. */
 export function failingCalls(edges: MapEdge[], key = (edge: MapEdge) => JSON.stringify([edge.Source, edge.Destination])) {
   const groups = new Map<string, { edge: MapEdge; parts: CallRates[] }>();
   for (const edge of edges) {
     const group = groups.get(key(edge)) ?? { edge, parts: [] };
-    group.parts.push(edge.Stats);
+    group.parts.push(withAbandonedAsErrors(edge.Stats));
     groups.set(key(edge), group);
   }
   return [...groups.values()]
@@ -28,7 +37,7 @@ export function failingCalls(edges: MapEdge[], key = (edge: MapEdge) => JSON.str
 export function withCallHealth(map: ServiceMap): ServiceMap {
   const inbound = new Map(failingCalls(map.Edges, (edge) => edge.Destination).map((call) => [call.Destination, call.ratio]));
   const health = ({ ID, Health, Stats }: MapNode): MapNode['Health'] => {
-    const status = successStatus(Math.min(Stats.SuccessRate ?? 1, inbound.get(ID) ?? 1));
+    const status = successStatus(Math.min(shownSuccess(Stats) ?? 1, inbound.get(ID) ?? 1));
     return status === 'ok' || Health === 'critical' ? Health : status === 'warning' ? 'warning' : 'critical';
   };
   return { ...map, Nodes: map.Nodes.map((node) => ({ ...node, Health: health(node) })) };

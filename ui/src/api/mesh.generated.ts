@@ -533,6 +533,16 @@ export interface components {
             Errors: number;
             /**
              * Format: int64
+             * @description This counts those of the errors that a proxy produced, for want of a response to pass on.
+             */
+            MeshErrors: number;
+            /**
+             * Format: int64
+             * @description This counts the requests whose caller gave up before their response began. They are not errors.
+             */
+            Abandoned: number;
+            /**
+             * Format: int64
              * @description This counts the requests and connections that an intention denied.
              */
             Denied: number;
@@ -543,6 +553,8 @@ export interface components {
             RequestsPerSecond: number;
             /** @description This is the share of calls that succeeded, from 0 to 1. Denied calls do not count, and it is null if there are no others. */
             SuccessRate: number | null;
+            /** @description This is like the success rate, but an abandoned request counts as failed. One that was abandoned after 20 s or more may be a long poll, and does not count. Servers before 0.5.0 leave the field out. */
+            CompletionRate: number | null;
             /** @description Half of the requests took at most this many milliseconds. It is null without requests. */
             LatencyP50Ms: number | null;
             /** @description 95% of the requests took at most this many milliseconds. It is null without requests. */

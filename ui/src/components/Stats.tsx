@@ -1,3 +1,4 @@
+import { shownSuccess } from '../api/health';
 import type { CallStats } from '../api/mesh.generated';
 import { successStatus } from '../api/traffic';
 import { serviceHref } from '../lib/router';
@@ -13,7 +14,8 @@ export function ServiceLink({ name }: { name: string }) {
   return <a class="name" href={serviceHref(name)}>{name}</a>;
 }
 
-export function SuccessRate({ stats: { SuccessRate: ratio } }: { stats: CallStats }) {
+export function SuccessRate({ stats }: { stats: CallStats }) {
+  const ratio = shownSuccess(stats);
   if (ratio === null) return <>{none}</>;
   return successStatus(ratio) === 'ok' ? <>{percent(ratio)}</> : <Status status={successStatus(ratio)}>{percent(ratio)}</Status>;
 }
@@ -33,7 +35,7 @@ const latencyColumn = (header: string, field: `LatencyP${50 | 95 | 99}Ms`): Colu
 
 export const statColumns: Column<{ Stats: CallStats }>[] = [
   { header: 'Rate', numeric: true, sort: (row) => row.Stats.RequestsPerSecond, cell: (row) => throughput(row.Stats) },
-  { header: 'Success', numeric: true, sort: (row) => row.Stats.SuccessRate, cell: (row) => <SuccessRate stats={row.Stats} /> },
+  { header: 'Success', numeric: true, sort: (row) => shownSuccess(row.Stats), cell: (row) => <SuccessRate stats={row.Stats} /> },
   latencyColumn('p50', 'LatencyP50Ms'),
   latencyColumn('p95', 'LatencyP95Ms'),
   latencyColumn('p99', 'LatencyP99Ms'),

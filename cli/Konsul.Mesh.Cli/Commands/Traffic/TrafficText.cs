@@ -8,12 +8,12 @@ namespace Konsul.Mesh.Cli.Commands.Traffic;
 internal static class TrafficText
 {
     public static readonly string[] StatsColumns =
-        ["SUCCESS", "RPS", "P50", "P95", "P99", "DENIED", "OPEN", "REQUESTS+", "CONNECTIONS+", "ERRORS+", "FLAGS"];
+        ["SUCCESS", "RPS", "P50", "P95", "P99", "DENIED", "OPEN", "REQUESTS+", "CONNECTIONS+", "ERRORS+", "ABANDONED+", "FLAGS"];
 
     /// <summary>The cells of <see cref="StatsColumns"/>.</summary>
     public static string[] Cells(CallStats stats) =>
     [
-        Percentage(stats.SuccessRate),
+        Percentage(stats.Abandoned > 0 ? stats.CompletionRate : stats.SuccessRate),
         Rate(stats.RequestsPerSecond),
         Duration(stats.LatencyP50Ms),
         Duration(stats.LatencyP95Ms),
@@ -23,6 +23,7 @@ internal static class TrafficText
         Count(stats.Requests),
         Count(stats.Connections),
         Count(stats.Errors),
+        Count(stats.Abandoned),
         OrDash(string.Join(',', stats.Flags.Select(flag => $"{flag.Key}={Count(flag.Value)}"))),
     ];
 

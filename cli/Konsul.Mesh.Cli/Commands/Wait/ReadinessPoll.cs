@@ -23,6 +23,9 @@ internal sealed class ReadinessPoll(HttpApi api, string[] services, int instance
     /// <summary>How many proxies the last poll looked at.</summary>
     public int SyncedProxies { get; private set; }
 
+    /// <summary>Whether the last poll left out proxies that the token may not read.</summary>
+    public bool IsPartial { get; private set; }
+
     /// <summary>The first thing that is not ready; null if there is none.</summary>
     public async Task<string?> FindObstacleAsync(CancellationToken cancellation)
     {
@@ -39,6 +42,13 @@ internal sealed class ReadinessPoll(HttpApi api, string[] services, int instance
         // The default namespace lists the proxies of all namespaces, and the services may be in any.
         var scope = services.Length > 0 ? "&ns=default" : "";
         var listed = await api.GetAsync($"{ProxyRoutes.List.Path}?consistent{scope}", cancellation);
+        if (services.Length == 0 && listed.Header(ProxyRoutes.AllHiddenHeader) is not null)
+        {
+            throw new CliException(
+                CliExit.PermissionDenied, "cannot wait for the proxies: that needs a token with service:read and node:read on them");
+        }
+
+        IsPartial = services.Length == 0 && listed.Header("X-Consul-Results-Filtered-By-ACLs") is not null;
         var streams = NewestStreams(listed.Read(MeshJson.Default.IReadOnlyListProxyConnection));
         foreach (var health in healths)
         {

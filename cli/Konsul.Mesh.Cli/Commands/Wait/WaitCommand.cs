@@ -51,7 +51,9 @@ internal static class WaitCommand
                 ["SyncedProxies"] = poll.SyncedProxies,
             },
             Names = services,
-            Message = services.Length == 0 ? "Ready." : $"Ready: {string.Join(", ", services)}.",
+            Message = services.Length > 0 ? $"Ready: {string.Join(", ", services)}."
+                : poll.IsPartial ? "Ready, except perhaps the proxies that this token may not read."
+                : "Ready.",
         };
     }
 

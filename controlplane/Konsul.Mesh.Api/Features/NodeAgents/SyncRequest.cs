@@ -1,3 +1,5 @@
+using Konsul.Mesh.Telemetry.Conditions;
+
 namespace Konsul.Mesh.Api.Features.NodeAgents;
 
 /// <summary>An agent's heartbeat, with the changes that its node's token may make. IDs are in their stored form.</summary>
@@ -18,6 +20,9 @@ public sealed record SyncRequest(string Node, string NodeId, string Address, Dic
 
     /// <summary>Set on some heartbeats of an edge agent. Older servers ignore it.</summary>
     public MetricsReport? Metrics { get; init; }
+
+    /// <summary>The agent's lasting faults; null for none. Older servers ignore them.</summary>
+    public IReadOnlyList<LastingCondition>? Conditions { get; init; }
 
     public bool HasChanges() => Updates is not null || RemoveServices is not null || RemoveChecks is not null;
 }

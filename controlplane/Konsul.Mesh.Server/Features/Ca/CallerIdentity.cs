@@ -21,19 +21,34 @@ internal sealed class CallerIdentity(ReplicatedState state, IAclResolver acl)
 {
     private const string TokenKey = "x-consul-token";
 
+    /// <summary>Raised by <see cref="Authorize"/> while ACLs are on.</summary>
+    public event Action<RefusedProxy>? Refused;
+
     /// <param name="outside">The external service that a terminating gateway acts for.</param>
     /// <exception cref="RpcException">INVALID_ARGUMENT, NOT_FOUND or PERMISSION_DENIED.</exception>
     public AuthorizedCaller Authorize(ServerCallContext context, string proxyId, string node, string outside = "")
     {
         if (Names.CheckId(proxyId) is { } wrong)
             throw Refusal(StatusCode.InvalidArgument, $"proxy_id {wrong}");
-        var service = outside.Length == 0 ? ServiceOf(proxyId, node) : Outside(proxyId, node, outside);
-        return WithGrpcErrors(() =>
+        var secret = context.RequestHeaders.GetValue(TokenKey);
+        try
         {
-            var access = RequestAccess.Of(acl, context.RequestHeaders.GetValue(TokenKey));
-            access.Require(AclResource.Service, AclAccess.Write, service);
-            return new AuthorizedCaller(service, access);
-        });
+            var service = outside.Length == 0 ? ServiceOf(proxyId, node) : Outside(proxyId, node, outside);
+            return WithGrpcErrors(() =>
+            {
+                var access = RequestAccess.Of(acl, secret);
+                access.Require(AclResource.Service, AclAccess.Write, service);
+                return new AuthorizedCaller(service, access);
+            });
+        }
+        catch (RpcException e)
+            when (acl.Enabled && outside.Length == 0 && e.StatusCode is StatusCode.PermissionDenied or StatusCode.NotFound)
+        {
+            // A gateway that is refused a linked service's certificate is connected, and reports that itself.
+            var isUnregistered = e.StatusCode == StatusCode.NotFound;
+            Refused?.Invoke(new RefusedProxy(context.GetHttpContext(), secret, node) { IsUnregistered = isUnregistered });
+            throw;
+        }
     }
 
     /// <summary>Reauthorizes a long-lived call. The result filters the instances sent to it.</summary>

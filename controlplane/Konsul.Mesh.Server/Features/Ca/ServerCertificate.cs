@@ -38,6 +38,9 @@ internal sealed class ServerCertificate : IDisposable
         _leaf = new ServerLeaf("gRPC", key => issuer.SignOwn(key, policy with { Lifetime = issuer.Lifetime }), issuer, random, time, log);
     }
 
+    /// <summary>Raised with the address of a client whose certificate has failed the handshake.</summary>
+    public event Action<EndPoint?>? ClientRefused;
+
     /// <exception cref="AuthenticationException">The CA is not open yet: the connection ends.</exception>
     public SslStreamCertificateContext Current =>
         _leaf.Current ?? throw new AuthenticationException("This server has no certificate yet.");
@@ -79,14 +82,19 @@ internal sealed class ServerCertificate : IDisposable
     }
 
     /// <summary>TLS options for an inbound connection.</summary>
-    public SslServerAuthenticationOptions Handshake() => new()
+    public SslServerAuthenticationOptions Handshake(EndPoint? client) => new()
     {
         ServerCertificateContext = Current,
         ClientCertificateRequired = true,
         AllowTlsResume = false,
         CertificateChainPolicy = ChainPolicies.TrustingNothing(),
         RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
-            certificate is null || MayConnect(certificate as X509Certificate2, chain),
+        {
+            var mayConnect = certificate is null || MayConnect(certificate as X509Certificate2, chain);
+            if (!mayConnect)
+                ClientRefused?.Invoke(client);
+            return mayConnect;
+        },
     };
 
     /// <summary>

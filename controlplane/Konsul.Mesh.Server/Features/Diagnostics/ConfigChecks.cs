@@ -28,6 +28,16 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
         where finding is not null
         select finding.About($"{intention.SourceName} => {intention.DestinationName}");
 
+    /// <summary>As in Consul, a request that matches no permission gets the default policy, and not the next intention.</summary>
+    public IEnumerable<Finding> OpenAllowLists() =>
+        from intention in facts.View.Intentions.All
+        where !intention.Permissions.IsEmpty && includes(intention.DestinationName) && facts.Sees.Intention(intention)
+        let decision = facts.Resolver.PolicyOf(intention.DestinationName).Decide(intention.SourceName)
+        where decision.IntentionId == intention.Id && decision.Permissions is { } permissions && AccessFindings.IsOpenAllowList(permissions)
+        select Finding.Warning(
+            "Its permissions only allow, and the default policy allows all other requests too.", AccessFindings.OpenAllowListFix)
+            .About($"{intention.SourceName} => {intention.DestinationName}");
+
     public IEnumerable<Finding> Entries(Func<ConfigEntry, bool> isReadable) =>
         from entry in ConfigEntryReader.Kinds.SelectMany(facts.View.Config.OfKind)
         where (!ConfigEntryReader.IsNamespaced(entry.Kind) || includes(entry.Name)) && isReadable(entry)
@@ -97,7 +107,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
     /// <summary>Entries are replicated to all datacenters, so with several only a likely misspelling is worth a warning.</summary>
     private bool IsDangling(string name) =>
         name.Length > 0 && !Intention.IsWildcard(name) && !PeeredName.IsPeered(name) && facts.Sees.Service(name)
-            && !KnownServices.Contains(facts.View, name)
+            && !KnownServices.Contains(facts.View, name) && !facts.Refusals.OfService(name).Any()
         && (facts.Remote.Datacenters.IsEmpty || facts.Suggest(name) is not null);
 
     private Finding? NotAnIdentity(string name) => facts.Aliases.Behind(name, facts.Sees) is [_, ..] identities

@@ -32,6 +32,7 @@ internal sealed class DiagnosticsEndpoints(
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RecentWindow = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan CallsWindow = TimeSpan.FromMinutes(10);
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -47,7 +48,9 @@ internal sealed class DiagnosticsEndpoints(
         var cluster = new ClusterChecks(facts);
         var services = new ServiceChecks(facts, Includes);
         var config = new ConfigChecks(facts, Includes);
-        await ResolveAsync(facts, services.Upstreams.Select(u => u.Path), context.Aborted);
+        var calls = new CallChecks(facts, traffic.Snapshot(CallsWindow), Includes);
+        var components = new ComponentChecks(facts);
+        await ResolveAsync(facts, services.Upstreams.Select(u => u.Path).Concat(calls.Paths), context.Aborted);
 
         var isOperator = context.Access.Allows(AclResource.Operator, AclAccess.Read, "");
 
@@ -70,9 +73,15 @@ internal sealed class DiagnosticsEndpoints(
             new("cluster", "peerings", "Peerings are active", Run(
                 context.Access.Allows(AclResource.Peering, AclAccess.Read, ""), "This token lacks peering:read.",
                 () => new PeeringFindings(facts).All(entry => ConfigPermissions.Sees(context.Access, entry)))),
+            new("cluster", "components", "No server, agent, controller or proxy reports a lasting fault", Either(() =>
+            [
+                .. components.OfProxies(Includes),
+                .. isOperator ? components.OfServersAndAgents().Concat(platforms.Reported(PlatformCheck.Components)) : [],
+            ])),
             .. probed.SelectMany(checks => checks),
             .. LeaseChecks(context.Access, facts),
             new("proxies", "proxy-connections", "Every registered proxy is connected", Catalog(services.Connected)),
+            new("proxies", "refusals", "The servers refuse no proxy or agent", Either(() => facts.Refusals.All(Includes, isOperator))),
             new("proxies", "proxy-sync", "Proxies have accepted their configuration", Catalog(services.InSync)),
             new("proxies", "proxy-settings", "Proxies can use all their settings", Catalog(services.Settings)),
             new("proxies", "proxy-versions", "Proxies run this server's version",
@@ -81,13 +90,15 @@ internal sealed class DiagnosticsEndpoints(
             new("proxies", "proxy-certificates", "Proxies renew their certificates", Catalog(() => services.Certificates(leafTtl))),
             new("proxies", "proxy-memory", "Proxies have enough memory for their calls", Catalog(services.Memory)),
             new("proxies", "redis", "Proxies that share rate limits reach Redis", Catalog(services.Redis)),
+            new("services", "calls", "Calls between services succeed", Catalog(calls.All)),
             new("services", "health", "Instances pass their health checks", Catalog(services.Health)),
             new("services", "upstreams", "Every upstream has an endpoint",
                 Catalog(() => services.Endpoints().Concat(new PeeringFindings(facts).EmptyExports(Includes)))),
             new("services", "access", "No upstream lacks an intention", Catalog(services.Access)),
             new("services", "protocols", "Callers speak the protocol that their upstreams declare", Catalog(services.Protocols)),
             new("services", "gateways", "Gateways are running and configured", Catalog(config.Gateways)),
-            new("config", "intentions", "Intentions name registered services", Catalog(config.Intentions)),
+            new("config", "intentions", "Intentions name registered services and have an effect",
+                Catalog(() => config.Intentions().Concat(config.OpenAllowLists()))),
             new("config", "config-entries", "Config entries name registered services and can apply",
                 Catalog(() => config.Entries(entry => ConfigPermissions.Sees(context.Access, entry)))),
             new("config", "protections", "No recent write has removed a protective setting",
@@ -106,6 +117,8 @@ internal sealed class DiagnosticsEndpoints(
         List<Finding> Operator(Func<IEnumerable<Finding>> check) => Run(isOperator, "This token lacks operator:read.", check);
 
         List<Finding> Catalog(Func<IEnumerable<Finding>> check) => Run(readsAny, "This token may read no service.", check);
+
+        List<Finding> Either(Func<IEnumerable<Finding>> check) => isOperator ? Operator(check) : Catalog(check);
     }
 
     /// <summary>Left out for a token without acl:read: as a skipped check it would fail --strict for an operator's token.</summary>
@@ -156,6 +169,7 @@ internal sealed class DiagnosticsEndpoints(
         yield return Reported(PlatformCheck.Admission, "The platform admits the mesh's pods");
         yield return Reported(PlatformCheck.Network, "The pod network lets sidecars see Service addresses");
         yield return Reported(PlatformCheck.Gateways, "Every listener of a Gateway serves");
+        yield return Reported(PlatformCheck.Resources, "No custom resource has stalled");
 
         CheckResult Reported(string id, string description) => new("kubernetes", id, description, run(() => platforms.Reported(id)));
     }
@@ -184,8 +198,9 @@ internal sealed class DiagnosticsEndpoints(
         await ResolveAsync(facts, [call.Path], context.Aborted);
         var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();
         var lastHour = traffic.Snapshot(TimeSpan.FromHours(1));
+        string[] reached = [destination, .. call.Path.Clusters.Select(c => c.PeeredService)];
         var changes = new ChangeFindings(facts, context.Access, lastHour, options.DefaultAllow, links.PrimaryName is null)
-            .Preceding(facts.Aliases.Resolve(source, facts.Sees), [destination, .. call.Path.Clusters.Select(c => c.PeeredService)]);
+            .Preceding(facts.Aliases.Resolve(source, facts.Sees), reached, call.Request);
         steps[^1] = (steps[^1].Name, steps[^1].Result with { Details = [.. steps[^1].Result.Details, .. changes] });
         var failed = steps.Where(s => s.Result.Status == Outcome.Error).Select(s => s.Name).FirstOrDefault();
         var explanation = new CallExplanation

@@ -72,9 +72,11 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
         where service.Key != Model.Names.ServerService && includes(service.Key)
         let failing = service.Where(i => facts.View.Catalog.StatusOf(i.Node, i.Id) == CheckStatus.Critical).ToList()
         where failing.Count > 0
+        let refusal = facts.Refusals.Behind(service.Key).FirstOrDefault()
         select new Finding(
             Outcome.Warning, $"{failing.Count} of {service.Count()} instances fail a health check.",
-            failing.Exists(facts.View.Catalog.IsSilent)
+            refusal is not null ? $"{refusal.Message} {refusal.Fix}"
+                : failing.Exists(facts.View.Catalog.IsSilent)
                 ? "Check their network path to the servers: a silent instance may still serve calls. Deregister it only if it is gone."
                 : "Start or repair them. If they are gone, run `konsulctl service deregister ID --node NODE`.")
         { Subject = service.Key, Details = _paths.FailingChecks(failing) });

@@ -5,6 +5,7 @@ using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
+using Konsul.Mesh.Server.Features.Diagnostics.Refusals;
 using Konsul.Mesh.Server.Features.Login;
 using Konsul.Mesh.Server.Http;
 using Konsul.Mesh.Server.Http.Overload;
@@ -24,6 +25,11 @@ internal sealed class StatusCollector(
 
     /// <summary>How long a proxy may take to respond to an update.</summary>
     private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(1);
+
+    public required RecentRefusals Refusals { get; init; }
+
+    /// <summary>This server's, and those of the agents that it serves.</summary>
+    public required Func<IEnumerable<ReportedCondition>> Conditions { get; init; }
 
     /// <param name="body">The service of <see cref="CollectAsync"/>.</param>
     public byte[] OnCall(ReadOnlyMemory<byte> body) => Own(Encoding.UTF8.GetString(body.Span)).ToByteArray();
@@ -55,6 +61,8 @@ internal sealed class StatusCollector(
             Storage = storage(),
             ShedsLoad = shedding.IsRecent,
             ProviderFailures = { providers.RecentFailures() },
+            Conditions = { Conditions() },
+            Refusals = { Refusals.Recent },
         };
     }
 

@@ -5,6 +5,7 @@ using Konsul.Mesh.Server.Scheduling;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Keys;
@@ -50,13 +51,17 @@ internal sealed class KeyFollower : IAsyncDisposable
     {
         await _changes.Reader.ReadAsync(cancellation);
         var reported = "";
+        var lacksKey = new Condition(_log, "encryption-key", "Give this server the key that the others use, in `--ca-kek-file`.");
         while (await TryActivateAsync(cancellation) is { } error)
         {
             if (error != reported)
                 _log.LogError("Cannot switch to the key-encryption key in use, retrying: {Reason}", error);
             reported = error;
+            lacksKey.Fail($"Cannot switch to the key-encryption key in use: {error}");
             await Task.Delay(RetryAfter, _time, cancellation);
         }
+
+        lacksKey.Clear();
     }
 
     /// <returns>The error, or null.</returns>

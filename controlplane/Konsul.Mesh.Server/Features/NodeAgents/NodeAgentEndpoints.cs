@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Server.Features.NodeAgents;
 
 /// <summary><c>/v1/internal/agent/*</c>: the routes that node agents call (docs/internals/node-agent.md).</summary>
 internal sealed class NodeAgentEndpoints(
-    AgentRegistry registry, EdgeMetrics metrics, BlockingQueries queries, IAclResolver acl, ApiSettings settings, Func<DnsServer?> dns)
+    AgentRegistry registry, EdgeMetrics metrics, AgentConditions conditions, BlockingQueries queries, IAclResolver acl,
+    ApiSettings settings, Func<DnsServer?> dns)
     : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
@@ -60,6 +61,7 @@ internal sealed class NodeAgentEndpoints(
 
         context.Access.Require(AclResource.Node, AclAccess.Write, request.Node);
         var response = await registry.SyncAsync(request, context.Aborted);
+        conditions.Record(request.Node, request.Conditions);
         if (request.Metrics is { } report)
             metrics.Record(request.Node, report);
         await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(response, AgentProtocol.Default.SyncResponse));

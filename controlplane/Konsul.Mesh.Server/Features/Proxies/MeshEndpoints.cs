@@ -33,12 +33,16 @@ internal sealed class MeshEndpoints(
         }
 
         var peerLists = await queryPeers(Encoding.UTF8.GetBytes(only), context.Aborted);
-        var proxies = ConnectedProxyResponse.Of(discovery, only)
-            .Concat(peerLists.SelectMany(ConnectedProxyResponse.FromJson))
+        var all = ConnectedProxyResponse.Of(discovery, only).Concat(peerLists.SelectMany(ConnectedProxyResponse.FromJson)).ToList();
+        var proxies = all
             .Where(proxy => IsListed(context, proxy))
             .Where(proxy => Sees(context, proxy, withVersions: only.Length > 0))
             .OrderBy(proxy => proxy.ProxyId, StringComparer.Ordinal)
             .ToList();
+
+        // Anonymous callers are told too. The header says nothing about a name or a namespace that they have asked for.
+        if (only.Length == 0 && all.Count > 0 && !all.Exists(proxy => Sees(context, proxy, withVersions: false)))
+            context.Http.Response.Headers[ProxyRoutes.AllHiddenHeader] = "true";
         await context.JsonAsync(proxies, MeshJson.Default.IReadOnlyListProxyConnection);
     }
 

@@ -39,7 +39,7 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     public static ImmutableArray<Baseline> BaselinesOf(Sample before) =>
     [
         .. before.Groups.OrderByDescending(s => (s.Group.IsTotal, s.Group.Destination is not null, s.Calls)).Take(MaxBaselines)
-        .Select(s => s.Summarize()),
+        .Select(s => PastOutages.Remove(s).Summarize()),
     ];
 
     /// <summary>

@@ -22,7 +22,7 @@ internal static class RegressionTest
     public const double SevereRise = 0.25;
 
     /// <summary>Four standard deviations, because the test is repeated for each metric and report.</summary>
-    private const double CriticalG = 16;
+    public const double CriticalG = 16;
 
     /// <summary>Two standard deviations keep a change from passing.</summary>
     private const double DoubtfulG = 4;

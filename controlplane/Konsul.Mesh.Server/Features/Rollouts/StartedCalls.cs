@@ -26,20 +26,21 @@ internal static class StartedCalls
             var earlierShare = late > 0 ? (double)(late - lateOfThisPeriod) / late : 0;
             var earlierErrors = (long)Math.Round(earlierShare * stats.CountOf(RequestOutcome.LateErrors));
             var started = stats.Requests + stats.Connections + overdue - late;
-            yield return new(started, Math.Max(0, stats.Errors - earlierErrors), stats.Denied, stats.ClientErrors, LatencyOf(stats, late))
+            var latency = LatencyOf(stats, late - stats.CountOf(RequestOutcome.LateStreams));
+            yield return new(started, Math.Max(0, stats.Errors - earlierErrors), stats.Denied, stats.ClientErrors, latency)
             {
                 Outcomes = OutcomesOf(stats),
             };
         }
     }
 
-    /// <summary>Without the late calls, which are the slowest.</summary>
+    /// <summary>Without the late calls, which are the slowest unless they are streams.</summary>
     private static ImmutableArray<long> LatencyOf(TrafficStats stats, long late)
     {
         var buckets = Array.ConvertAll(stats.Latency.ToArray(), count => (long)count);
         for (var i = buckets.Length - 1; i >= 0; i--)
         {
-            var removed = Math.Min(buckets[i], late);
+            var removed = Math.Clamp(late, 0, buckets[i]);
             buckets[i] -= removed;
             late -= removed;
         }

@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Deadlines;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Sessions;
@@ -49,6 +50,8 @@ internal sealed class DeadlineService : IAsyncDisposable
             }
         }
     }
+
+    private Condition Expiry => field ??= new(_log, "expiry", Condition.RemoveCause);
 
     /// <summary>Call after the log is attached.</summary>
     public void Start()
@@ -169,6 +172,7 @@ internal sealed class DeadlineService : IAsyncDisposable
             catch (Exception e)
             {
                 _log.LogError(e, "Failed to expire sessions, keys or tokens; retrying");
+                Expiry.Fail($"Cannot expire sessions, keys or tokens: {e.Message}");
                 Retry(due);
             }
         }
@@ -183,10 +187,12 @@ internal sealed class DeadlineService : IAsyncDisposable
             if (_state.Log.Status.Role != LogRole.Leader)
                 return;
             await _state.TryProposeAsync(new Expire { Due = [.. Current(due).Select(d => d.Deadline)] }, _stopping.Token);
+            Expiry.Clear();
         }
         catch (ApiException e)
         {
             _log.LogWarning("Cannot expire sessions, keys or tokens right now: {Reason}", e.Message);
+            Expiry.Fail($"Cannot expire sessions, keys or tokens: {e.Message}");
             Retry(due);
         }
     }

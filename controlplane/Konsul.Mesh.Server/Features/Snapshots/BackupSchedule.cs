@@ -2,6 +2,7 @@ using System.Globalization;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Scheduling;
+using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
@@ -19,6 +20,7 @@ internal sealed class BackupSchedule : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly PeriodicTask _task;
+    private readonly Condition _saving;
     private readonly BackupMetrics _metrics;
     private readonly string _prefix;
     private readonly BackupRetention _retention;
@@ -30,6 +32,7 @@ internal sealed class BackupSchedule : IAsyncDisposable
     {
         (_settings, _state, _time, _log, _prefix) = (settings, state, time, log, $"{datacenter}-{state.NodeName}-");
         _task = new PeriodicTask("Failed to save a scheduled snapshot", SaveWhenDueAsync, TimeSpan.FromSeconds(1), time, log);
+        _saving = new Condition(log, "backup", "Make `--backup-dir` writable, or free space on its disk. It is tried again every minute.");
         _metrics = metrics;
         _retention = new BackupRetention(dataDirectory, settings.Directory ?? "", settings.Retain, log);
     }
@@ -75,10 +78,12 @@ internal sealed class BackupSchedule : IAsyncDisposable
         {
             // The message names a new file each time, and a full disk is not worth filling every second.
             _log.LogError("Failed to save the snapshot {Path}: {Reason}", path, e.Message);
+            _saving.Set($"The last scheduled snapshot was not saved: {e.Message}");
             await Task.Delay(TimeSpan.FromMinutes(1), _time, cancellation);
             return;
         }
 
+        _saving.Clear();
         _log.LogInformation("Saved the snapshot {Path}", path);
         (_due, _metrics.LastSuccess) = ((started, _settings.Interval), now.ToUnixTimeSeconds());
         _retention.Add(cluster, path);

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Traffic;
+using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
@@ -75,6 +76,7 @@ internal static class ReportValidator
         CertificateExpiryMs = Time(status.CertificateExpiryMs),
         AppError = DisplayText.Of(status.AppError, 256),
         CertificateErrors = { status.CertificateErrors.Take(4).Select(error => DisplayText.Of(error, 256)) },
+        Conditions = { status.Conditions.Take(LastingCondition.MaxCount).Select(Limit) },
         MemoryShortage = status.MemoryShortage is not { } memory ? null : new MemoryShortageStatus
         {
             LimitBytes = memory.LimitBytes,
@@ -87,6 +89,14 @@ internal static class ReportValidator
             Error = DisplayText.Of(redis.Error, 256),
             LatencyUs = redis.LatencyUs,
         },
+    };
+
+    public static ReportedCondition Limit(ReportedCondition condition) => new()
+    {
+        Name = DisplayText.Of(condition.Name),
+        IsError = condition.IsError,
+        Message = DisplayText.Of(condition.Message, LastingCondition.MaxLength),
+        Fix = DisplayText.Of(condition.Fix, LastingCondition.MaxLength),
     };
 
     /// <summary>Within the range of <see cref="DateTimeOffset"/>.</summary>

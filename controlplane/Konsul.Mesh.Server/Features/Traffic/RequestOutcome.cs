@@ -16,4 +16,8 @@ internal enum RequestOutcome
 
     /// <summary>Requests of proxies that are too old to report the other outcomes.</summary>
     Unexamined,
+    Abandoned,
+    AbandonedLate,
+    IdleTimeouts,
+    LateStreams,
 }

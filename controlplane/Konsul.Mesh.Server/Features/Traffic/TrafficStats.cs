@@ -15,7 +15,7 @@ internal sealed class TrafficStats
     public const int ConnectionsIndex = 3;
     public const int OpenIndex = 4;
     public const int MaxFlags = 32;
-    public const int OutcomeCount = (int)RequestOutcome.Unexamined + 1;
+    public const int OutcomeCount = (int)RequestOutcome.LateStreams + 1;
     private const int RequestBytesIndex = 5;
     private const int ResponseBytesIndex = 6;
     private const int LatencyIndex = 7;
@@ -24,6 +24,12 @@ internal sealed class TrafficStats
     private const int RateDigits = 4;
     private const int ShareDigits = 6;
     private const int LatencyDigits = 3;
+
+    /// <summary>The response flags with which a proxy fails a call that nothing has told it to fail.</summary>
+    private static readonly string[] FailureFlags = ["UH", "UF", "UO", "OM", "NI", "UC", "UT", "LR"];
+
+    /// <summary>Many TCP connections end with a reset or an idle timeout.</summary>
+    private static readonly string[] ConnectFailureFlags = ["UH", "UF", "UO", "OM", "NI"];
 
     private static readonly Dictionary<string, double> NoFlags = [];
     private Dictionary<string, double>? _flags;
@@ -54,6 +60,27 @@ internal sealed class TrafficStats
     /// <summary>Excludes denied calls; null if there are no others.</summary>
     public double? SuccessRate => Requests + Connections - Denied is > 0 and var admitted ? 1 - ((double)Errors / admitted) : null;
 
+    /// <summary>The errors that a proxy has produced, for want of a response to pass on.</summary>
+    public long MeshErrors =>
+        Math.Clamp((long)(MeshFlags.Sum(flag => flag.Value) + 0.5) - CountOf(RequestOutcome.IdleTimeouts), 0, Errors);
+
+    public IEnumerable<KeyValuePair<string, double>> MeshFlags =>
+        Flags.Where(flag => (Requests > 0 ? FailureFlags : ConnectFailureFlags).Contains(flag.Key));
+
+    /// <summary>Requests whose client left before their response began. They are not errors.</summary>
+    public long Abandoned => Math.Min(CountOf(RequestOutcome.Abandoned), Requests + Connections - Denied - Errors);
+
+    /// <summary>Like <see cref="SuccessRate"/>, but abandoned requests have failed. Those that may be long polls do not count.</summary>
+    public double? CompletionRate
+    {
+        get
+        {
+            var counted = Requests + Connections - Denied - Math.Min(CountOf(RequestOutcome.AbandonedLate), Abandoned);
+            var completed = Requests + Connections - Denied - Errors - Abandoned;
+            return counted > 0 ? (double)completed / counted : null;
+        }
+    }
+
     /// <summary>Requests by latency bucket.</summary>
     public ReadOnlySpan<double> Latency => Values.AsSpan(LatencyIndex);
 
@@ -61,7 +88,7 @@ internal sealed class TrafficStats
 
     public bool IsEmpty => RequestsPerSecond == 0 && Values.AsSpan().IndexOfAnyExcept(0d) < 0;
 
-    /// <summary>Only rollouts read outcomes, so they do not count for <see cref="IsEmpty"/>.</summary>
+    /// <summary>Outcomes alone, as of requests that have not ended, do not count for <see cref="IsEmpty"/>.</summary>
     public bool HasOutcomes => _outcomes.AsSpan().ContainsAnyExcept(0d);
 
     public long CountOf(RequestOutcome outcome) => (long)((_outcomes?[(int)outcome] ?? 0) + 0.5);
@@ -134,7 +161,10 @@ internal sealed class TrafficStats
         Errors = Errors,
         Denied = Denied,
         RequestsPerSecond = Math.Round(RequestsPerSecond, RateDigits),
+        MeshErrors = MeshErrors,
+        Abandoned = Abandoned,
         SuccessRate = Round(SuccessRate, ShareDigits),
+        CompletionRate = Round(CompletionRate, ShareDigits),
         LatencyP50Ms = Round(LatencyMs(0.5), LatencyDigits),
         LatencyP95Ms = Round(LatencyMs(0.95), LatencyDigits),
         LatencyP99Ms = Round(LatencyMs(0.99), LatencyDigits),
@@ -176,6 +206,10 @@ internal sealed class TrafficStats
         AddOutcome(RequestOutcome.Unfinished, Math.Min(outcomes.Unfinished, requests + overdue));
         AddOutcome(RequestOutcome.Retried, Math.Min(outcomes.Retried, requests));
         AddOutcome(RequestOutcome.Redirects, Math.Min(outcomes.Redirects, requests));
+        AddOutcome(RequestOutcome.Abandoned, Math.Min(outcomes.Abandoned, requests));
+        AddOutcome(RequestOutcome.AbandonedLate, Math.Min(outcomes.AbandonedLate, Math.Min(outcomes.Abandoned, requests)));
+        AddOutcome(RequestOutcome.IdleTimeouts, Math.Min(outcomes.IdleTimeouts, requests));
+        AddOutcome(RequestOutcome.LateStreams, Math.Min(outcomes.LateStreams, Math.Min(outcomes.Late, requests)));
     }
 
     /// <summary>Limited so that the sum of two cannot overflow.</summary>

@@ -31,6 +31,50 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.destination_service }} fail.'
           fix: Find the caller with `konsulctl edges`, then run `konsulctl explain SOURCE DESTINATION` on that call.
+      # Failures that a proxy produces, as opposed to responses of the app. An idle stream that times out has the status 101 or 200.
+      - alert: KonsulCallsFailing
+        expr: |-
+          sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_requests_total{reporter="source", response_flags=~"UH|UF|UO|OM|NI|UC|LR"}[2m])
+            or rate(konsul_mesh_requests_total{reporter="source", response_flags="UT", http_response_status_code="504"}[2m])
+            or rate(konsul_mesh_requests_total{reporter="source", response_flags="UT", rpc_status_code="4"}[2m]))
+          / (sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_requests_total{reporter="source"}[2m])) > 0.1) > 0.05
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The mesh fails {{ $value | humanizePercentage }} of the calls from {{ $labels.source_service }}
+            to {{ $labels.destination_service }}.
+          fix: Run `konsulctl check`, which attaches the cause if it knows one.
+      - alert: KonsulConnectionsFailing
+        expr: |-
+          sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_tcp_connections_closed_total{reporter="source", response_flags=~"UH|UF|UO|OM|NI"}[2m]))
+          / (sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_tcp_connections_closed_total{reporter="source"}[2m])) > 0.1) > 0.05
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The mesh fails {{ $value | humanizePercentage }} of the TCP connections from {{ $labels.source_service }}
+            to {{ $labels.destination_service }}.
+          fix: Run `konsulctl check`, which attaches the cause if it knows one.
+      # A caller that hedges abandons up to half of its calls, and one that leaves after over 10 s may be ending a long poll.
+      - alert: KonsulCallersGiveUp
+        expr: |-
+          sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_request_duration_seconds_bucket{
+              reporter="source", response_flags="DC", http_response_status_code=~"|499|502", le=~"10|10.0"}[2m]))
+          / (sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_requests_total{reporter="source"}[2m])) > 0.1) > 0.55
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.source_service }} gives up on {{ $value | humanizePercentage }} of its calls
+            to {{ $labels.destination_service }} before they get a response.
+          fix: Run `konsulctl check`, which says whether the calls reach the app.
       # A caller that sends plain TCP reports no requests, so both ends are looked at.
       - alert: KonsulProtocolMismatch
         expr: |-
@@ -260,6 +304,13 @@ groups:
         annotations:
           summary: Prometheus cannot scrape {{ $labels.instance }}.
           fix: Start the server or proxy, or remove it from the scrape configuration.
+      - alert: KonsulComponentFault
+        expr: max by (datacenter, job, instance, condition) (konsul_condition) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} reports the condition {{ $labels.condition }}.'
+          fix: '`konsulctl check` shows its message and what to do. So does its log.'
       - alert: KonsulVersionDrift
         expr: count by (datacenter) (count by (datacenter, version) (konsul_build_info)) > 1
         for: 6h

@@ -3,6 +3,7 @@ using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Headers;
+using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -26,6 +27,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     : IRequestView, IActiveRequest, IEditedRequest
 {
     private bool _hasResponse;
+    private long _respondedAt;
 
     public ConnectionState Connection => connection;
 
@@ -237,7 +239,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
             return false;
         }
 
-        _hasResponse = true;
+        (_hasResponse, _respondedAt) = (true, services.Time.GetTimestamp());
         OnStatus?.Invoke(status);
         PeerFlag = flags is not null && Enum.TryParse(flags, out ResponseFlag flag) && Enum.GetName(flag) == flags ? flag : default;
         return true;
@@ -311,8 +313,11 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
         var flag = Flag == ResponseFlag.None ? PeerFlag : Flag;
         var endpoint = LastEndpoint;
-        var ended = new CompletedRequest(this, Lane, services.Time.GetElapsedTime(Started, now), status, flag)
+        var duration = services.Time.GetElapsedTime(Started, now);
+        var isStream = _hasResponse && duration >= RequestReporter.OverdueAfter && MayBeStream();
+        var ended = new CompletedRequest(this, Lane, duration, status, flag)
         {
+            StreamLatency = isStream ? services.Time.GetElapsedTime(Started, _respondedAt) : null,
             BytesReceived = bytesReceived,
             BytesSent = bytesSent,
             GrpcStatus = IsGrpc ? TrailingGrpcStatus ?? grpcStatus ?? GrpcStatus.OfAborted(flag) : null,
@@ -328,4 +333,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         (BeforeSend, OnStatus) = (null, null);
         connection.Requests.Leave(this);
     }
+
+    /// <summary>A unary gRPC call looks the same, but its response begins only when it is about to end.</summary>
+    private bool MayBeStream() => IsGrpc || Header("Accept").ToString().Contains("text/event-stream", StringComparison.OrdinalIgnoreCase);
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
@@ -18,17 +19,19 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// <item>The pipeline's stages return, and leave their counts in <see cref="Claims"/>.</item>
 /// <item>The HTTP server drops the request, and an HTTP/1.1 connection as well. Its host then calls <see cref="RunAsync"/>.</item>
 /// </list>
-/// The request is reported only when the tunnel ends, with the duration and the bytes of both.
+/// The request is reported when the tunnel ends, with the latency of its upgrade. Traffic reports count its bytes as they pass.
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "RunAsync disposes the activity.")]
 internal sealed class Tunnel : IActiveRequest
 {
     private readonly UpgradedRequest _request;
     private readonly ForwardingServices _services;
     private readonly TunnelClient _client;
     private readonly Stream _upstream;
-    private readonly TimeSpan _idleTimeout;
+    private readonly TunnelActivity _activity;
     private readonly TimeProvider _time;
     private readonly long _started;
+    private readonly TimeSpan _latency;
     private readonly int _status;
     private readonly ClusterState? _cluster;
     private readonly EndpointState? _endpoint;
@@ -36,6 +39,8 @@ internal sealed class Tunnel : IActiveRequest
     private readonly long _bytesReceived;
     private readonly long _bytesSent;
     private ResponseFlag _flag;
+    private ByteCounts _reported;
+    private bool _hasEnded;
 
     private Tunnel(RequestContext request, TunnelClient client, Stream upstream, TimeSpan idleTimeout, TimeProvider time)
     {
@@ -43,9 +48,10 @@ internal sealed class Tunnel : IActiveRequest
         _services = request.Services;
         _client = client;
         _upstream = upstream;
-        _idleTimeout = idleTimeout;
+        _activity = new TunnelActivity(idleTimeout, time);
         _time = time;
         _started = request.Started;
+        _latency = time.GetElapsedTime(_started);
         _status = request.Http.Response.StatusCode;
         _cluster = request.Cluster;
         _endpoint = _cluster is null ? null : request.Attempts.Endpoint;
@@ -81,7 +87,7 @@ internal sealed class Tunnel : IActiveRequest
     /// <summary>Copies both directions until each has ended, and then reports the request.</summary>
     public async Task RunAsync()
     {
-        using var activity = new TunnelActivity(_idleTimeout, _time);
+        using var activity = _activity;
         using var either = activity.Idle.CanBeCanceled
             ? CancellationTokenSource.CreateLinkedTokenSource(_client.Aborted, activity.Idle)
             : null;
@@ -110,6 +116,16 @@ internal sealed class Tunnel : IActiveRequest
 
     OpenRequest IActiveRequest.Describe() => new(_request, _started, IsGrpc: false, HasResponse: true, _endpoint?.Cluster ?? _cluster);
 
+    ByteCounts IActiveRequest.TakeUnreportedBytes()
+    {
+        lock (_activity)
+        {
+            var before = _reported;
+            _reported = _hasEnded ? before : new ByteCounts(_activity.BytesReceived, _activity.BytesSent);
+            return new ByteCounts(_reported.Received - before.Received, _reported.Sent - before.Sent);
+        }
+    }
+
     bool IActiveRequest.IsAllowedBy(RequestPermissions permissions)
     {
         var tokens = new RequestTokens(_services.Tokens, _request, _request.Target.Text, metrics: null);
@@ -120,6 +136,10 @@ internal sealed class Tunnel : IActiveRequest
     {
         _upstream.Dispose();
         Claims.Release();
+        lock (_activity)
+        {
+            _hasEnded = true;
+        }
 
         var hasTimedOut = _flag == ResponseFlag.None && activity.Idle.IsCancellationRequested;
         var flag = hasTimedOut ? ResponseFlag.UT : _flag;
@@ -127,6 +147,8 @@ internal sealed class Tunnel : IActiveRequest
         {
             BytesReceived = _bytesReceived + activity.BytesReceived,
             BytesSent = _bytesSent + activity.BytesSent,
+            ReportedBytes = _reported,
+            StreamLatency = _latency,
             Cluster = _cluster,
             Endpoint = _endpoint,
             HasResponse = true,

@@ -13,6 +13,16 @@ tests:
         values: 0x30 60+60x29
       - series: konsul_mesh_requests_total{reporter="source", destination_service="feed", http_response_status_code="200", response_flags="UC"}
         values: 0x30 60+60x29
+      # The callers of slow give up, and connections to queue fail.
+      - series: konsul_mesh_requests_total{reporter="source", destination_service="slow", http_response_status_code="502", response_flags="DC"}
+        values: _x31 60+60x29
+      - series: >-
+          konsul_mesh_request_duration_seconds_bucket{reporter="source", destination_service="slow", http_response_status_code="502",
+          response_flags="DC", le="10"}
+        values: _x31 60+60x29
+      - {series: 'konsul_mesh_tcp_connections_closed_total{reporter="source", destination_service="queue", response_flags="-"}', values: 0+60x60}
+      - {series: 'konsul_mesh_tcp_connections_closed_total{reporter="source", destination_service="queue", response_flags="UF"}', values: 0x30 9+9x29}
+      - {series: 'konsul_condition{instance="p1", condition="cache", severity="warning"}', values: _x31 1x29}
       # The calls to cache cannot be parsed.
       - series: konsul_mesh_requests_total{reporter="destination", destination_service="cache", http_response_status_code="400", response_flags="DPE"}
         values: 0x30 60+60x29
@@ -105,6 +115,10 @@ tests:
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples:
           - {labels: '{alertname="KonsulHighErrorRatio"}', value: 3}
+          - {labels: '{alertname="KonsulCallsFailing"}', value: 1}
+          - {labels: '{alertname="KonsulConnectionsFailing"}', value: 1}
+          - {labels: '{alertname="KonsulCallersGiveUp"}', value: 1}
+          - {labels: '{alertname="KonsulComponentFault"}', value: 1}
           - {labels: '{alertname="KonsulProtocolMismatch"}', value: 1}
           - {labels: '{alertname="KonsulRequestsDenied"}', value: 1}
           - {labels: '{alertname="KonsulNoHealthyUpstream"}', value: 1}

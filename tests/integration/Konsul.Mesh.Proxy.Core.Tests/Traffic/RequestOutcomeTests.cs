@@ -86,7 +86,23 @@ public sealed class RequestOutcomeTests : IAsyncDisposable
         await patience.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
-        await AssertBothReportAsync(Incomplete(hasResponse));
+        await AssertBothReportAsync(Incomplete(hasResponse) with { Abandoned = hasResponse ? 0 : 1 });
+    }
+
+    [Theory]
+    [MemberData(nameof(LanePair.Lanes), MemberType = typeof(LanePair))]
+    public async Task EventStream_HasTheLatencyOfItsHeaders(Lane lane)
+    {
+        await StartAsync(lane);
+        _client.DefaultRequestHeaders.Accept.ParseAdd("text/event-stream");
+        var call = await HangAsync(hasResponse: true, CancellationToken.None);
+
+        _time.Advance(2 * RequestReporter.OverdueAfter);
+        _release.SetResult();
+        await call;
+
+        var (_, sent) = await _web.EdgeAsync(stats => stats.Requests == 1);
+        Assert.Equal(1, sent.Latency[0]);
     }
 
     [Theory]

@@ -8,6 +8,8 @@ using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Platforms;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.Platforms;
+using Konsul.Mesh.Telemetry.Conditions;
+using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
 using static Konsul.Mesh.Kubernetes.Tests.Catalog.ClusterObjects;
@@ -207,6 +209,8 @@ public sealed class PlatformInspectorTests : IDisposable
         FailProbe(HttpStatusCode.InternalServerError, CallFailure);
         _responses["/api/v1/events"] = (HttpStatusCode.Forbidden, "{}");
         using var stop = new CancellationTokenSource();
+        using var metrics = new MetricRegistry(_time);
+        using var conditions = new ConditionRegistry(metrics, _time);
         var inspector = new PlatformInspector(_kubernetes, Publisher(), _time, NullLogger.Instance)
         {
             Webhooks = new WebhookProbe(_kubernetes, Release, 9443),
@@ -217,6 +221,8 @@ public sealed class PlatformInspectorTests : IDisposable
             Gateways = new GatewayChecker(new(_cache, isEnabled: true)),
             UserIds = new UserIdChecker(_cache, Release),
             RefusedPods = new RefusedPodChecker(_cache.Pods, Release, _ => true),
+            StalledResources = new StalledResourceChecker(_cache),
+            Components = new ComponentChecker(conditions, _cache.Pods, Release, _time),
         };
 
         var running = inspector.RunAsync(stop.Token);

@@ -1,4 +1,4 @@
-import { isFailing } from '../../api/health';
+import { isFailing, shownSuccess } from '../../api/health';
 import type { CallStats, MapEdge, ServiceMap } from '../../api/mesh.generated';
 import { isIdle, successStatus } from '../../api/traffic';
 import { throughput } from '../../components/Stats';
@@ -16,16 +16,17 @@ export function isSelected({ Source, Destination }: MapEdge, selection: Selectio
 
 /** Errors have the same two levels as on nodes and in tables. */
 export function edgeState(stats: CallStats) {
-  if (successStatus(stats.SuccessRate ?? 1) === 'error') return 'critical';
+  if (successStatus(shownSuccess(stats) ?? 1) === 'error') return 'critical';
   if (stats.Denied > 0) return 'denied';
-  if (isFailing(stats.SuccessRate)) return 'failing';
+  if (isFailing(shownSuccess(stats))) return 'failing';
   return isIdle(stats) ? 'idle' : 'healthy';
 }
 
 /** An edge has one color, so with both errors and denials the label names each, on a line of its own. */
 export function edgeLabel(stats: CallStats) {
   const problems = [];
-  if (isFailing(stats.SuccessRate)) problems.push(`${percent(1 - stats.SuccessRate)} errors`);
+  const ratio = shownSuccess(stats);
+  if (isFailing(ratio)) problems.push(`${percent(1 - ratio)} errors`);
   if (stats.Denied > 0) problems.push(`${count(stats.Denied)} denied`);
   if (problems.length > 0) return problems.join(',\n');
   return isIdle(stats) ? '' : throughput(stats);

@@ -26,9 +26,12 @@ interface FindingsProps {
 
 function Report({ report: { Checks }, edges }: FindingsProps & { report: MeshCheckReport }) {
   const [limit, setLimit] = useState(5);
+  // The check judges the calls of the last minute. The edges add those that failed earlier in the time window.
+  const judged = new Set(Checks.find((check) => check.ID === 'calls')?.Findings.map((finding) => finding.Subject));
+  const others = (edges.data?.Edges ?? []).filter(({ Source, Destination }) => !judged.has(`${Source} => ${Destination}`));
   const findings = Checks
     .flatMap((check) => check.Findings)
-    .concat(callFindings(edges.data?.Edges ?? []))
+    .concat(callFindings(others))
     .filter(({ Status }) => Status === 'error' || Status === 'warning')
     .sort((a, b) => Number(b.Status === 'error') - Number(a.Status === 'error'));
   const omitted = Checks.reduce((sum, check) => sum + check.OmittedFindings, 0);

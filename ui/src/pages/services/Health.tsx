@@ -1,4 +1,4 @@
-import { isFailing } from '../../api/health';
+import { isFailing, shownSuccess } from '../../api/health';
 import type { ServiceTraffic } from '../../api/mesh.generated';
 import { successStatus } from '../../api/traffic';
 import { Badge, Status } from '../../components/Status';
@@ -10,7 +10,8 @@ export function Health({ service: { Healthy, Instances } }: { service: Pick<Serv
   return <Status status={status}>{count(Healthy)} of {count(Instances)} healthy</Status>;
 }
 
-export function Errors({ service: { Stats: { SuccessRate: ratio } } }: { service: ServiceTraffic }) {
+export function Errors({ service }: { service: ServiceTraffic }) {
+  const ratio = shownSuccess(service.Stats);
   return isFailing(ratio) ? <Status status={successStatus(ratio)}>{percent(1 - ratio)} errors</Status> : null;
 }
 

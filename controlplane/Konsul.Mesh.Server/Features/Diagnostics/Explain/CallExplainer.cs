@@ -26,12 +26,18 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 /// </remarks>
 internal sealed class CallExplainer(MeshFacts facts, string source, string destination, CallQuery query)
 {
+    /// <summary>The steps that decide whether a call can arrive.</summary>
+    public const int StepsToEndpoints = 4;
+
     private static readonly string[] StepsAfterRoute = [EndpointsStep.Name, IntentionStep.Name, LimitStep.Name, TrafficStep.Name];
 
     private readonly ResolvedCall _call = CallResolver.Resolve(facts, source, destination, query);
 
     /// <summary>The endpoints of this path in other datacenters must be in <see cref="MeshFacts.Remote"/> before the explanation.</summary>
     public UpstreamPath Path => _call.Path;
+
+    /// <inheritdoc cref="ResolvedCall.Request"/>
+    public SimulatedRequest? Request => _call.Request;
 
     /// <param name="traffic">The last minute's traffic.</param>
     public IEnumerable<(string Name, Finding Result)> Explain(TrafficSnapshot traffic)
@@ -61,7 +67,8 @@ internal sealed class CallExplainer(MeshFacts facts, string source, string desti
         yield return (EndpointsStep.Name, new EndpointsStep(facts, _call, routed).Explain());
         yield return (IntentionStep.Name, new IntentionStep(facts, _call, routed).Explain(observed));
         yield return (LimitStep.Name, new LimitStep(facts, _call, routed).Explain(observed));
-        yield return (TrafficStep.Name, new TrafficStep(_call, routed).Explain(observed));
+        var sustained = new CallFindings(facts, traffic).Find(observed.Includes).Select(calls => calls.Finding).MaxBy(f => f.Status);
+        yield return (TrafficStep.Name, new TrafficStep(_call, routed).Explain(observed, sustained));
     }
 
     /// <returns>Null if the mesh routes the call, and the token may see where to.</returns>

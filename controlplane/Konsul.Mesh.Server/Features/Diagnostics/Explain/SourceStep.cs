@@ -18,6 +18,8 @@ internal sealed class SourceStep(MeshFacts facts, ResolvedCall call)
             return new PeeringFindings(facts).State(call.SourcePeer);
         if (call.SourceProxies.Count > 0)
             return StateOfProxies();
+        if (facts.Refusals.OfService(call.Source).FirstOrDefault() is { } refusal)
+            return refusal;
         if (facts.View.Catalog.ConnectInstances(call.Source).Any())
             return Finding.Ok($"{call.Source} is Connect-native, so it opens its own connections.");
         return CallsFromAnotherDatacenter(traffic) ?? MissingProxy();

@@ -13,7 +13,8 @@ internal sealed class TrafficStep(ResolvedCall call, RoutedCall routed)
     private const double HealthySuccessRate = 0.99;
     private const double HealthyRefusedShare = 0.01;
 
-    public Finding Explain(ObservedCalls observed)
+    /// <param name="sustained">What <see cref="CallFindings"/> says of these calls; null if they do not keep failing.</param>
+    public Finding Explain(ObservedCalls observed, Finding? sustained = null)
     {
         if (routed.Hops.Count == 0)
             return RoutedCall.NotForwarded;
@@ -28,12 +29,17 @@ internal sealed class TrafficStep(ResolvedCall call, RoutedCall routed)
             return mismatch with { Status = Outcome.Warning };
 
         var summary = $"In the last minute {calls.Errors} of {total} calls failed and {calls.Denied} were denied.";
+        if (calls.Abandoned > 0)
+            summary += $" The callers of {calls.Abandoned} more gave up before the response.";
         var noneConnected = calls.Flags.GetValueOrDefault(ConnectFailedFlag) >= total;
         if (noneConnected && routed.Hops.Find(hop => hop.IsAtPeer)?.Target.Peer is { } peer)
             return Finding.Error($"{summary} None could connect.", $"Check the mesh gateways of {peer}, and the path to them.");
 
+        if (sustained is { Status: Outcome.Error })
+            return sustained with { Details = [HowToSeeRequests()] };
+
         var refused = calls.Denied + calls.Flags.GetValueOrDefault(RateLimitedFlag);
-        var fewFailed = calls.SuccessRate is null or >= HealthySuccessRate;
+        var fewFailed = calls.CompletionRate is null or >= HealthySuccessRate;
         if (fewFailed && refused <= HealthyRefusedShare * total)
             return Finding.Ok(summary);
 

@@ -9,6 +9,15 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 /// <param name="seen">The source's calls of the last minute.</param>
 internal sealed class AccessFindings(MeshFacts facts, string source, TrafficStats seen)
 {
+    public const string OpenAllowListFix = "A wildcard deny does not apply to those requests. To deny them, end the permissions with "
+        + "{Action: deny, HTTP: {PathPrefix: /}}, or make the default policy deny.";
+
+    /// <summary>Whether the permissions only allow, while what matches none of them is allowed too. They then have no effect.</summary>
+    public static bool IsOpenAllowList(RequestPermissions permissions) =>
+        permissions.Otherwise && permissions.Rules.Any() && permissions.Rules.All(rule => rule.Action == "allow")
+        && CallPrediction.Of(new IntentionDecision(false, "", permissions), PartialRequest.Any).Verdict == true
+        && CallPrediction.Of(new IntentionDecision(false, "", permissions.WithoutDefault()), PartialRequest.Any).Verdict != true;
+
     public Finding Gateway(IntentionPermission permission, SimulatedRequest request) => Evaluate(
         $"The JWT requirement of {source}", RequestPermissions.Of(permission), request, source,
         $"Edit the {IngressGateway.KindWord} entry of {source}.");
@@ -88,7 +97,18 @@ internal sealed class AccessFindings(MeshFacts facts, string source, TrafficStat
             return Undetermined(message);
         }
 
-        Finding Allowed() => Finding.Ok($"{name} allows it.");
+        Finding Allowed()
+        {
+            var own = new IntentionDecision(false, "", permissions.WithoutDefault());
+            var byRules = query.IsExact ? request.Authorize(own.Permissions!).IsAllowed : CallPrediction.Of(own, request.Known).Verdict;
+            if (byRules == true)
+                return Finding.Ok($"{name} allows it.");
+
+            var message = byRules == false
+                ? $"{name} has no permission that matches the request, so the default policy allows it."
+                : $"{name} denies no such request. The default policy allows those that match none of its permissions.";
+            return IsOpenAllowList(permissions) ? Finding.Warning(message, OpenAllowListFix) : Finding.Ok(message);
+        }
 
         Finding NoPermission()
         {

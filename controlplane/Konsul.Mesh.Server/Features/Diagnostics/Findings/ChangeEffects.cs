@@ -60,6 +60,15 @@ internal sealed class ChangeEffects(
         };
     }
 
+    /// <summary>The state with another version of the revision's entry, or with none; null if that would be invalid now.</summary>
+    public static StateView? ViewWith(StateView view, Revision revision, ConfigEntry? version)
+    {
+        ChangeSet change = version is null
+            ? new([], [new DeleteConfigEntry { Kind = revision.Kind, Name = revision.Name }])
+            : new([ConfigEndpoints.CommandOf(version, default)], []);
+        return StateStore.Preview(view, change).View;
+    }
+
     private static FailureKinds If(bool condition, FailureKinds kinds) => condition ? kinds : FailureKinds.None;
 
     private static bool HasExtensions(ConfigEntry? entry) =>
@@ -95,12 +104,6 @@ internal sealed class ChangeEffects(
             CallPrediction.Of(before.For(identity).Decide(source), request)
                 .MayAllowMoreThan(CallPrediction.Of(after.For(identity).Decide(source), request))));
 
-        MeshPolicy? PolicyWith(ConfigEntry? version)
-        {
-            ChangeSet change = version is null
-                ? new([], [new DeleteConfigEntry { Kind = revision.Kind, Name = revision.Name }])
-                : new([ConfigEndpoints.CommandOf(version, default)], []);
-            return StateStore.Preview(view, change).View is { } state ? new(state, defaultAllow) : null;
-        }
+        MeshPolicy? PolicyWith(ConfigEntry? version) => ViewWith(view, revision, version) is { } state ? new(state, defaultAllow) : null;
     }
 }

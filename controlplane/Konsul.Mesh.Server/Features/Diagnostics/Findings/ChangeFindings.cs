@@ -20,7 +20,8 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
 
     /// <summary>Several sentences if changes were made within one report interval; none unless calls failed in the last minute.</summary>
     /// <param name="services">The destination, and those that its routes lead to.</param>
-    public IEnumerable<string> Preceding(string source, IReadOnlyList<string> services)
+    /// <param name="request">Null for a TCP connection.</param>
+    public IEnumerable<string> Preceding(string source, IReadOnlyList<string> services, SimulatedRequest? request)
     {
         var suspects = facts.View.History.All
             .Where(r => r.Stamp.Time > traffic.Window.From && ConfigPermissions.Sees(access, r.Kind, r.Name))
@@ -42,6 +43,8 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
         var effects = new ChangeEffects(facts.View, defaultAllow, source, reached, isRefusedElsewhere);
         var ends = reports.GroupBy(r => r.Inbound).Select(end => end.SelectMany(r => r.Intervals).ToList());
         var rises = ends.SelectMany(intervals => suspects.SelectMany(c => Rises(c.Revision, intervals, effects))).ToList();
+        var reach = new ChangeReach(facts, source, reached, request);
+        rises = [.. rises.GroupBy(rise => rise.Revision).Where(ofOne => reach.Includes(ofOne.Key)).SelectMany(ofOne => ofOne)];
         var steepest = rises.Max(rise => (double?)rise.Size);
         return rises.Where(rise => rise.Size == steepest).DistinctBy(rise => rise.Revision).Take(3).Select(Describe);
 

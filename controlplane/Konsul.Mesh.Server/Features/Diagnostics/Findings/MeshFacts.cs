@@ -41,6 +41,8 @@ internal sealed class MeshFacts(
 
     public ServiceAliases Aliases { get; } = new(view);
 
+    public RefusalFindings Refusals => field ??= new(this);
+
     public required string Datacenter { get; init; }
 
     public required DateTimeOffset Now { get; init; }

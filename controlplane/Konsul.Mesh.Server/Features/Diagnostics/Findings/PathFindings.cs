@@ -35,8 +35,9 @@ internal sealed class PathFindings(MeshFacts facts)
         if (callers.Where(p => facts.StreamOf(p)?.UnreadableClusters.Contains(serving.Name) == true).ToList() is [_, ..] blind)
         {
             return Finding.Error(
-                $"The ACL token of {facts.Names(blind)} may not read any instance of {serving.Service}.",
-                $"Grant the token service:read on {serving.Service} and node:read; across namespaces, an allowing intention suffices.");
+                $"The ACL token of {facts.Names(blind)} may not read any instance of {serving.Service} with its sidecar.",
+                $"Grant the token service:read on {serving.Service} and on {serving.Service}-sidecar-proxy, and node:read; "
+                + "across namespaces, an allowing intention suffices.");
         }
 
         if (serving.Peer.Length > 0 && new PeeringFindings(facts).Outdated(callers) is { } outdated)
@@ -107,7 +108,7 @@ internal sealed class PathFindings(MeshFacts facts)
             return null;
         var sources = callers.Select(MeshFacts.ServiceOf).ToHashSet();
         var recent = TrafficStats.Sum(traffic.Value.Edges((from, to) => sources.Contains(from) && to == silent.PeeredService));
-        if (recent.SuccessRate is not >= 0.99)
+        if (recent.CompletionRate is not >= 0.99)
             return null;
         var empty = Empty(silent);
         return empty with
@@ -121,6 +122,8 @@ internal sealed class PathFindings(MeshFacts facts)
     private Finding Empty(ClusterTarget target)
     {
         var (service, reason) = (target.Service, Health(target).Reason);
+        if (target.IsIn(facts.Datacenter) && facts.Refusals.Behind(service).FirstOrDefault() is { } refusal)
+            return Finding.Error($"{Name(target)} has no healthy endpoint. {refusal.Message}", refusal.Fix);
         if (reason == EmptyReason.NotRegistered)
         {
             return facts.NoInstances(service) is { } known

@@ -25,12 +25,15 @@ internal sealed class ProxyFindings(MeshFacts facts)
         var absent = proxies.Where(p => facts.StreamOf(p) is null).ToList();
         if (absent.Count == 0)
             yield break;
+        var refusal = facts.Refusals.OfService(MeshFacts.ServiceOf(absent[0])).FirstOrDefault();
         var isCertain = facts.Servers.All(s => s.Status is not null);
         yield return new Finding(
             isCertain && absent.Count == proxies.Count ? Outcome.Error : Outcome.Warning,
             $"Not connected to {(isCertain ? "a server" : "any server that responded")}: {facts.Names(absent)}.",
-            "Start the proxy, or read its log: `--server` must name the gRPC port (8503 by default), and its token needs service:write. "
-            + "If the instance is gone, run `konsulctl service deregister ID`.");
+            refusal?.Fix
+            ?? "Start the proxy, or read its log: `--server` must name the gRPC port (8503 by default), and its token needs service:write. "
+            + "If the instance is gone, run `konsulctl service deregister ID`.")
+        { Details = refusal is null ? [] : [refusal.Message] };
     }
 
     public IEnumerable<Finding> OutOfSync(IReadOnlyList<ServiceInstance> proxies)

@@ -224,6 +224,10 @@ public sealed class AclChangeTests : IAsyncLifetime
             Assert.Equal(1, (await _acl.AsAsync(token, "GET", "/v1/mesh/proxies")).Json.GetArrayLength());
             Assert.Equal(shown, (await _acl.AsAsync(token, "GET", "/v1/mesh/proxies?proxy=marked-sidecar-proxy")).Json.GetArrayLength());
         }
+
+        var stranger = await _acl.TokenAsync("""key "unrelated" { policy = "read" }""");
+        Assert.Contains("X-Konsul-All-Proxies-Hidden", (await _acl.AsAsync(stranger, "GET", "/v1/mesh/proxies")).Headers.Keys);
+        Assert.DoesNotContain("X-Konsul-All-Proxies-Hidden", (await _acl.MustAsync("GET", "/v1/mesh/proxies")).Headers.Keys);
     }
 
     [Fact]

@@ -45,6 +45,6 @@ public sealed class TrafficStepTests
         calls.Values[TrafficStats.RequestsIndex] = 10;
         calls.Values[TrafficStats.ErrorsIndex] = 10;
         calls.AddFlag("UF", 10);
-        return new TrafficStep(call, routed).Explain(new ObservedCalls(calls, calls));
+        return new TrafficStep(call, routed).Explain(new ObservedCalls(calls, calls, (_, _) => true));
     }
 }

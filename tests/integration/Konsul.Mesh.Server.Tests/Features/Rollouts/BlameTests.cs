@@ -58,9 +58,30 @@ public sealed class BlameTests : GuardedServer
         Assert.Equal(expected, await BlamedAsync("web"));
     }
 
-    private async Task<IEnumerable<string>> BlamedAsync(string source)
+    [Theory]
+    [InlineData("{'Kind':'service-defaults','Name':'api','Meta':{'team':'a'}}", "", false)]
+    [InlineData("{'Kind':'service-defaults','Name':'web','UpstreamConfig':{'Overrides':[{'Name':'db','ConnectTimeoutMs':9}]}}", "", false)]
+    [InlineData("{'Kind':'service-defaults','Name':'web','UpstreamConfig':{'Overrides':[{'Name':'api','ConnectTimeoutMs':9}]}}", "", true)]
+    [InlineData(Defaults, "", true)]
+    [InlineData(RouteToDb, "/orders", false)]
+    [InlineData(RouteToDb, "/db/1", true)]
+    public async Task Explain_CallsFailAfterAChange_NamesItOnlyIfItReachesTheirProxies(string entry, string path, bool isNamed)
     {
-        var steps = (await MustAsync($"GET /v1/mesh/explain?source={source}&destination=api")).GetProperty("Steps");
+        const string Upstreams = "{'DestinationName':'api','LocalBindPort':9001},{'DestinationName':'db','LocalBindPort':9002}";
+        await SendAsync("PUT /v1/agent/service/register", "{'Name':'api','Port':80,'Connect':{'SidecarService':{}}}");
+        var sidecar = $"{{'SidecarService':{{'Proxy':{{'Upstreams':[{Upstreams}]}}}}}}";
+        await SendAsync("PUT /v1/agent/service/register", $"{{'Name':'web','Port':81,'Connect':{sidecar}}}");
+        await PassAsync(20, Calls());
+        await WriteAsync(entry);
+
+        await PassAsync(10, Calls(errors: 250));
+
+        Assert.Equal(isNamed, (await BlamedAsync("web", path)).Any());
+    }
+
+    private async Task<IEnumerable<string>> BlamedAsync(string source, string path = "")
+    {
+        var steps = (await MustAsync($"GET /v1/mesh/explain?source={source}&destination=api&path={path}")).GetProperty("Steps");
         return steps.EnumerateArray().Last().GetProperty("Details").EnumerateArray().Select(d => d.GetString()!.Split(" was changed")[0]);
     }
 }
