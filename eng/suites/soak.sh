@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
-# soak.sh MINUTES SEED: SoakTests on Raft and on etcd at the same time, then HealingTests, and then ReplacingSoakTests.
-# Every round is logged in artifacts/soak. ENGINES selects among Raft, Etcd, Healing and Replacing, and
+# soak.sh MINUTES SEED: SoakTests on Raft and on etcd at the same time, then HealingTests, UnforeseenFaultTests and ReplacingSoakTests.
+# Every round is logged in artifacts/soak. ENGINES selects among Raft, Etcd, Healing, Unforeseen and Replacing, and
 # FAULTS=clock,disk-lost only the kinds of fault that start with these words.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 [[ ${1:-} =~ ^[1-9][0-9]{0,3}$ && ${2:-} =~ ^[0-9]{1,9}$ ]] || { echo "soak: MINUTES must be 1 to 9999 and SEED a whole number" >&2; exit 64; }
 export SOAK_MINUTES=$1 SOAK_SEED=$2 SOAK_FAULTS=${FAULTS:-}
-engines=${ENGINES:-Raft Etcd Healing Replacing}
+engines=${ENGINES:-Raft Etcd Healing Unforeseen Replacing}
 for engine in $engines; do
-  [[ $engine =~ ^(Raft|Etcd|Healing|Replacing)$ ]] || { echo "soak: ENGINES must be among Raft, Etcd, Healing and Replacing" >&2; exit 64; }
+  [[ $engine =~ ^(Raft|Etcd|Healing|Unforeseen|Replacing)$ ]] ||
+    { echo "soak: ENGINES must be among Raft, Etcd, Healing, Unforeseen and Replacing" >&2; exit 64; }
 done
 project=Konsul.Mesh.EndToEnd.Tests results=artifacts/soak
 
@@ -22,7 +23,7 @@ echo "soak: $1 minutes from seed $2; follow it in $results"
 # As in eng/test/xunit.sh: six servers on two cores cannot afford spinning threads and early recompilation.
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=1388
 for engine in $engines; do
-  # The healing run starves a server on purpose, and the replacing run has 20 hosts, so each needs the machine for itself.
+  # The healing run starves a server on purpose, and the replacing run has 20 hosts, so each of the last three runs alone.
   [[ $engine =~ ^(Raft|Etcd)$ ]] || wait
   env --default-signal=INT dotnet "artifacts/bin/$project/release/$project.dll" -noLogo -noColor -showLiveOutput \
     -method "*.Soak_$engine" -xml "$results/$engine.xml" >"$results/$engine.log" 2>&1 &
