@@ -29,7 +29,7 @@ internal sealed class OutsideFaults(WatchedMesh mesh, ImpatientClient client, Ra
             Stop("stopped-apps", WatchedMesh.Apps, SlowApp),
             Stop("stopped-one-app", [WatchedMesh.Apps[1]], cause: null),
             Stop("stopped-sidecars", Apis, "Not connected.*api|on api.*proxy has stopped"),
-            Stop("stopped-caller", ["web0"], "Not connected.*web|on web.*proxy has stopped"),
+            Stop("stopped-caller", ["web0"], "Not connected.*web|on web0 .*proxy has stopped"),
             Stop("stopped-server", ["s2"], "s2: The server is unreachable"),
             Delete("web"),
             Delete("api"),
