@@ -47,7 +47,7 @@ public sealed class LoadReportTests
         var response = await lrs.ReadAsync(LoadStatsResponse.Parser);
         Assert.NotNull(cluster.LrsServer.Self);
         Assert.Equal((true, 1), (response.SendAllClusters, response.LoadReportingInterval.Seconds));
-        const string Counts = "\"Requests\":10,\"Errors\":5,\"Denied\":0,[^}]*\"LatencyP50Ms\":null";
+        const string Counts = "\"Requests\":10,\"Errors\":5,[^}]*\"Denied\":0,[^}]*\"LatencyP50Ms\":null";
         await mesh.UntilAsync("/v1/mesh/traffic/edges", "\"Protocol\":\"grpc\".*\"OpenConnections\":4,.*\"UO\":2");
         foreach (var view in (string[])["edges", "map", "services?to=api", "services?from=web", "breakdown?service=api&by=route"])
             Assert.Matches(Counts, await mesh.GetAsync($"/v1/mesh/traffic/{view}"));
