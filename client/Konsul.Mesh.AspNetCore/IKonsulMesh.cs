@@ -9,8 +9,8 @@ public interface IKonsulMesh
 
     /// <summary>
     /// Creates a handler that reaches the mesh, for an <see cref="HttpClient"/>, a gRPC channel or a WebSocket that does not come from
-    /// <c>IHttpClientFactory</c>. It dials hosts outside the mesh as usual.
+    /// <c>IHttpClientFactory</c>. Calls to other hosts go to <paramref name="handler"/>.
     /// </summary>
-    /// <param name="handler">An unused handler with your settings, which the result owns. Null for the default settings.</param>
+    /// <param name="handler">A handler with your settings, which the result owns. Null for the default settings.</param>
     HttpMessageHandler CreateHandler(SocketsHttpHandler? handler = null);
 }

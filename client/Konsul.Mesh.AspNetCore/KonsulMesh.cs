@@ -39,8 +39,9 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
         _switch = mesh;
         _services = services;
         _log = loggers.CreateLogger<KonsulMesh>();
-        var connector = new MeshConnector(() => shared.Dialer, JoinAsync, TimeProvider.System);
-        Handlers = new MeshHandlers(connector, loggers.CreateLogger<MeshHandlers>());
+        var routes = new MeshRoutes(() => shared.Dialer, JoinAsync, TimeProvider.System);
+        var connector = new MeshConnector(routes, () => shared.UsesUnframedGrpc, TimeProvider.System);
+        Handlers = new MeshHandlers(routes, connector, loggers.CreateLogger<MeshHandlers>());
     }
 
     public MeshHandlers Handlers { get; }
@@ -53,7 +54,19 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
     public HttpMessageHandler CreateHandler(SocketsHttpHandler? handler = null)
     {
         handler ??= new SocketsHttpHandler { EnableMultipleHttp2Connections = true };
-        return _switch.IsOn ? Handlers.Wrap(handler) : handler;
+        return Wrap(handler);
+    }
+
+    /// <param name="own">See <see cref="HandlerCopy.IsPossible"/>.</param>
+    public HttpMessageHandler Wrap(HttpMessageHandler own)
+    {
+        if (!_switch.IsOn)
+        {
+            return own;
+        }
+
+        GrpcClients.DisableOwnConnections(own);
+        return Handlers.Wrap(own);
     }
 
     /// <summary>Opens the upstream ports. Only a client on one of them makes the app join before it starts.</summary>
@@ -92,7 +105,10 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
         return _ofHost.Starting;
     }
 
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    /// <summary>The obsolete <c>WebHost</c> calls only this, and would serve its default ports outside the mesh.</summary>
+    public Task StartAsync(CancellationToken cancellationToken) => _switch.IsOn && _ofHost is null
+        ? throw new NotSupportedException("The mesh needs the generic host. Use Host.CreateDefaultBuilder with ConfigureWebHostDefaults.")
+        : Task.CompletedTask;
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {

@@ -9,6 +9,8 @@ internal sealed record ApiRequest(string Path, string Query = "", string? Datace
         return new($"/v1/kv/{string.Join('/', key.TrimStart('/').Split('/').Select(Escape))}");
     }
 
+    public static ApiRequest ForSecret(string path) => new($"/v1/secret/data/{string.Join('/', path.Split('/').Select(Escape))}");
+
     /// <summary>URLs cannot carry dot segments: even escaped, they would address another path.</summary>
     public static string Escape(string segment) => segment is "." or ".."
         ? throw new ArgumentException($"\"{segment}\" cannot be a name or a segment of a key.")

@@ -11,6 +11,9 @@ internal sealed class ApiResponse(ApiRequest request, HttpResponseMessage messag
 
     public ulong Index { get; } = ulong.TryParse(Header(message, "X-Consul-Index"), CultureInfo.InvariantCulture, out var n) ? n : 0;
 
+    /// <summary>Only an absent key or secret is a 404 with an index. Any other, such as a reverse proxy's, says nothing of it.</summary>
+    public bool IsAbsent => !IsFound && Index > 0;
+
     public bool IsStale { get; } = Header(message, "X-Konsul-Stale") == "true";
 
     public string[] MissingDatacenters { get; } = Header(message, "X-Konsul-Missing-Datacenters")?.Split(',') ?? [];
@@ -32,8 +35,7 @@ internal sealed class ApiResponse(ApiRequest request, HttpResponseMessage messag
     /// <summary>ACLs filter lists silently, so one that they have emptied is reported as a refusal.</summary>
     public List<T> ReadList<T>(Func<JsonElement, T> read, string permission)
     {
-        // Only an absent key is a 404 with an index. Any other, such as a reverse proxy's, must not look like an empty list.
-        var items = !IsFound && Index > 0 ? [] : Read(list => list.EnumerateArray().Select(read).ToList());
+        var items = IsAbsent ? [] : Read(list => list.EnumerateArray().Select(read).ToList());
         return items.Count == 0 && IsFiltered
             ? throw new KonsulException($"ACLs hide all of {request.Path}. The token needs {permission}.", HttpStatusCode.Forbidden)
             : items;

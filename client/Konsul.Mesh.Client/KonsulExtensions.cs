@@ -27,7 +27,30 @@ public static class KonsulExtensions
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(prefix?.Trim('/'), nameof(prefix));
         var folder = $"{prefix.Trim('/')}/";
-        return builder.Add(new Source(client.Api, ApiRequest.ForKey(folder).With("recurse"), folder, optional));
+        var request = ApiRequest.ForKey(folder).With("recurse");
+        return builder.Add(new Source(() => new KvConfigurationProvider(client.Api, request, folder, optional)));
+    }
+
+    /// <summary>
+    /// Adds the fields of a secret, and reloads them when it gets a new version. With the section <c>Db</c>, the field <c>password</c> is
+    /// the setting <c>Db:Password</c>. The values are kept in memory only, and stay while Konsul is unreachable.
+    /// </summary>
+    /// <param name="builder">The configuration to add to.</param>
+    /// <param name="client">Must not be disposed before the configuration.</param>
+    /// <param name="path">The secret's path without the mount, such as <c>apps/billing/db</c>.</param>
+    /// <param name="section">Where the fields appear. By default they are at the top.</param>
+    /// <param name="optional">
+    /// Start without the values if Konsul is unreachable or the secret is absent, and load them later. Otherwise loading throws
+    /// <see cref="KonsulException"/>, as it always does when the token is refused.
+    /// </param>
+    /// <returns><paramref name="builder"/>.</returns>
+    public static IConfigurationBuilder AddKonsulSecret(
+        this IConfigurationBuilder builder, KonsulClient client, string path, string? section = null, bool optional = false)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentException.ThrowIfNullOrEmpty(path?.Trim('/'), nameof(path));
+        return builder.Add(new Source(() => new SecretConfigurationProvider(client.Api, path.Trim('/'), section, optional)));
     }
 
     /// <summary>
@@ -56,8 +79,8 @@ public static class KonsulExtensions
         return services.AddServiceDiscoveryCore();
     }
 
-    private sealed class Source(HttpApi api, ApiRequest request, string prefix, bool optional) : IConfigurationSource
+    private sealed class Source(Func<IConfigurationProvider> create) : IConfigurationSource
     {
-        public IConfigurationProvider Build(IConfigurationBuilder builder) => new KvConfigurationProvider(api, request, prefix, optional);
+        public IConfigurationProvider Build(IConfigurationBuilder builder) => create();
     }
 }

@@ -106,9 +106,10 @@ suite library 'the .NET library beside sidecars: third-party peers, root rotatio
   namespaces=Library classes=parallel -- \
   "${harness[@]}" "$e2e"/{InProcess,Library} "${engine[@]}" project:AspNetCore \
   tests/integration/Konsul.Mesh.Proxy.Core.Tests/{Fidelity,Interop}
-suite framework "an app that uses ASP.NET Core widely, with and without the library's package (VERSIONS=lowest|newest)" \
+suite framework "an app that uses ASP.NET Core widely, with and without the library's package (VERSIONS=lowest|newest|next)" \
   command=eng/suites/framework.sh -- \
-  "${toolchain[@]}" eng/suites/{checks,framework}.sh tests/e2e/Konsul.Mesh.Framework.Tests "${engine[@]}" project:AspNetCore \
+  "${toolchain[@]}" eng/suites/{checks,framework}.sh eng/tools/next-runtime.sh tests/e2e/Konsul.Mesh.Framework.Tests \
+  "${engine[@]}" project:AspNetCore \
   docs/guides/dotnet-mesh.md
 # The gate runs these tests too, but never on the native programs.
 suite smoke 'mTLS, load balancing and intentions through real programs' \

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Konsul.Mesh.AspNetCore.Runtime;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
@@ -18,6 +19,7 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
     private const string NominalPort = "80";
 
     private const string HealthCheckTagsOption = "health-check-tags";
+    private const string UnframedGrpcOption = "unframed-grpc";
 
     private static readonly string[] OfAdminPort = ["admin-allow-write-from", "allowed-hosts"];
 
@@ -26,12 +28,15 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
     [
         OptionSpec.Flag("enabled", "Whether the app joins the mesh", isOn: true),
         OptionSpec.List(HealthCheckTagsOption, "Tags of the health checks that decide whether the app gets calls"),
+        OptionSpec.Flag(UnframedGrpcOption, "Whether gRPC calls pass to the mesh as messages", isOn: RuntimeSelfTest.IsTestedRuntime),
     ];
 
     private static OptionSpelling Spelling => SettingNames.Spelling;
 
     /// <summary>Empty for all checks.</summary>
     public IReadOnlyList<string> HealthCheckTags => Values.List(HealthCheckTagsOption);
+
+    public bool UsesUnframedGrpc => Values.Flag(UnframedGrpcOption);
 
     /// <param name="settings">By configuration key.</param>
     /// <param name="applicationName">The default name of the service.</param>

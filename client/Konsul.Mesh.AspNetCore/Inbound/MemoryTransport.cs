@@ -27,12 +27,7 @@ internal sealed class MemoryTransport : IConnectionListenerFactory, IConnectionL
     /// <summary>Names the callers of its connections.</summary>
     public PeerConnection Peers { get; } = new();
 
-    /// <summary>
-    /// Apps admit local callers to pages such as Hangfire's dashboard, so a caller must not look local. But <c>UseForwardedHeaders</c>
-    /// trusts only 127.0.0.0/8 by default, with options that the library cannot reach. This address is within that range once unmapped,
-    /// as that middleware does, while <see cref="IPAddress.IsLoopback"/> denies it and it equals no local address.
-    /// </summary>
-    public IPAddress CallerAddress { get; } = IPAddress.Parse("::ffff:127.0.0.6");
+    public IPAddress CallerAddress => Runtime.CallerAddress.Value;
 
     public bool IsBound => _http1 is not null;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Konsul.Mesh.AspNetCore.Configuration;
 using Konsul.Mesh.AspNetCore.Inbound;
+using Konsul.Mesh.AspNetCore.Runtime;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Proxy.Core.Outbound;
@@ -30,6 +31,7 @@ internal sealed class InProcessMember : IAsyncDisposable
     private readonly AppHealth _health;
     private readonly OptionReload _reload;
     private readonly PeerConnection _peers;
+    private readonly ILogger _runtimeLog;
     private volatile string? _obstacle;
 
     public InProcessMember(
@@ -43,6 +45,7 @@ internal sealed class InProcessMember : IAsyncDisposable
         _peers = app.Peers;
         var conditions = new ConditionRegistry(_metrics, time);
         var context = new MemberContext(new ConditionLoggers(loggers, conditions), new MeshMetrics(_metrics), readiness, time);
+        _runtimeLog = context.Loggers.CreateLogger(typeof(RuntimeSelfTest).FullName!);
         _member = new MeshMember(options with { InstanceId = instanceId }, context with { Conditions = conditions });
         _plane = new ProxyDataPlane(_member) { OnApplying = snapshot => _peers.Use(snapshot.TrustBundle) };
         _ports = new OwnPorts(settings, _member, _plane.Engine, _drain);
@@ -72,6 +75,7 @@ internal sealed class InProcessMember : IAsyncDisposable
             BeforeDrain = WaitForAppAsync,
         };
         Running = _member.RunAsync(_plane, hooks, _drain.Draining, _forced.Token);
+        _ = RuntimeSelfTest.ReportAsync(_runtimeLog);
     }
 
     public async Task<InProcessDialer> JoinedAsync()

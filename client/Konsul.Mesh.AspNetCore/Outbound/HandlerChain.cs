@@ -8,27 +8,28 @@ internal static class HandlerChain
 
     /// <summary>Whether a chain already leads through the mesh.</summary>
     public static bool IsMeshed(HttpMessageHandler handler) =>
-        handler is MeshRequestHandler || (handler is DelegatingHandler { InnerHandler: { } inner } && IsMeshed(inner));
+        handler is MeshRouter || (handler is DelegatingHandler { InnerHandler: { } inner } && IsMeshed(inner));
 
-    /// <summary>Replaces the last handler of an unused chain.</summary>
+    /// <summary>Puts a handler above the last one of a chain.</summary>
     /// <returns>The new chain; null if its last handler is of a kind that cannot reach the mesh.</returns>
-    public static HttpMessageHandler? TryWrapLast(HttpMessageHandler handler, Func<SocketsHttpHandler, HttpMessageHandler> wrap)
+    /// <exception cref="InvalidOperationException">A delegating handler of the chain has sent a request.</exception>
+    public static HttpMessageHandler? TryWrapLast(HttpMessageHandler handler, Func<HttpMessageHandler, HttpMessageHandler> wrap)
     {
-        switch (handler)
+        if (handler is not DelegatingHandler { InnerHandler: { } inner } outer)
         {
-            case SocketsHttpHandler sockets:
-                return wrap(sockets);
-            case HttpClientHandler classic when ClassicHandler.TryConvert(classic) is { } converted:
-                return wrap(converted);
-            case DelegatingHandler { InnerHandler: { } inner } outer when TryWrapLast(inner, wrap) is { } wrapped:
-                if (wrapped != inner)
-                {
-                    outer.InnerHandler = wrapped;
-                }
-
-                return outer;
-            default:
-                return null;
+            return HandlerCopy.IsPossible(handler) ? wrap(handler) : null;
         }
+
+        if (TryWrapLast(inner, wrap) is not { } wrapped)
+        {
+            return null;
+        }
+
+        if (wrapped != inner)
+        {
+            outer.InnerHandler = wrapped;
+        }
+
+        return outer;
     }
 }

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Http;
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
 /// <summary>Attaches every client of <c>IHttpClientFactory</c> to the mesh, after the app has configured it.</summary>
-internal sealed class MeshClientFilter(MeshSwitch mesh, MeshHandlers handlers, IEnumerable<UnmeshedClient> unmeshed)
+internal sealed class MeshClientFilter(MeshSwitch mesh, MeshHandlers handlers, GrpcClients grpc, IEnumerable<UnmeshedClient> unmeshed)
     : IHttpMessageHandlerBuilderFilter
 {
     public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) => builder =>
@@ -17,11 +17,15 @@ internal sealed class MeshClientFilter(MeshSwitch mesh, MeshHandlers handlers, I
 
         builder.AdditionalHandlers.Insert(0, new AttemptCounter());
         var primary = builder.PrimaryHandler;
-        if ((primary is HttpClientHandler classic ? ClassicHandler.TryConvert(classic) : primary) is SocketsHttpHandler sockets)
+        if (!grpc.CallsOutside(builder.Name ?? ""))
+        {
+            GrpcClients.DisableOwnConnections(primary);
+        }
+
+        if (HandlerCopy.IsPossible(primary))
         {
             // Other filters expect to find it as the primary handler.
-            builder.PrimaryHandler = sockets;
-            builder.AdditionalHandlers.Add(handlers.CreateAbove(sockets));
+            builder.AdditionalHandlers.Add(handlers.CreateAbove(primary));
         }
         else
         {

@@ -4,18 +4,21 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
 /// <summary>Attaches the handlers of HTTP clients to the mesh, and warns of those that cannot be.</summary>
-internal sealed class MeshHandlers(MeshConnector connector, ILogger<MeshHandlers> log)
+internal sealed class MeshHandlers(MeshRoutes routes, MeshConnector connector, ILogger<MeshHandlers> log)
 {
     private readonly ConcurrentDictionary<string, bool> _warnedOf = new(StringComparer.Ordinal);
 
-    /// <summary>Makes an unused handler reach the mesh. It keeps all its other settings.</summary>
-    /// <returns>The handler to put directly above it.</returns>
-    public MeshRequestHandler CreateAbove(SocketsHttpHandler handler) => new(connector, AttachedHandler.Of(handler, connector));
+    public MeshRoutes Routes => routes;
 
-    public HttpMessageHandler Wrap(SocketsHttpHandler handler)
+    /// <param name="own">See <see cref="HandlerCopy.IsPossible"/>.</param>
+    /// <returns>The handler to put directly above it.</returns>
+    public MeshRouter CreateAbove(HttpMessageHandler own) => new(own, routes, connector);
+
+    /// <inheritdoc cref="CreateAbove" path="/param"/>
+    public HttpMessageHandler Wrap(HttpMessageHandler own)
     {
-        var above = CreateAbove(handler);
-        above.InnerHandler = handler;
+        var above = CreateAbove(own);
+        above.InnerHandler = own;
         return above;
     }
 
@@ -46,7 +49,7 @@ internal sealed class MeshHandlers(MeshConnector connector, ILogger<MeshHandlers
         return chain;
     }
 
-    public void WarnOnce(string client, string reason)
+    private void WarnOnce(string client, string reason)
     {
         if (_warnedOf.TryAdd(reason, true))
         {

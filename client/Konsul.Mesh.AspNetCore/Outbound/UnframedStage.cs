@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using Konsul.Mesh.AspNetCore.Runtime;
 using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.AspNetCore.Configuration;
+using Konsul.Mesh.AspNetCore.Runtime;
 using Yarp.ReverseProxy.Model;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;
@@ -19,6 +20,7 @@ internal sealed class YarpClients(MeshSwitch mesh, MeshHandlers handlers) : IClu
     private readonly ConditionalWeakTable<HttpMessageInvoker, object?> _seen = [];
     private readonly Lock _lock = new();
 
+    /// <exception cref="NotSupportedException">The runtime hides the client's handler.</exception>
     public void Attach(HttpMessageInvoker client)
     {
         if (!mesh.IsOn || _seen.TryGetValue(client, out _))
@@ -30,11 +32,13 @@ internal sealed class YarpClients(MeshSwitch mesh, MeshHandlers handlers) : IClu
         {
             try
             {
-                HandlerOf(client) = handlers.Attach(HandlerOf(client), Client);
+                ref var handler = ref HiddenMembers.HandlerOf(client);
+                handler = handlers.Attach(handler, Client);
             }
-            catch (MissingFieldException)
+            catch (MissingFieldException e)
             {
-                handlers.WarnOnce(Client, "this version of .NET hides its handler. Create that with IKonsulMesh.CreateHandler");
+                throw new NotSupportedException(
+                    $"YARP's calls would leave the mesh on .NET {Environment.Version}. Upgrade Konsul.Mesh.AspNetCore.", e);
             }
 
             _seen.AddOrUpdate(client, null);
@@ -49,7 +53,4 @@ internal sealed class YarpClients(MeshSwitch mesh, MeshHandlers handlers) : IClu
     {
         // The table forgets a client when it is collected.
     }
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_handler")]
-    private static extern ref HttpMessageHandler HandlerOf(HttpMessageInvoker client);
 }

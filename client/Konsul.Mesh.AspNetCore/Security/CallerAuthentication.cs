@@ -7,24 +7,7 @@ namespace Konsul.Mesh.AspNetCore.Security;
 /// <summary>The authentication scheme whose user is the calling service.</summary>
 internal sealed class CallerAuthentication : IAuthenticationHandler
 {
-    private const string SuppressAutoDefault = "Microsoft.AspNetCore.Authentication.SuppressAutoDefaultScheme";
-
     private HttpContext _context = null!;
-
-    /// <summary>
-    /// ASP.NET Core makes a scheme the default if it is the only one. An app's own single scheme must stay the default: otherwise a plain
-    /// <c>[Authorize]</c> would stop asking for its users.
-    /// </summary>
-    public static void AddScheme(AuthenticationOptions options)
-    {
-        var hasAutoDefault = !(AppContext.TryGetSwitch(SuppressAutoDefault, out var isSuppressed) && isSuppressed);
-        if (hasAutoDefault && options.SchemeMap.Count == 1)
-        {
-            options.DefaultScheme ??= options.Schemes.Single().Name;
-        }
-
-        options.AddScheme<CallerAuthentication>(CallerClaims.Scheme, displayName: null);
-    }
 
     public Task InitializeAsync(AuthenticationScheme scheme, HttpContext context)
     {

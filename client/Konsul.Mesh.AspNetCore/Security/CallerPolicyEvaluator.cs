@@ -19,12 +19,18 @@ internal sealed class CallerPolicyEvaluator(IPolicyEvaluator inner) : IPolicyEva
         AuthorizationPolicy policy, AuthenticateResult authenticationResult, HttpContext context, object? resource)
     {
         var result = await inner.AuthorizeAsync(policy, authenticationResult, context, resource);
-        if (!result.Challenged || PeerConnection.CallerOf(context) is not { } caller)
+        if (result.Succeeded || PeerConnection.CallerOf(context) is not { } caller)
         {
             return result;
         }
 
         var unmet = policy.Requirements.OfType<ServiceRequirement>().Where(requirement => !requirement.Admits(caller)).ToList();
-        return unmet.Count == 0 ? result : PolicyAuthorizationResult.Forbid(AuthorizationFailure.Failed(unmet));
+        if (unmet.Count == 0)
+        {
+            return result;
+        }
+
+        CallerUse.Of(context).IsRefused = true;
+        return result.Challenged ? PolicyAuthorizationResult.Forbid(AuthorizationFailure.Failed(unmet)) : result;
     }
 }

@@ -12,6 +12,9 @@ internal sealed class CallerUse
     /// <summary>Whether the caller counts as anonymous, so that the cache considers the request.</summary>
     public bool IsHidden { get; set; }
 
+    /// <summary>Whether the request has failed a policy because of its caller.</summary>
+    public bool IsRefused { get; set; }
+
     public static CallerUse Of(HttpContext context)
     {
         if (context.Features.Get<CallerUse>() is not { } use)

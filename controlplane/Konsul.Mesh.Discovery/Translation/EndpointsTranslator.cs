@@ -157,6 +157,7 @@ internal static class EndpointsTranslator
             Zone = place.Zone,
             IsSilent = isSilent,
             IsNative = instance.ConnectNative || instance.IsProxyless(),
+            IsInProcess = instance.IsInProcess(),
             DirectPort = isDialedDirectly ? view.Catalog.Instance(instance.Node, destination)?.Port ?? 0 : 0,
         };
         if (!isPod)

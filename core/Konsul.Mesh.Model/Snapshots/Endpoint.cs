@@ -45,6 +45,9 @@ public sealed record Endpoint(string Id, string Address, int Port, int Weight)
     /// <summary>The app accepts mTLS itself, so no proxy reports the calls that it receives.</summary>
     public bool IsNative { get; init; }
 
+    /// <summary>The proxy runs inside the app, and so falls silent while the app is paused or out of threads.</summary>
+    public bool IsInProcess { get; init; }
+
     /// <summary>Whether it is a pod whose port is reached without the sidecar.</summary>
     public bool IsExcluded() => Pod?.Excludes(DirectPort) == true;
 

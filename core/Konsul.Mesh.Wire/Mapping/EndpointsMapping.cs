@@ -35,6 +35,7 @@ public static class EndpointsMapping
                 Silent = e.IsSilent,
                 Plaintext = e.IsPlaintext,
                 Native = e.IsNative,
+                InProcess = e.IsInProcess,
                 Pod = PodEndpointMapping.ToWire(e.Pod),
                 Identities = { e.Identities.Split(',', StringSplitOptions.RemoveEmptyEntries) },
             });
@@ -127,6 +128,7 @@ public static class EndpointsMapping
                 IsSilent = endpoint.Silent,
                 IsPlaintext = endpoint.Plaintext,
                 IsNative = endpoint.Native,
+                IsInProcess = endpoint.InProcess,
 
                 // Most pods of a service are alike, and share one object.
                 Pod = read.Count > 0 && Equals(wire[read.Count - 1].Pod, endpoint.Pod)

@@ -20,6 +20,9 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
 
     private const int RedialEvery = 4;
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The default timeout of a request.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(5);
     private readonly Lock _lock = new();
     private volatile PeerStream[] _shared = [];
     private bool _isArmed;
@@ -41,6 +44,14 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
 
     /// <summary>Whether its requests break because it, or a gateway on the way, has fallen silent.</summary>
     public bool IsCutOff => endpoint.Load.IsUnreachable || dialer.HasJustLostGateway(endpoint.Target);
+
+    /// <summary>How long to wait for an app that may only be paused, if no other can take its calls. Otherwise null.</summary>
+    public TimeSpan? PatienceForHandshake =>
+        endpoint.Target.MayPause && !(endpoint.Cluster.HasChoice && endpoint.Cluster.HasUsableEndpoint) ? LongestPause : null;
+
+    /// <summary>Whether the silence is only that of an app with the library, whose calls will be answered when it runs again.</summary>
+    private bool IsPaused => endpoint.Target.MayPause
+        && Array.Exists(_shared, static c => c.Link is { Failure: null } && PeerLiveness.IsHostAlive((SocketStream)c.Transport));
 
     private bool IsBehindGateway => endpoint.Target.Gateways.Length > 0;
 
@@ -175,7 +186,7 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
             }
 
             // Decided once: when a partition heals, the first endpoint to respond is no better than the others.
-            _isAbandoned |= _misses == AbandonAt && endpoint.Cluster.HasUsableEndpoint;
+            _isAbandoned |= _misses == AbandonAt && endpoint.Cluster.HasUsableEndpoint && !IsPaused;
             if (_misses > 0 || _hasNewCall)
             {
                 Arm();

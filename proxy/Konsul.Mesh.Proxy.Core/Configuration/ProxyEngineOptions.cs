@@ -55,7 +55,7 @@ public sealed record ProxyEngineOptions
     public BufferBudget Buffers
     {
         get => Links.Limits.Buffers;
-        init => Links = new MuxOptions(value) { TransportTime = TransportTime };
+        init => Links = new MuxOptions(value) { TransportTime = TransportTime, MayPause = Links.MayPause };
     }
 
     /// <summary>
@@ -247,7 +247,15 @@ public sealed record ProxyEngineOptions
     public IPAddress? AppSource { get; init; }
 
     /// <summary>Null, the default, for an app that listens on a socket.</summary>
-    public IHostedApp? HostedApp { get; init; }
+    public IHostedApp? HostedApp
+    {
+        get;
+        init
+        {
+            field = value;
+            Links = Links with { MayPause = value is not null };
+        }
+    }
 
     /// <summary>
     /// Whether connections share OpenSSL contexts, which makes handshakes cheaper. It relies on internals of the runtime, so it is only for

@@ -51,6 +51,11 @@ public sealed class InProcessDialer
         _passthrough = passthrough;
     }
 
+    public bool IsPod => _listener.Model.Capture is { IsPod: true };
+
+    /// <summary>Whether the mesh forbids connections to hosts that it does not know.</summary>
+    public bool DeniesPassthrough => _listener.Model.Capture is { MeshOnly: true };
+
     /// <returns>The protocol of the service with this host; null if there is none, or it is not loaded yet.</returns>
     public ServiceProtocol? ProtocolOf(string host) =>
         _byHost(host)?.Model.Config.Protocol ?? (_called.TryGetValue(host, out var protocol) ? protocol : null);
@@ -58,6 +63,19 @@ public sealed class InProcessDialer
     /// <summary>Loads the service with this host from the directory, if there is one. It usually completes synchronously.</summary>
     /// <returns>False if the service is invalid. The host must then not be dialed directly.</returns>
     public ValueTask<bool> LoadAsync(string host) => _listener.Model.Capture?.Loader?.LoadAsync(host) ?? new(true);
+
+    /// <summary>Whether connecting to this host would give a connection or an error, and not leave it to the app.</summary>
+    /// <param name="isHttp">Whether the app sends plain HTTP, rather than its own TLS.</param>
+    public async ValueTask<bool> ServesAsync(string host, int port, bool isHttp) =>
+        !await LoadAsync(host) || FindService(host, port, isHttp) is not null
+        || (!ExternalHost.IsAddress(host) && _listener.Model.Capture?.FindDestination(host, port) is not null);
+
+    /// <summary>The same for an address.</summary>
+    public async ValueTask<bool> ServesAsync(IPEndPoint address)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        return !IPAddress.IsLoopback(address.Address) && (!await LoadAsync(address.Address) || IsCaptured(address, out _));
+    }
 
     /// <summary>Connects to the service or the Destination that has this host.</summary>
     /// <param name="isHttp">Whether the app sends plain HTTP, rather than its own TLS.</param>
@@ -72,10 +90,9 @@ public sealed class InProcessDialer
         }
 
         var capture = _listener.Model.Capture;
-        var isPod = capture is { IsPod: true };
-        if (ProtocolOf(host) is { } protocol && !(isPod && IsOtherPort(host, port, isHttp)))
+        if (FindService(host, port, isHttp) is { } protocol)
         {
-            if (!isPod && _called.Count < MaxCalledHosts)
+            if (!IsPod && _called.Count < MaxCalledHosts)
             {
                 _called[host] = protocol;
             }
@@ -106,36 +123,23 @@ public sealed class InProcessDialer
             return null;
         }
 
-        if (_listener.Model.Capture?.Loader is { } loader && !await loader.LoadAsync(address.Address))
+        if (!await LoadAsync(address.Address))
         {
             throw new IOException($"The mesh's configuration for {address.Address} is invalid.");
         }
 
-        if (_listener.Model.Capture is not { } capture)
-        {
-            return null;
-        }
-
-        var route = capture.FindDestination(ExternalHost.Of(address.Address), address.Port);
-        var service = capture.FindForConnection(address) ?? (route is null ? null : capture.ClusterOf(route));
-        var passesThrough = service is null && route is null && !capture.MeshOnly;
-        var target = new InProcessTarget(Host: null, address, isHttp) { Unframed = unframed };
-        return passesThrough ? null : Open(target, service?.Model.Config.Protocol);
+        return IsCaptured(address, out var protocol)
+            ? Open(new InProcessTarget(Host: null, address, isHttp) { Unframed = unframed }, protocol)
+            : null;
     }
 
-    /// <summary>Reports a connection that the app has made outside the mesh, as a sidecar reports one that passes through.</summary>
-    /// <returns>The stream for the socket, which owns it.</returns>
-    public NetworkStream Report(Socket connected, string host)
-    {
-        ArgumentNullException.ThrowIfNull(connected);
-        var address = DualStack.Unmap(connected.RemoteEndPoint) as IPEndPoint;
-        var session = _passthrough.Begin(_listener, connected.LocalEndPoint, address!, ExternalHost.Normalize(host), ResponseFlag.None);
-        return new ReportedStream(connected, session);
-    }
+    /// <summary>Reports a call that the app has made outside the mesh, as a sidecar reports a connection that passes through.</summary>
+    public void ReportCall(IPEndPoint address, string host, long bytesFromApp, long bytesToApp) =>
+        _passthrough.Calls.Record(_listener, Unmapped(address), ExternalHost.Normalize(host), bytesFromApp, bytesToApp);
 
-    /// <summary>The same for a connection that failed.</summary>
+    /// <summary>The same for one that could not connect.</summary>
     public void ReportFailure(IPEndPoint address, string host) =>
-        _passthrough.Begin(_listener, client: null, address, ExternalHost.Normalize(host), ResponseFlag.UF).End();
+        _passthrough.Begin(_listener, client: null, Unmapped(address), ExternalHost.Normalize(host), ResponseFlag.UF).End();
 
     internal void Publish(ProxySnapshot snapshot, CaptureModel? capture) =>
         _listener.Model = new ListenerModel("in-process", snapshot.Service, ServiceProtocol.Auto, null, null)
@@ -145,6 +149,28 @@ public sealed class InProcessDialer
         };
 
     internal void Stop() => _listener.Stop();
+
+    private static IPEndPoint Unmapped(IPEndPoint address) => (IPEndPoint)DualStack.Unmap(address)!;
+
+    private ValueTask<bool> LoadAsync(IPAddress address) => _listener.Model.Capture?.Loader?.LoadAsync(address) ?? new(true);
+
+    private ServiceProtocol? FindService(string host, int port, bool isHttp) =>
+        IsPod && IsOtherPort(host, port, isHttp) ? null : ProtocolOf(host);
+
+    /// <summary>Whether the address is that of a service or a Destination, or is forbidden.</summary>
+    private bool IsCaptured(IPEndPoint address, out ServiceProtocol? protocol)
+    {
+        protocol = null;
+        if (_listener.Model.Capture is not { } capture)
+        {
+            return false;
+        }
+
+        var route = capture.FindDestination(ExternalHost.Of(address.Address), address.Port);
+        var service = capture.FindForConnection(address) ?? (route is null ? null : capture.ClusterOf(route));
+        protocol = service?.Model.Config.Protocol;
+        return service is not null || route is not null || capture.MeshOnly;
+    }
 
     /// <summary>Each port of a Kubernetes Service is a service of its own, which only its cluster IP and port identify.</summary>
     /// <remarks><c>https://NAME</c> means the same as <c>http://NAME</c>.</remarks>

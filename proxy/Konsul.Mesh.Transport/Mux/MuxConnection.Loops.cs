@@ -2,6 +2,8 @@ using System.Buffers;
 using System.Net.Sockets;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
+using Konsul.Mesh.Transport.Sockets;
+using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Transport.Mux;
 
@@ -330,7 +332,7 @@ public sealed partial class MuxConnection
         {
             _isPingPending = false;
         }
-        else if (_isPingPending)
+        else if (_isPingPending && !IsOnlyPaused())
         {
             Dispose();
         }
@@ -344,5 +346,18 @@ public sealed partial class MuxConnection
 
             Flush();
         }
+    }
+
+    /// <summary>Whether a PING is unanswered only because one end has stopped together with its app.</summary>
+    private bool IsOnlyPaused()
+    {
+        if (_stream is not TlsStream { Transport: SocketStream socket })
+        {
+            return false;
+        }
+
+        var peerMayPause = _state.IsCaller ? ServerMayPause : _state.PeerMayPause;
+        return (peerMayPause && PeerLiveness.IsHostAlive(socket))
+            || (_options.MayPause && PeerLiveness.HasSentWithin(socket, _options.PingAfter));
     }
 }

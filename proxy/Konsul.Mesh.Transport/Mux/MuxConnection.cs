@@ -41,7 +41,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(time);
         (_stream, _options, _time, _accept) = (stream, options, time, accept);
-        _state = new MuxState(isCaller: accept is null, options.Limits, options.Budget);
+        _state = new MuxState(isCaller: accept is null, options.Limits, options.Budget, options.MayPause);
         _created = _heard = time.GetTimestamp();
         _silentSince = _used = options.TransportTime.GetTimestamp();
         if (Platform.IsLinux && stream is TlsStream { Transport: LoopStream { Buffers: { } buffers } })
@@ -53,6 +53,9 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
 
     /// <summary>The protocol that its streams carry.</summary>
     public byte Kind { get; init; } = MuxStream.Http;
+
+    /// <summary>Tells a client that the server is an app that may pause, and is reached directly. A server learns it from HELLO.</summary>
+    public bool ServerMayPause { get; init; }
 
     /// <summary>Gets each <see cref="MuxStream.Renewal"/> stream, on the thread that received. Without it they are refused.</summary>
     public Action<MuxStream>? AcceptRenewal { get; init; }

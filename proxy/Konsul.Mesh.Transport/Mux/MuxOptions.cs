@@ -22,6 +22,9 @@ public sealed record MuxOptions
     /// <summary>How long a link with open streams may receive nothing before it sends a PING. Default 15 s.</summary>
     public TimeSpan PingAfter { get; init; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>Whether this end runs inside an app, and so stops with it at a breakpoint or when it is out of threads.</summary>
+    public bool MayPause { get; init; }
+
     /// <summary>How long a caller keeps a link without streams. Default 90 s.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(90);
 

@@ -11,6 +11,7 @@ internal sealed partial class MuxState
     private const ushort MaxStreamsKey = 1;
     private const ushort ConnectionResetKey = 2;
     private const ushort CreditReleaseKey = 3;
+    private const ushort MayPauseKey = 4;
     private readonly byte[] _held = new byte[HelloItem * MaxHelloItems];
     private readonly List<MuxStreamState> _readsDone = [];
     private int _heldCount;
@@ -232,6 +233,7 @@ internal sealed partial class MuxState
             {
                 PeerSupportsReset |= BinaryPrimitives.ReadUInt16BigEndian(item) == ConnectionResetKey;
                 _peerSupportsRelease |= BinaryPrimitives.ReadUInt16BigEndian(item) == CreditReleaseKey;
+                PeerMayPause |= BinaryPrimitives.ReadUInt16BigEndian(item) == MayPauseKey;
                 if (BinaryPrimitives.ReadUInt16BigEndian(item) == MaxStreamsKey)
                 {
                     _maxStreams =

@@ -26,10 +26,16 @@ internal sealed partial class MuxState
     /// <param name="isCaller">Whether this end has made the connection; only it opens streams.</param>
     /// <param name="limits">The limits imposed on the peer.</param>
     /// <param name="budget">For window extensions; without it there are none.</param>
-    public MuxState(bool isCaller, MuxLimits limits, WindowBudget? budget = null)
+    /// <param name="mayPause">See <see cref="MuxOptions.MayPause"/>.</param>
+    public MuxState(bool isCaller, MuxLimits limits, WindowBudget? budget = null, bool mayPause = false)
     {
         (IsCaller, _limits, _budget) = (isCaller, limits, budget);
         ReadOnlySpan<(ushort, int)> settings = [(MaxStreamsKey, limits.MaxStreams), (ConnectionResetKey, 1), (CreditReleaseKey, 1)];
+        if (mayPause)
+        {
+            settings = ((ushort, int)[])[.. settings, (MayPauseKey, 1)];
+        }
+
         var hello = Append(new MuxFrame(MuxFrameType.Hello, 0, (ushort)(settings.Length * HelloItem), 0, 0));
         foreach (var (key, value) in settings)
         {
@@ -40,6 +46,9 @@ internal sealed partial class MuxState
     }
 
     public bool IsCaller { get; }
+
+    /// <summary>Whether the peer has announced <see cref="MuxOptions.MayPause"/>.</summary>
+    public bool PeerMayPause { get; private set; }
 
     /// <summary>The code with which the link failed or closed gracefully; null while it is open.</summary>
     public MuxCode? Failure { get; private set; }

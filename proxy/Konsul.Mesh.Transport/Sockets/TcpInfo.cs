@@ -14,10 +14,14 @@ public readonly record struct TcpInfo(bool IsClosed, long Backlog)
     private const int UnackedOffset = 24;
     private const int NotSentOffset = 144;
     private const int LastDataReceivedOffset = 52;
+    private const int LastAckReceivedOffset = 56;
     private const int BytesReceivedOffset = 128;
 
     /// <summary>Whether the peer will send no more, because it has sent FIN or the connection is closed.</summary>
     public bool HasPeerEnded { get; init; }
+
+    /// <summary>The time since the peer last acknowledged anything; null if that is unknown.</summary>
+    public TimeSpan? SinceAcknowledged { get; init; }
 
     /// <summary>The time since data last arrived; null if none has, or if that is unknown.</summary>
     public static TimeSpan? SinceReceived(SocketStream socket)
@@ -46,6 +50,10 @@ public readonly record struct TcpInfo(bool IsClosed, long Backlog)
         }
 
         var backlog = (long)BitConverter.ToUInt32(info[UnackedOffset..]) + BitConverter.ToUInt32(info[NotSentOffset..]);
-        return new(info[0] == StateClose, backlog) { HasPeerEnded = info[0] is StateClose or StateCloseWait };
+        return new(info[0] == StateClose, backlog)
+        {
+            HasPeerEnded = info[0] is StateClose or StateCloseWait,
+            SinceAcknowledged = TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[LastAckReceivedOffset..])),
+        };
     }
 }

@@ -69,7 +69,7 @@ internal static class TrafficClient
         {
             var alternative = spansNamespaces && run.Settings.Namespace is null ? ", or -n '*' for all namespaces" : "";
             lines.Add($"No traffic in the last {run.Value(Window) ?? "1m"}. Only calls through a proxy count, a few seconds after they "
-                + $"end; try a longer --window{alternative}.");
+                + $"end; try a longer --window{alternative}. With ACLs, the token must be able to read the services.");
         }
 
         return lines.Count > 0 ? string.Join('\n', lines) : null;

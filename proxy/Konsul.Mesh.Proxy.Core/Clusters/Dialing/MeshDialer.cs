@@ -133,6 +133,11 @@ internal sealed class MeshDialer(
                 throw new DialException($"{target}: the address of the mesh gateway is this proxy's own.");
             }
 
+            if (target.HandshakeTimeout is { } handshakeTimeout)
+            {
+                limit.CancelAfter(handshakeTimeout);
+            }
+
             gateway?.Track(plain);
             SocketTuning.Apply(plain);
             SocketTuning.DetectVanishedPeer(plain, ackTimeout);

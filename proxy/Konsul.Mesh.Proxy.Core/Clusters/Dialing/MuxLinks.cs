@@ -187,7 +187,8 @@ internal sealed class MuxLinks : IDisposable
         }
 
         var kind = _protocol == TlsRules.Kmux ? MuxStream.Http : MuxStream.Tcp;
-        var link = new MuxConnection(stream, _options, _time) { Leaving = Leaving, Kind = kind };
+        var mayPause = stream is PeerStream { Target.MayPause: true };
+        var link = new MuxConnection(stream, _options, _time) { Leaving = Leaving, Kind = kind, ServerMayPause = mayPause };
         (stream as PeerStream)?.Link = link;
         Use(slot, link);
         return true;

@@ -24,6 +24,14 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
     /// <summary>Whether the proxy speaks to the app by <see cref="Outside"/>, but through a TCP connection to its sidecar.</summary>
     public bool IsTunneled { get; init; }
 
+    /// <summary>
+    /// Whether its proxy stops with its app, so that only its kernel shows that it is there. Behind a gateway, that kernel is out of sight.
+    /// </summary>
+    public bool MayPause { get; init; }
+
+    /// <summary>Replaces <see cref="ConnectTimeout"/> once TCP has connected.</summary>
+    public TimeSpan? HandshakeTimeout { get; init; }
+
     /// <summary>The Host header for an external server, whose virtual hosts know no mesh names. Null keeps the request's.</summary>
     public string? RewrittenHost => this is { Outside: { KeepHost: false } outside, Address: DnsEndPoint host }
         ? host.Port == (outside.CaFile.Length > 0 ? 443 : 80) ? host.Host : ToString()
@@ -51,6 +59,7 @@ internal sealed record PeerTarget(EndPoint Address, string Sni, SpiffeId Identit
         Identities = endpoint.Identities,
         Gateways = endpoint.Gateways,
         Peering = cluster.Peer,
+        MayPause = endpoint is { IsInProcess: true, Gateways: "" } && cluster.Peer.Length == 0,
     };
 
     public static EndPoint AddressOf(string host, int port) =>

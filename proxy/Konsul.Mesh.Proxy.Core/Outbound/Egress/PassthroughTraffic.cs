@@ -21,6 +21,9 @@ internal sealed class PassthroughTraffic(RequestReporter reporter, MeshMetrics m
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, (TrafficRecorders Recorders, long Used)> _hosts = [];
+    private OutsideCalls? _calls;
+
+    public OutsideCalls Calls => LazyInitializer.EnsureInitialized(ref _calls, () => new OutsideCalls(this, reporter.Time));
 
     /// <param name="host">From the client. A single label depends on its search domains, so the address is reported instead.</param>
     public TcpSession Begin(ListenerState listener, EndPoint? client, IPEndPoint destination, string? host, ResponseFlag flag)
@@ -32,6 +35,7 @@ internal sealed class PassthroughTraffic(RequestReporter reporter, MeshMetrics m
 
     public void Sweep()
     {
+        _calls?.Sweep();
         lock (_lock)
         {
             foreach (var (host, _) in _hosts.Where(h => reporter.Time.GetElapsedTime(h.Value.Used) > IdleTimeout)) _hosts.Remove(host);

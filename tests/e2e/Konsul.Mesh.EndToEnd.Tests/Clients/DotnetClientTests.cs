@@ -74,6 +74,45 @@ public sealed class DotnetClientTests
     }
 
     [Fact]
+    public async Task Secret_FollowsRotation_AndOutlastsAnOutage()
+    {
+        await using var mesh = await StartAsync();
+        var server = mesh.Server;
+        var token = await TokenAsync(server, """secret_prefix "apps/shop/" { policy = "read" }""");
+        using var client = new KonsulClient(new() { Address = $"{server.Http.BaseAddress}", Token = token, Namespace = "default" });
+        await PutSecretAsync("apps/shop/db", """{"password":"one","port":5432,"replicas":[{"host":"a"}]}""");
+        using var configuration = (ConfigurationRoot)new ConfigurationBuilder()
+            .AddKonsulSecret(client, "apps/shop/db", "Db")
+            .AddKonsulSecret(client, "apps/shop/later", optional: true)
+            .Build();
+        Assert.Equal(("one", "5432", "a"), (configuration["Db:Password"], configuration["Db:Port"], configuration["Db:Replicas:0:Host"]));
+        var absent = Assert.Throws<KonsulException>(() => new ConfigurationBuilder().AddKonsulSecret(client, "apps/shop/typo").Build());
+        Assert.Equal(HttpStatusCode.NotFound, absent.StatusCode);
+        await ForbiddenAsync(
+            () => Task.FromResult(new ConfigurationBuilder().AddKonsulSecret(client, "apps/bank", optional: true).Build()));
+
+        await PutSecretAsync("apps/shop/db", """{"password":"two"}""");
+        await PutSecretAsync("apps/shop/later", """{"Stripe:Key":"k"}""");
+        await Eventually.TrueAsync(() => configuration["Db:Password"] == "two" && configuration["Stripe:Key"] == "k", () => "not rotated");
+
+        await server.KillAsync();
+        Assert.Throws<KonsulException>(() => new ConfigurationBuilder().AddKonsulSecret(client, "apps/shop/db").Build());
+        Assert.Equal("two", configuration["Db:Password"]);
+        await server.StartAgainAsync();
+        await PutSecretAsync("apps/shop/db", """{"password":"three"}""");
+        await Eventually.TrueAsync(() => configuration["Db:Password"] == "three", () => "not rotated after the outage");
+
+        (await server.Http.DeleteAsync("/v1/secret/data/apps/shop/db", Cancellation)).EnsureSuccessStatusCode();
+        await Eventually.TrueAsync(() => configuration["Db:Password"] is null, () => "not deleted");
+
+        async Task PutSecretAsync(string path, string fields)
+        {
+            using var body = new StringContent($$"""{"data":{{fields}}}""");
+            (await server.Http.PostAsync($"/v1/secret/data/{path}", body, Cancellation)).EnsureSuccessStatusCode();
+        }
+    }
+
+    [Fact]
     public async Task Lookups_SpanDatacenters()
     {
         await using var one = await StartAsync("--join-token", JoinToken);

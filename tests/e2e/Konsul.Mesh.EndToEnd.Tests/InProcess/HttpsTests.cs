@@ -2,10 +2,12 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Konsul.Mesh.AspNetCore;
+using Konsul.Mesh.TestKit;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using static Konsul.Mesh.EndToEnd.Tests.InProcess.InProcessFixture;
 
@@ -63,6 +65,32 @@ public sealed class HttpsTests(InProcessFixture fixture)
         using var response = await Task.Run(() => pair.Http.Send(request));
 
         Assert.Equal(sent, await response.Content.ReadAsStringAsync());
+    }
+
+    [Fact]
+    public async Task ServiceThatSpeaksTlsItself_GivesTheCertificateCallbackTheRealRequest()
+    {
+        using var key = ECDsa.Create();
+        using var certificate = new CertificateRequest("CN=legacy", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        var (web, legacy, port) = (fixture.NewName("web"), fixture.NewName("legacy"), FreePorts.Next());
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port, endpoint => endpoint.UseHttps(certificate)));
+        await using var behind = builder.Build();
+        behind.MapGet("/up", () => "up");
+        await behind.StartAsync();
+        await fixture.Mesh.Server.SetIntentionAsync(web, legacy, "allow");
+        await fixture.Mesh.AddSidecarAsync(legacy, legacy, port, "--protocol", "tcp");
+        var url = $"https://{legacy}:8443/up";
+        await using var app = await fixture.StartAsync(web, configure: own => own.Services.AddHttpClient("pinned")
+            .ConfigurePrimaryHttpMessageHandler(() => new HttpClientHandler
+            {
+                ServerCertificateCustomValidationCallback = (request, presented, _, _) =>
+                    $"{request.RequestUri}" == url && certificate.Equals(presented),
+            }));
+
+        await UntilStatusAsync(ClientOf(app, name: "pinned"), url, HttpStatusCode.OK);
     }
 
     [Fact]

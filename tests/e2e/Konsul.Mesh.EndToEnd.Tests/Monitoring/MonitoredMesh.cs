@@ -11,7 +11,7 @@ namespace Konsul.Mesh.EndToEnd.Tests.Monitoring;
 
 /// <summary>
 /// A mesh in which everything that the dashboards show keeps happening, scraped by Prometheus. An ingress gateway calls web, and web calls
-/// api, whose canary v2 always fails, and the TCP service db in a second datacenter.
+/// api, whose canary v2 always fails, and the TCP service db in a second datacenter. Its calls to slow and absent fail.
 /// </summary>
 public sealed class MonitoredMesh : IAsyncLifetime
 {
@@ -19,6 +19,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
 
     private readonly (int Ingress, int Api, int Db, int Agent) _ports =
         (FreePorts.Next(), FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
+    private readonly (int Slow, int Absent) _failing = (FreePorts.Next(), FreePorts.Next());
     private readonly HttpClient _client = new();
     private readonly TemporaryFolder _issuer = new();
     private MeshHarness? _mesh;
@@ -50,9 +51,13 @@ public sealed class MonitoredMesh : IAsyncLifetime
         [
             await one.AddSidecarAsync("api-v1", "api", one.Keep(await FakeApp.SayingAsync("v1")).Port, redis),
             await one.AddSidecarAsync("api-v2", "api", one.Keep(await FakeApp.StartAsync(FailAsync)).Port, redis),
-            await one.AddSidecarAsync("web", "web", web.Port, "--upstream", $"api:{_ports.Api}", "--upstream", $"db:{_ports.Db}:dc2"),
+            await one.AddSidecarAsync(
+                "web", "web", web.Port, "--upstream", $"api:{_ports.Api}", "--upstream", $"db:{_ports.Db}:dc2",
+                "--upstream", $"slow:{_failing.Slow}", "--upstream", $"absent:{_failing.Absent}"),
             await one.AddGatewayAsync("ingress", "edge", [.. redis, "--session-ttl", "10m"]),
         ];
+
+        await one.AddSidecarAsync("slow", "slow", one.Keep(await FakeApp.StartAsync(HangAsync)).Port);
 
         // The port of this upstream is in use, so the proxy rejects the listener.
         var remote = await two.AddSidecarAsync("db", "db", db.Port, "--upstream", $"web:{web.Port}");
@@ -60,6 +65,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         [
             "agent", $"--server={one.Server.GrpcAddress}", "--node=agent", $"--cache-dir={Path.Combine(one.Folder, "agent")}",
             $"--agent-addr=127.0.0.1:{_ports.Agent}", "--dns-addr=127.0.0.1:0", "--grpc-addr=127.0.0.1:0",
+            $"--mqtt-broker=tcp://127.0.0.1:{FreePorts.Next()}",
         ]));
         await Eventually.HoldsAsync("every call has its expected result", ExerciseAsync);
 
@@ -93,6 +99,8 @@ public sealed class MonitoredMesh : IAsyncLifetime
             await context.Response.WriteAsync(new string('x', StreamedBytes / 4));
     }
 
+    private static Task HangAsync(HttpContext context) => Task.Delay(Timeout.Infinite, context.RequestAborted);
+
     private static Task FailAsync(HttpContext context)
     {
         if (context.Request.ContentType == "application/grpc")
@@ -108,6 +116,10 @@ public sealed class MonitoredMesh : IAsyncLifetime
         [
           {"Kind": "service-defaults", "Name": "web", "Protocol": "http"},
           {"Kind": "service-defaults", "Name": "api", "Protocol": "http"},
+          {"Kind": "service-defaults", "Name": "slow", "Protocol": "http"},
+          {"Kind": "service-defaults", "Name": "absent", "Protocol": "tcp"},
+          {"Kind": "service-router", "Name": "slow",
+           "Routes": [{"Match": {"HTTP": {"PathPrefix": "/timeout"} }, "Destination": {"RequestTimeout": "50ms"} }]},
           {"Kind": "service-resolver", "Name": "api", "ConnectTimeout": "2m",
            "Subsets": {"v1": {"Filter": "Service.ID contains v1"}, "v2": {"Filter": "Service.ID contains v2"} } },
           {"Kind": "service-splitter", "Name": "api",
@@ -137,6 +149,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         await StatusAsync(_ports.Api, "/");
         await StatusAsync(_ports.Agent, "/v1/health/service/web");
         await SendUnparsableAsync(_ports.Api);
+        await Task.WhenAll(StatusAsync(_failing.Slow, "/timeout"), GiveUpAsync(_failing.Slow), GiveUpAsync(_failing.Absent));
         int[] statuses =
         [
             await StatusAsync(server.HttpPort, "/v1/kv/key?dc=nowhere"), await StatusAsync(_ports.Ingress, "/"),
@@ -158,6 +171,13 @@ public sealed class MonitoredMesh : IAsyncLifetime
         request.Content = posted is null ? null : new ByteArrayContent([0, 0, 0, 0, 0]) { Headers = { ContentType = new(posted) } };
         using var response = await _client.SendAsync(request);
         return (int)response.StatusCode;
+    }
+
+    private async Task GiveUpAsync(int port)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(100));
+        Task call = _client.GetAsync($"http://127.0.0.1:{port}/", patience.Token);
+        await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
     }
 
     private static async Task SendUnparsableAsync(int port)

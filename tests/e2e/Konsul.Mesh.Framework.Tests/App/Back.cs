@@ -30,6 +30,11 @@ public static class Back
         app.UseResponseCaching();
         app.UseOutputCache();
         app.MapGrpcHealthChecksService();
+        app.MapPost("/block", (DateTimeOffset until) =>
+        {
+            Thread.Sleep(TimeSpan.FromTicks(Math.Max(0, (until - DateTimeOffset.UtcNow).Ticks)));
+            return Environment.ProcessId;
+        });
         app.MapGet("/output-cached", () => Interlocked.Increment(ref _runs)).CacheOutput();
         app.MapGet("/response-cached", (HttpResponse response) =>
         {

@@ -11,7 +11,8 @@ public sealed class Processes : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly HashSet<int> Taken = [];
 
-    private readonly List<Process> _running = [];
+    private readonly ConcurrentQueue<Process> _running = new();
+    private readonly ConcurrentDictionary<string, int> _ids = new();
     private readonly ConcurrentQueue<string> _output = new();
 
     public static string Root { get; } = Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "../../../.."));
@@ -47,11 +48,27 @@ public sealed class Processes : IDisposable
             Environment = { ["HOME"] = Folder },
         };
         var process = Process.Start(start)!;
-        _running.Add(process);
+        _running.Enqueue(process);
+        _ids[name] = process.Id;
         process.OutputDataReceived += (_, line) => _output.Enqueue($"{name}: {line.Data}");
         process.ErrorDataReceived += (_, line) => _output.Enqueue($"{name}: {line.Data}");
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
+    }
+
+    /// <summary>Stops every thread of a program, as a debugger does at a breakpoint.</summary>
+    public async Task PauseAsync(string name, TimeSpan duration)
+    {
+        await SignalAsync("-STOP");
+        await Task.Delay(duration);
+        await SignalAsync("-CONT");
+
+        async Task SignalAsync(string signal)
+        {
+            using var kill = Process.Start("sh", ["-c", $"kill {signal} {_ids[name]}"]);
+            await kill.WaitForExitAsync();
+            Assert.Equal(0, kill.ExitCode);
+        }
     }
 
     /// <summary>Retries until the assertions hold.</summary>
@@ -60,7 +77,7 @@ public sealed class Processes : IDisposable
         using var deadline = new CancellationTokenSource(Patience);
         while (await Record.ExceptionAsync(assertions) is { } failure)
         {
-            Assert.False(deadline.IsCancellationRequested || _running.Exists(process => process.HasExited), $"{failure}\n{Output}");
+            Assert.False(deadline.IsCancellationRequested || _running.Any(process => process.HasExited), $"{failure}\n{Output}");
             await Task.Delay(100);
         }
     }

@@ -31,6 +31,8 @@ public sealed class Sites : IAsyncLifetime
 
     public int RedisPort { get; } = FreePort();
 
+    private string TokenFile => Path.Combine(Programs.Folder, "token");
+
     /// <summary>It has cookies of its own, like a new browser.</summary>
     public static HttpClient ClientOf(Uri site) => new(CreateHandler()) { BaseAddress = site };
 
@@ -48,6 +50,7 @@ public sealed class Sites : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
+        await File.WriteAllTextAsync(TokenFile, "unused");
         StartUnmeshed();
         await StartMeshedAsync();
         foreach (var site in new[] { Unmeshed, Meshed })
@@ -61,6 +64,22 @@ public sealed class Sites : IAsyncLifetime
         using var response = await ClientOf(_server).PutAsJsonAsync("/v1/config", entry, JsonSerializerOptions.Default);
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
     });
+
+    public Task AllowAsync(string source, string destination) => ConfigureAsync(
+        new { Kind = "service-intentions", Name = destination, Sources = new[] { new { Name = source, Action = "allow" } } });
+
+    /// <summary>The configuration with which an app in the process of the tests joins the mesh.</summary>
+    public Dictionary<string, string?> SettingsOf(string service) => new()
+    {
+        ["Konsul:Mesh:Enabled"] = "true",
+        ["Konsul:Mesh:Service"] = service,
+        ["Konsul:Mesh:Server"] = _grpcAddress,
+        ["Konsul:Mesh:InboundAddr"] = AnyPort,
+        ["Konsul:Mesh:TokenFile"] = TokenFile,
+    };
+
+    /// <summary>Starts another process in the role back, as an instance of this service.</summary>
+    public void StartBack(string name, string service) => StartApp("back", name, [.. ArgumentsOf(service)]);
 
     public ValueTask DisposeAsync()
     {
@@ -99,19 +118,10 @@ public sealed class Sites : IAsyncLifetime
         StartMember("front", "--Back=http://back", "--BackGrpc=https://back");
     }
 
-    private Task AllowAsync(string source, string destination) => ConfigureAsync(
-        new { Kind = "service-intentions", Name = destination, Sources = new[] { new { Name = source, Action = "allow" } } });
+    private void StartMember(string role, params string[] settings) => StartApp(role, "meshed", [.. ArgumentsOf(role), .. settings]);
 
-    private void StartMember(string role, params string[] settings)
-    {
-        var token = Path.Combine(Programs.Folder, $"{role}-token");
-        File.WriteAllText(token, "unused");
-        StartApp(role, "meshed",
-        [
-            $"--Konsul:Mesh:Service={role}", $"--Konsul:Mesh:Server={_grpcAddress}", $"--Konsul:Mesh:InboundAddr={AnyPort}",
-            $"--Konsul:Mesh:TokenFile={token}", .. settings,
-        ]);
-    }
+    private IEnumerable<string> ArgumentsOf(string service) =>
+        SettingsOf(service).Where(setting => setting.Key != "Konsul:Mesh:Enabled").Select(setting => $"--{setting.Key}={setting.Value}");
 
     private void StartApp(string role, string site, params string[] settings) => Programs.Start(
         $"{site} {role}", "dotnet",

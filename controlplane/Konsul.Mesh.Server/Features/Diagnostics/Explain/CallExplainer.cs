@@ -64,10 +64,14 @@ internal sealed class CallExplainer(MeshFacts facts, string source, string desti
         var routed = RoutedCall.Of(facts, _call);
         var observed = ObservedCalls.Of(traffic, _call, routed);
         yield return (RouteStep.Name, new RouteStep(facts, _call, routed).Explain());
-        yield return (EndpointsStep.Name, new EndpointsStep(facts, _call, routed).Explain());
+        var endpoints = new EndpointsStep(facts, _call, routed).Explain();
+        yield return (EndpointsStep.Name, endpoints);
         yield return (IntentionStep.Name, new IntentionStep(facts, _call, routed).Explain(observed));
         yield return (LimitStep.Name, new LimitStep(facts, _call, routed).Explain(observed));
         var sustained = new CallFindings(facts, traffic).Find(observed.Includes).Select(calls => calls.Finding).MaxBy(f => f.Status);
+
+        // That finding knows no cause, so its advice is only a guess.
+        sustained = sustained is not null && endpoints.Status == Outcome.Error ? sustained with { Fix = endpoints.Fix } : sustained;
         yield return (TrafficStep.Name, new TrafficStep(_call, routed).Explain(observed, sustained));
     }
 

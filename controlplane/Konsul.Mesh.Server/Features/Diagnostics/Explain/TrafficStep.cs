@@ -30,7 +30,7 @@ internal sealed class TrafficStep(ResolvedCall call, RoutedCall routed)
 
         var summary = $"In the last minute {calls.Errors} of {total} calls failed and {calls.Denied} were denied.";
         if (calls.Abandoned > 0)
-            summary += $" The callers of {calls.Abandoned} more gave up before the response.";
+            summary += $" In {calls.Abandoned} of the others, the caller gave up before the response.";
         var noneConnected = calls.Flags.GetValueOrDefault(ConnectFailedFlag) >= total;
         if (noneConnected && routed.Hops.Find(hop => hop.IsAtPeer)?.Target.Peer is { } peer)
             return Finding.Error($"{summary} None could connect.", $"Check the mesh gateways of {peer}, and the path to them.");

@@ -19,6 +19,7 @@ internal sealed class CallFindings(MeshFacts facts, TrafficSnapshot traffic)
     /// <summary>A caller that hedges abandons up to one call for each that is answered.</summary>
     private const double MostCalls = 0.55;
     private const double ManyCalls = 0.25;
+    private const double NearlyAllCalls = 0.9;
 
     private const long WindowMs = 60_000;
     private const int MinReports = 4;
@@ -81,7 +82,7 @@ internal sealed class CallFindings(MeshFacts facts, TrafficSnapshot traffic)
         var hasLateOnes = recent.Exists(interval => interval.Stats.CountOf(RequestOutcome.AbandonedLate) > 0);
         var countsLateOnes = hasLateOnes && WasPrompt(series);
         if (SustainedFailure.Find(recent, Lost, MostCalls) is { } lost)
-            return Abandoned(Outcome.Error, lost, edge);
+            return MayBeLongPolls(lost) ? AbandonedOrLongPolls(lost, edge) : Abandoned(Outcome.Error, lost, edge);
         if (edge.Inbound)
             return null;
         if (SustainedFailure.Find(recent, Lost, ManyCalls) is { } many)
@@ -94,6 +95,14 @@ internal sealed class CallFindings(MeshFacts facts, TrafficSnapshot traffic)
         long Lost(CallInterval interval) =>
             interval.MeshErrors + interval.Stats.Abandoned - (countsLateOnes ? 0 : interval.Stats.CountOf(RequestOutcome.AbandonedLate));
     }
+
+    /// <summary>Most of the callers waited for long, and the app answers others, so it does not simply hang.</summary>
+    private static bool MayBeLongPolls(SustainedFailure failure) =>
+        failure.Sum().CountOf(RequestOutcome.AbandonedLate) > failure.Bad / 2.0 && failure.Bad < NearlyAllCalls * failure.Calls;
+
+    private Finding AbandonedOrLongPolls(SustainedFailure failure, EdgeKey edge) => Finding.Warning(
+        $"{Count(failure, edge)} got no response before their caller gave up, most of them after 20 s or more.",
+        $"If they are long polls, nothing is wrong. Otherwise find out why {edge.Destination} is slow.");
 
     /// <summary>The destination's proxies tell whether the calls are lost on the way or in the app.</summary>
     private Finding Abandoned(Outcome severity, SustainedFailure failure, EdgeKey edge)

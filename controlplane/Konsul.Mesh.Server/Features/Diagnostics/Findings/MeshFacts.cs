@@ -92,6 +92,10 @@ internal sealed class MeshFacts(
     /// <summary>Null unless it reports traffic.</summary>
     public ReportingProxy? ReportOf(ServiceInstance proxy) => _reports[KeyOf(view, proxy.Node, proxy.Id)].FirstOrDefault();
 
+    /// <summary>When any proxy of the service last reported; null if the servers remember none.</summary>
+    public DateTimeOffset? LastReportOf(string service) =>
+        reports.Where(proxy => proxy.Service == service).Max(proxy => (DateTimeOffset?)proxy.LastReport);
+
     public string Name(ServiceInstance instance) => sees.Instance(instance) ? $"{instance.Id} on {instance.Node}" : "an instance";
 
     public string Names(IEnumerable<ServiceInstance> instances) => Finding.List(instances.Select(Name));

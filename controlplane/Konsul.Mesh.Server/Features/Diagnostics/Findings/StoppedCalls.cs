@@ -15,6 +15,9 @@ internal sealed class StoppedCalls(MeshFacts facts, TrafficSnapshot traffic)
     /// <summary>In the caller's last minute. With fewer, a pause between two calls can be as long as the silence.</summary>
     private const int SteadyCalls = 30;
 
+    /// <summary>Of that minute's calls. Streams and long polls from before go on ending during the silence.</summary>
+    private const double LeftoverShare = 0.05;
+
     private readonly long _silentSince = traffic.Window.To.ToUnixTimeMilliseconds() - SilenceMs;
 
     /// <param name="include">Selects by source and destination.</param>
@@ -26,15 +29,22 @@ internal sealed class StoppedCalls(MeshFacts facts, TrafficSnapshot traffic)
             if (source.Length == 0 || !facts.Sees.Service(source) || !IsSilent(source))
                 continue;
 
-            var arriving = calls.Where(HasRecentCalls).Select(series => series.Key.Destination).ToList();
-            var stopped = calls.Where(series => !series.Key.Inbound)
+            var lastReport = facts.LastReportOf(source)?.ToUnixTimeMilliseconds();
+            var edges = calls.Where(series => !series.Key.Inbound)
                 .GroupBy(series => series.Key.Destination)
-                .Where(edge => !ExternalHost.IsAuthority(edge.Key) && !PeeredName.IsPeered(edge.Key) && include(source, edge.Key))
-                .Where(edge => !IdentitiesOf(edge.Key).Any(arriving.Contains));
-            foreach (var edge in stopped)
+                .Where(edge => !ExternalHost.IsAuthority(edge.Key) && !PeeredName.IsPeered(edge.Key) && include(source, edge.Key));
+            foreach (var edge in edges)
             {
+                var lastMinute = LastMinuteOf(edge, lastReport);
+                var earlier = lastMinute.Sum(report => report.Calls);
+                var identities = IdentitiesOf(edge.Key).ToList();
+                var recent = RecentCalls(calls.Where(series => identities.Contains(series.Key.Destination)));
+                if (lastMinute.Count == 0 || recent > earlier * LeftoverShare)
+                    continue;
+
                 // If the destination is silent too, the calls may still flow while the servers hear of neither end.
-                var isCertain = WasSteady(edge) && IdentitiesOf(edge.Key).SelectMany(facts.ProxiesOf).Any(IsReporting);
+                var wasSteady = earlier >= SteadyCalls && lastMinute[^1].End > lastReport - SilenceMs;
+                var isCertain = wasSteady && identities.SelectMany(facts.ProxiesOf).Any(IsReporting);
                 var finding = new Finding(
                     isCertain ? Outcome.Error : Outcome.Warning,
                     $"The calls from {source} to {edge.Key} have stopped, and no proxy of {source} reports.",
@@ -44,13 +54,14 @@ internal sealed class StoppedCalls(MeshFacts facts, TrafficSnapshot traffic)
         }
     }
 
-    private static bool WasSteady(IEnumerable<TrafficSnapshot.Series> edge) =>
-        CallInterval.Read(edge, (_, _) => true) is [.., var last] reports
-        && reports.Where(report => report.End > last.End - MinuteMs).Sum(report => report.Calls) >= SteadyCalls;
+    /// <summary>Empty if the calls had ended by themselves before their proxies fell silent.</summary>
+    private static List<CallInterval> LastMinuteOf(IEnumerable<TrafficSnapshot.Series> edge, long? lastReport) =>
+        CallInterval.Read(edge, (_, end) => lastReport is null || end > lastReport - MinuteMs);
 
     private IEnumerable<string> IdentitiesOf(string destination) => traffic.Aliases.IdentitiesOf(destination).Append(destination);
 
-    private bool HasRecentCalls(TrafficSnapshot.Series series) => CallInterval.Read([series], (_, end) => end > _silentSince).Count > 0;
+    private long RecentCalls(IEnumerable<TrafficSnapshot.Series> series) =>
+        CallInterval.Read(series, (_, end) => end > _silentSince).Sum(report => report.Calls);
 
     private bool IsSilent(string service) => facts.ProxiesOf(service) is [_, ..] proxies && proxies.TrueForAll(IsSilent);
 

@@ -86,6 +86,16 @@ public sealed class FailingCallTests : GuardedServer
     }
 
     [Fact]
+    public async Task LongPolls_ThatBeginAfterPromptCalls_AndAreOftenAnswered_AreNoError()
+    {
+        await PassAsync(70, Calls());
+
+        await PassAsync(20, Left(170, late: 170));
+
+        Assert.Matches("^warning .* If they are long polls", await CheckAsync());
+    }
+
+    [Fact]
     public async Task AbandonedCalls_ThatTheDestinationSees_AreBlamedOnItsApp_AndLowerOnlyTheNewRate()
     {
         await PassAsync(20, Traffic["overload"], new(Traffic["overload"]) { Inbound = true });

@@ -6,7 +6,7 @@ using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Sockets;
 
-namespace Konsul.Mesh.AspNetCore.Outbound;
+namespace Konsul.Mesh.AspNetCore.Runtime;
 
 /// <summary>
 /// Lets a client treat a connection to the engine as HTTPS, so that its URLs, Secure cookies, redirects and choice of HTTP/2 stay as they

@@ -1,11 +1,11 @@
 using System.Reflection;
 
-namespace Konsul.Mesh.AspNetCore.Outbound;
+namespace Konsul.Mesh.AspNetCore.Runtime;
 
 /// <summary>Inserts a handler inside a <see cref="SocketsHttpHandler"/>, directly above its connection pools.</summary>
 /// <remarks>
 /// That handler is a chain of stages: decompression, redirects, spans, metrics and the pools. A handler above it that served a request
-/// itself would skip them all, and the runtime offers no way to run them otherwise. The stages are internal to .NET 10. Where they are not
+/// itself would skip them all, and the runtime offers no way to run them otherwise. The stages are internal to .NET. Where they are not
 /// as expected, nothing is inserted.
 /// </remarks>
 internal static class HandlerStages

@@ -1,0 +1,76 @@
+using System.Net.Security;
+using System.Runtime.CompilerServices;
+using Konsul.Mesh.AspNetCore.Runtime;
+
+namespace Konsul.Mesh.AspNetCore.Outbound;
+
+/// <summary>The connections of one of the app's clients into the mesh. It never opens a socket.</summary>
+internal sealed class MeshPool : IDisposable
+{
+    private readonly SocketsHttpHandler _handler;
+    private readonly MeshConnector _connector;
+    private readonly bool _usesDns;
+
+    /// <summary>For the app's own TLS to a Destination or a service, whose certificate callback is given the request.</summary>
+    private readonly ConditionalWeakTable<Stream, HttpRequestMessage> _openedFor = [];
+
+    /// <summary>Inserted at the first HTTP/2 connection, because the handler builds its stages only when it sends.</summary>
+    private readonly Lazy<UnframedStage?> _unframed;
+
+    /// <param name="own">Supplies the settings. See <see cref="HandlerCopy.IsPossible"/>.</param>
+    public MeshPool(HttpMessageHandler own, bool usesDns, MeshRoutes routes, MeshConnector connector)
+    {
+        _connector = connector;
+        _usesDns = usesDns;
+        _handler = HandlerCopy.Of(own, RequestOf);
+        _handler.ConnectCallback = ConnectAsync;
+        if (_handler.UseProxy)
+        {
+            var proxy = _handler.Proxy ?? HttpClient.DefaultProxy;
+            var credentials = proxy.Credentials ?? (_handler.Proxy is null ? _handler.DefaultProxyCredentials : null);
+            _handler.Proxy = new MeshBypass(proxy, routes.IsService) { Credentials = credentials };
+        }
+
+        _unframed = new(() => connector.UsesUnframedGrpc ? UnframedStage.TryInsertInto(_handler) : null);
+        Client = new HttpMessageInvoker(_handler, disposeHandler: false);
+    }
+
+    public HttpMessageInvoker Client { get; }
+
+    /// <summary>What the client connects to for a target: its HTTP proxy, or the target itself.</summary>
+    public Uri FirstHopTo(Uri target)
+    {
+        try
+        {
+            var proxy = _handler.UseProxy ? _handler.Proxy : null;
+            return proxy is null || proxy.IsBypassed(target) ? target : proxy.GetProxy(target) ?? target;
+        }
+        catch (Exception)
+        {
+            // .NET also connects directly if a proxy throws.
+            return target;
+        }
+    }
+
+    public void Dispose()
+    {
+        Client.Dispose();
+        _handler.Dispose();
+    }
+
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    {
+        var request = context.InitialRequestMessage;
+        var unframed = request.Version.Major == 2 ? _unframed.Value?.SendersFor(context) : null;
+        var stream = await _connector.ConnectAsync(context, _usesDns, unframed, cancellation).ConfigureAwait(false);
+        if (stream is not SslStream && request.RequestUri is { Scheme: "https" or "wss" })
+        {
+            _openedFor.Add(stream, request);
+        }
+
+        return stream;
+    }
+
+    private HttpRequestMessage? RequestOf(SslStream tls) =>
+        _openedFor.TryGetValue(HiddenMembers.TransportOf(tls), out var request) ? request : null;
+}

@@ -1,0 +1,11 @@
+using System.Net;
+
+namespace Konsul.Mesh.AspNetCore.Outbound;
+
+/// <summary>Where a call leads. The default is outside the mesh, to an unknown address.</summary>
+/// <param name="Host">Normalized. Set together with <paramref name="Address"/>.</param>
+/// <param name="Address">That of a host outside the mesh, if DNS gave one.</param>
+internal readonly record struct Route(bool IsMeshed, string? Host = null, IPEndPoint? Address = null)
+{
+    public static Route Meshed => new(IsMeshed: true);
+}

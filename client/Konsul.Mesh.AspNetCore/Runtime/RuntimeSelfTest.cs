@@ -1,0 +1,134 @@
+using System.Diagnostics.Metrics;
+using System.Net;
+using System.Net.Security;
+using Konsul.Mesh.Telemetry.Conditions;
+using Microsoft.Extensions.Logging;
+
+namespace Konsul.Mesh.AspNetCore.Runtime;
+
+/// <summary>
+/// Tries everything in this folder on the app's own runtime, which may be newer than the library. What fails here also fails closed where
+/// it is used, so this only names the cause early.
+/// </summary>
+internal static class RuntimeSelfTest
+{
+    private const string Fix = "Upgrade Konsul.Mesh.AspNetCore, or run the app on a version of .NET that it was tested on.";
+
+    private static readonly Lazy<Task<List<string>>> OfProcess = new(() => Task.Run(RunAsync));
+
+    /// <summary>Whether the library's suites run on this major version of .NET.</summary>
+    public static bool IsTestedRuntime => Environment.Version.Major is 10 or 11;
+
+    public static async Task ReportAsync(ILogger log)
+    {
+        if (await OfProcess.Value.ConfigureAwait(false) is [_, ..] faults)
+        {
+            var message = $"On .NET {Environment.Version}, {string.Join("; ", faults)}.";
+            log.LogError("{Message} {Fix}", message, Fix);
+            new Condition(log, "dotnet-runtime", Fix).Set(message);
+        }
+    }
+
+    /// <returns>The consequence of each failure.</returns>
+    public static async Task<List<string>> RunAsync()
+    {
+        (Func<Task<bool>> Holds, string Otherwise)[] assumptions =
+        [
+            (() => Task.FromResult(CallerAddress.Value.Equals(CallerAddress.Preferred)),
+                $"callers have the address {CallerAddress.Value}, which UseForwardedHeaders does not trust by default"),
+            (() => Task.FromResult(ReadsHandlerOfClient()), "YARP cannot forward"),
+            (() => Task.FromResult(ReadsTransportOfTls()), "an HttpClientHandler's certificate callback refuses TLS through the mesh"),
+            (SkipsHandshakeAsync, "calls to https://SERVICE fail"),
+            (InsertsStageAsync, "gRPC calls are slower"),
+        ];
+
+        List<string> faults = [];
+        foreach (var (holds, otherwise) in assumptions)
+        {
+            if (!await TryAsync(holds).ConfigureAwait(false))
+            {
+                faults.Add(otherwise);
+            }
+        }
+
+        return faults;
+    }
+
+    private static async Task<bool> TryAsync(Func<Task<bool>> holds)
+    {
+        try
+        {
+            return await holds().ConfigureAwait(false);
+        }
+        catch (Exception)
+        {
+            // An unknown runtime may fail in any way.
+            return false;
+        }
+    }
+
+    private static bool ReadsHandlerOfClient()
+    {
+        var handler = new SocketsHttpHandler();
+        using var client = new HttpMessageInvoker(handler);
+        return HiddenMembers.HandlerOf(client) == handler;
+    }
+
+    private static bool ReadsTransportOfTls()
+    {
+        var transport = new MemoryStream();
+        using var tls = new SslStream(transport);
+        return HiddenMembers.TransportOf(tls) == transport;
+    }
+
+    /// <summary>The connection records what the handler writes, and ends when it reads.</summary>
+    private static async Task<bool> SkipsHandshakeAsync()
+    {
+        var written = new MemoryStream();
+        await SendAsync("https", (_, cancellation) => new TlsStandIn(TimeProvider.System).WrapAsync(written, cancellation))
+            .ConfigureAwait(false);
+        return written.ToArray().AsSpan().StartsWith("GET /"u8);
+    }
+
+    private static async Task<bool> InsertsStageAsync()
+    {
+        var isInserted = false;
+        await SendAsync("http", Connect).ConfigureAwait(false);
+        return isInserted;
+
+        ValueTask<Stream> Connect(SocketsHttpHandler handler, CancellationToken cancellation)
+        {
+            isInserted = HandlerStages.TryInsert(handler, new EmptyStage());
+            return new(new MemoryStream());
+        }
+    }
+
+    /// <summary>Sends a request that gets no response, and that the app's telemetry does not see.</summary>
+    private static async Task SendAsync(string scheme, Func<SocketsHttpHandler, CancellationToken, ValueTask<Stream>> connect)
+    {
+        using var meters = new PrivateMeters();
+        using var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            AutomaticDecompression = DecompressionMethods.GZip,
+            ActivityHeadersPropagator = null,
+            MeterFactory = meters,
+        };
+        handler.ConnectCallback = (_, cancellation) => connect(handler, cancellation);
+        using var client = new HttpMessageInvoker(handler, disposeHandler: false);
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"{scheme}://self-test.invalid/");
+        Task sending = client.SendAsync(request, CancellationToken.None);
+        await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private sealed class EmptyStage : DelegatingHandler;
+
+    private sealed class PrivateMeters : IMeterFactory
+    {
+        private readonly Meter _meter = new("Konsul.SelfTest");
+
+        public Meter Create(MeterOptions options) => _meter;
+
+        public void Dispose() => _meter.Dispose();
+    }
+}
