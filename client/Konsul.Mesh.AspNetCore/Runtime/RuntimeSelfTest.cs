@@ -14,14 +14,12 @@ internal static class RuntimeSelfTest
 {
     private const string Fix = "Upgrade Konsul.Mesh.AspNetCore, or run the app on a version of .NET that it was tested on.";
 
-    private static readonly Lazy<Task<List<string>>> OfProcess = new(() => Task.Run(RunAsync));
-
     /// <summary>Whether the library's suites run on this major version of .NET.</summary>
     public static bool IsTestedRuntime => Environment.Version.Major is 10 or 11;
 
-    public static async Task ReportAsync(ILogger log)
+    public static async Task ReportAsync(ILogger log, bool usesUnframedGrpc)
     {
-        if (await OfProcess.Value.ConfigureAwait(false) is [_, ..] faults)
+        if (await Task.Run(() => RunAsync(usesUnframedGrpc)).ConfigureAwait(false) is [_, ..] faults)
         {
             var message = $"On .NET {Environment.Version}, {string.Join("; ", faults)}.";
             log.LogError("{Message} {Fix}", message, Fix);
@@ -30,7 +28,7 @@ internal static class RuntimeSelfTest
     }
 
     /// <returns>The consequence of each failure.</returns>
-    public static async Task<List<string>> RunAsync()
+    public static async Task<List<string>> RunAsync(bool usesUnframedGrpc)
     {
         (Func<Task<bool>> Holds, string Otherwise)[] assumptions =
         [
@@ -39,7 +37,7 @@ internal static class RuntimeSelfTest
             (() => Task.FromResult(ReadsHandlerOfClient()), "YARP cannot forward"),
             (() => Task.FromResult(ReadsTransportOfTls()), "an HttpClientHandler's certificate callback refuses TLS through the mesh"),
             (SkipsHandshakeAsync, "calls to https://SERVICE fail"),
-            (InsertsStageAsync, "gRPC calls are slower"),
+            (() => usesUnframedGrpc ? InsertsStageAsync() : Task.FromResult(true), "UnframedGrpc has no effect"),
         ];
 
         List<string> faults = [];
@@ -98,7 +96,8 @@ internal static class RuntimeSelfTest
 
         ValueTask<Stream> Connect(SocketsHttpHandler handler, CancellationToken cancellation)
         {
-            isInserted = HandlerStages.TryInsert(handler, new EmptyStage());
+            // The handler tries further connections, by which time the stage is in place.
+            isInserted |= HandlerStages.TryInsert(handler, new EmptyStage());
             return new(new MemoryStream());
         }
     }

@@ -1,5 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.AspNetCore;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
@@ -31,6 +33,34 @@ public sealed class BypassTests(InProcessFixture fixture)
             var map = await fixture.Mesh.Server.Http.GetStringAsync("/v1/mesh/traffic/map");
             return map.Contains($"127.0.0.9:{outside.Port}", StringComparison.Ordinal) ? null : map;
         });
+    }
+
+    [Fact]
+    public async Task ConfinedApp_ReachesAServiceByItsAddress_AndNoOutsideHost()
+    {
+        var server = fixture.Mesh.Server;
+        await using var outside = await FakeApp.SayingAsync("outside", address: IPAddress.Parse("127.0.0.9"));
+        var (space, api) = (fixture.NewName("confined"), fixture.NewName("api"));
+        await server.PutAsync($"/v1/config?ns={space}", new
+        {
+            Kind = "service-intentions",
+            Name = api,
+            Sources = new[] { new { Name = "web", Action = "allow" } },
+        });
+        await using var called = await fixture.StartAsync($"{space}/{api}");
+        await using var app = await fixture.StartAsync($"{space}/web");
+        using var client = new HttpClient(app.Services.GetRequiredService<IKonsulMesh>().CreateHandler(new() { UseProxy = false }));
+        var outsideUrl = $"http://[::ffff:127.0.0.9]:{outside.Port}";
+        Assert.Equal("outside", await client.GetStringAsync(outsideUrl));
+
+        var confinement = new { MeshDestinationsOnlyNamespaces = new[] { space } };
+        await server.PutAsync("/v1/config", new { Kind = "mesh", TransparentProxy = confinement });
+
+        await Eventually.HoldsAsync("the open connection is no longer used", async () =>
+            await Record.ExceptionAsync(() => client.GetStringAsync(outsideUrl)) is HttpRequestException);
+        var sidecars = await server.Http.GetFromJsonAsync<JsonNode>($"/v1/catalog/connect/{api}?ns={space}");
+        var address = sidecars![0]!["ServiceTaggedAddresses"]!["consul-virtual"]!["Address"];
+        await InProcessFixture.UntilStatusAsync(client, $"http://{address}/up", HttpStatusCode.OK);
     }
 
     /// <summary>It records the lookup as .NET does, so that the test asks no DNS server.</summary>

@@ -130,7 +130,7 @@ public sealed class VisibilityTests : IAsyncLifetime
     /// </summary>
     [Theory]
     [InlineData("lib-api", """{"PrefixRewrite":"/fail"}""", "from lib-web to lib-api|to lib-api on GET /fail")]
-    [InlineData("side-api", """{"Service":"missing"}""", "from lib-web to side-api")]
+    [InlineData("side-api", """{"Service":"missing"}""", "from lib-web to side-api|to missing")]
     public async Task Guard_RouteThatBreaksTheLibrarysCalls_IsReverted(string service, string destination, string regressedCalls)
     {
         var file = Path.Combine(_mesh.Harness.Folder, "router.json");

@@ -65,7 +65,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         [
             "agent", $"--server={one.Server.GrpcAddress}", "--node=agent", $"--cache-dir={Path.Combine(one.Folder, "agent")}",
             $"--agent-addr=127.0.0.1:{_ports.Agent}", "--dns-addr=127.0.0.1:0", "--grpc-addr=127.0.0.1:0",
-            $"--mqtt-broker=tcp://127.0.0.1:{FreePorts.Next()}",
+            "--mode=edge", $"--mqtt-broker=tcp://127.0.0.1:{FreePorts.Next()}",
         ]));
         await Eventually.HoldsAsync("every call has its expected result", ExerciseAsync);
 
@@ -149,7 +149,9 @@ public sealed class MonitoredMesh : IAsyncLifetime
         await StatusAsync(_ports.Api, "/");
         await StatusAsync(_ports.Agent, "/v1/health/service/web");
         await SendUnparsableAsync(_ports.Api);
-        await Task.WhenAll(StatusAsync(_failing.Slow, "/timeout"), GiveUpAsync(_failing.Slow), GiveUpAsync(_failing.Absent));
+        await Task.WhenAll(
+            StatusAsync(_failing.Slow, "/timeout"), StatusAsync(_failing.Slow, "/timeout", "application/grpc"),
+            GiveUpAsync(_failing.Slow), GiveUpAsync(_failing.Absent));
         int[] statuses =
         [
             await StatusAsync(server.HttpPort, "/v1/kv/key?dc=nowhere"), await StatusAsync(_ports.Ingress, "/"),

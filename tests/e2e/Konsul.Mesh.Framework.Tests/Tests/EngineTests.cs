@@ -42,6 +42,10 @@ public sealed class EngineTests(Sites sites)
         Assert.Equal("jwt", await _client.GetStringAsync("/forwarded/guarded/jwt"));
     }
 
+    /// <summary>It runs within a second of an app's start, long before the sites are up.</summary>
+    [Fact]
+    public void SelfTest_FindsNoFaultInThisRuntime() => Assert.False(sites.Programs.HasWritten("RuntimeSelfTest"), sites.Programs.Output);
+
     private Task UntilStatusAsync(string path, HttpStatusCode status) =>
         sites.Programs.EventuallyAsync(async () => Assert.Equal(status, (await _client.GetAsync(path)).StatusCode));
 }

@@ -38,6 +38,8 @@ public sealed class Processes : IDisposable
         }
     }
 
+    public bool HasWritten(string text) => _output.Any(line => line.Contains(text, StringComparison.Ordinal));
+
     public void Start(string name, string program, params string[] arguments)
     {
         var start = new ProcessStartInfo(program, arguments)

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Proxy.Tests.Library;
 public sealed class RuntimeAssumptionTests
 {
     [Fact]
-    public async Task SelfTest_OnThisRuntime_FindsNoFault() => Assert.Empty(await RuntimeSelfTest.RunAsync());
+    public async Task SelfTest_OnThisRuntime_FindsNoFault() => Assert.Empty(await RuntimeSelfTest.RunAsync(usesUnframedGrpc: true));
 
     [Fact]
     public void CallerAddress_OnARuntimeThatTakesItForLocal_IsAnotherOne()

@@ -92,7 +92,7 @@ public sealed class FailingCallTests : GuardedServer
 
         await PassAsync(20, Left(170, late: 170));
 
-        Assert.Matches("^warning .* If they are long polls", await CheckAsync());
+        Assert.Matches("^warning .* most of them after 20 s or more", await CheckAsync());
     }
 
     [Fact]
