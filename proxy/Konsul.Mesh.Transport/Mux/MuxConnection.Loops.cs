@@ -328,24 +328,20 @@ public sealed partial class MuxConnection
         }
 
         Flush();
-        if (time.GetElapsedTime(Interlocked.Read(ref _silentSince), now) < _options.PingAfter)
+        var silentSince = Interlocked.Read(ref _silentSince);
+        if (time.GetElapsedTime(silentSince, now) < _options.PingAfter)
         {
-            _isPingPending = false;
+            return;
         }
-        else if (_isPingPending && !IsOnlyPaused())
+
+        if (_pingedSilence == silentSince && !IsOnlyPaused())
         {
             Dispose();
+            return;
         }
-        else
-        {
-            _isPingPending = true;
-            lock (_lock)
-            {
-                _state.Ping();
-            }
 
-            Flush();
-        }
+        _pingedSilence = silentSince;
+        Ping();
     }
 
     /// <summary>Whether a PING is unanswered only because one end has stopped together with its app.</summary>

@@ -26,12 +26,14 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     private bool _isFlushing;
     private bool _isEnding;
     private bool _isClosed;
-    private bool _isPingPending;
     private long _heard;
 
     // These two are timestamps of the transport clock, unlike the others.
     private long _silentSince;
     private long _used;
+
+    /// <summary>The value of <see cref="_silentSince"/> at the last keepalive PING. While they are equal, that is unanswered.</summary>
+    private long? _pingedSilence;
 
     /// <param name="stream">Owned.</param>
     /// <param name="time">The clock of <see cref="HeardAt"/>. The link's timeouts run on <see cref="MuxOptions.TransportTime"/>.</param>

@@ -218,6 +218,28 @@ public sealed class MuxConnectionTests
     }
 
     [Fact]
+    public async Task Ping_ThatWasAnsweredBeforeAnIdleTime_IsNotHeldAgainstTheNextCall()
+    {
+        var time = new ManualTimeProvider();
+        var (caller, called) = await TestLink.ConnectAsync();
+        await using var peer = called;
+        using var link = new MuxConnection(caller, new MuxOptions(new BufferBudget()) { TransportTime = time }, time);
+        _ = link.RunAsync();
+        var first = link.TryOpen()!;
+        time.Advance(TimeSpan.FromSeconds(15));
+        byte[] helloAndReply = [0, 0, 0, 0, 0, 0, 0, 0, 6, 1, 0, 0, 0, 0, 0, 0];
+        await peer.WriteAsync(helloAndReply);
+        await Eventually.HoldsAsync("the reply arrives", () => Task.FromResult(link.HeardAt == time.GetTimestamp()));
+        await first.DisposeAsync();
+        time.Advance(TimeSpan.FromSeconds(20));
+
+        await using var second = link.TryOpen()!;
+        time.Advance(TimeSpan.FromSeconds(5));
+
+        Assert.Null(link.Failure);
+    }
+
+    [Fact]
     public async Task Link_WithoutStreams_IsEndedByItsCaller()
     {
         var time = new ManualTimeProvider();
