@@ -35,6 +35,7 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
     private long _dialedAt;
     private bool _isAlerted;
     private long _probedAt;
+    private long _pingedAt;
 
     /// <summary>Whether calls must stop waiting for the endpoint, because it has long been silent and another can take them.</summary>
     public bool IsAbandoned => _isAbandoned && endpoint.Cluster.HasUsableEndpoint;
@@ -50,8 +51,8 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
         endpoint.Target.MayPause && !(endpoint.Cluster.HasChoice && endpoint.Cluster.HasUsableEndpoint) ? LongestPause : null;
 
     /// <summary>Whether the silence is only that of an app with the library, whose calls will be answered when it runs again.</summary>
-    private bool IsPaused => endpoint.Target.MayPause
-        && Array.Exists(_shared, static c => c.Link is { Failure: null } && PeerLiveness.IsHostAlive((SocketStream)c.Transport));
+    private bool IsPaused => endpoint.Target.MayPause && Array.Exists(_shared, connection => connection.Link is { Failure: null }
+        && PeerLiveness.IsHostAlive((SocketStream)connection.Transport, time.GetElapsedTime(Volatile.Read(ref _pingedAt))));
 
     private bool IsBehindGateway => endpoint.Target.Gateways.Length > 0;
 
@@ -222,7 +223,11 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
         Ping();
     }
 
-    private void Ping() => Array.ForEach(_shared, static c => c.Link?.Ping());
+    private void Ping()
+    {
+        Volatile.Write(ref _pingedAt, time.GetTimestamp());
+        Array.ForEach(_shared, static c => c.Link?.Ping());
+    }
 
     /// <summary>A renewal connection ends at the peer's sidecar, so its app sees nothing.</summary>
     private async Task DialAsync()

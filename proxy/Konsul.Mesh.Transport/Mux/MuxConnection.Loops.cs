@@ -334,18 +334,18 @@ public sealed partial class MuxConnection
             return;
         }
 
-        if (_pingedSilence == silentSince && !IsOnlyPaused())
+        if (_pingedSilence == silentSince && !IsOnlyPaused(time.GetElapsedTime(_pingedAt)))
         {
             Dispose();
             return;
         }
 
-        _pingedSilence = silentSince;
+        (_pingedSilence, _pingedAt) = (silentSince, now);
         Ping();
     }
 
     /// <summary>Whether a PING is unanswered only because one end has stopped together with its app.</summary>
-    private bool IsOnlyPaused()
+    private bool IsOnlyPaused(TimeSpan sincePing)
     {
         if (_stream is not TlsStream { Transport: SocketStream socket })
         {
@@ -353,7 +353,7 @@ public sealed partial class MuxConnection
         }
 
         var peerMayPause = _state.IsCaller ? ServerMayPause : _state.PeerMayPause;
-        return (peerMayPause && PeerLiveness.IsHostAlive(socket))
+        return (peerMayPause && PeerLiveness.IsHostAlive(socket, sincePing))
             || (_options.MayPause && PeerLiveness.HasSentWithin(socket, _options.PingAfter));
     }
 }

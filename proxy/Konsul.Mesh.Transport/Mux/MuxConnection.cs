@@ -28,9 +28,10 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     private bool _isClosed;
     private long _heard;
 
-    // These two are timestamps of the transport clock, unlike the others.
+    // These three are timestamps of the transport clock, unlike the others.
     private long _silentSince;
     private long _used;
+    private long _pingedAt;
 
     /// <summary>The value of <see cref="_silentSince"/> at the last keepalive PING. While they are equal, that is unanswered.</summary>
     private long? _pingedSilence;

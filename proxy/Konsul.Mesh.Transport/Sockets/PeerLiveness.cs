@@ -9,19 +9,18 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// </summary>
 public static class PeerLiveness
 {
-    private static readonly TimeSpan RecentAcknowledgment = TimeSpan.FromSeconds(2);
+    /// <summary>The kernel counts time in ticks of up to 10 ms.</summary>
+    private static readonly TimeSpan ClockSlack = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Whether the peer's kernel acknowledges what is sent. It says something only a few seconds after a PING.</summary>
-    public static bool IsHostAlive(SocketStream socket)
+    /// <summary>Whether the peer's kernel has acknowledged anything since a PING that was sent a few seconds ago.</summary>
+    public static bool IsHostAlive(SocketStream socket, TimeSpan sincePing)
     {
         if (!Platform.IsLinux)
         {
             return IsOnThisHost(socket);
         }
 
-        // Under load, something is always unacknowledged.
-        var info = TcpInfo.Of(socket);
-        return info is { HasPeerEnded: false, SinceAcknowledged: { } since } && (info.Backlog == 0 || since < RecentAcknowledgment);
+        return TcpInfo.Of(socket) is { HasPeerEnded: false, SinceAcknowledged: { } since } && since <= sincePing + ClockSlack;
     }
 
     /// <summary>Whether data has arrived lately, even if this process has not read it.</summary>
