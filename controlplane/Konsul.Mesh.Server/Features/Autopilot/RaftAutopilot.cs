@@ -7,13 +7,14 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Server.Features.Autopilot;
 
 /// <summary>Carries out the <see cref="AutopilotPlan"/> on the leader, and keeps the list of servers in step with Raft's.</summary>
-internal sealed class RaftAutopilot(ReplicatedState state, ClusterNode node, ServerHealthEvaluator evaluator, TimeProvider time, ILogger log)
+internal sealed class RaftAutopilot(
+    ReplicatedState state, ClusterNode node, ServerHealthEvaluator evaluator, TimeProvider time, ILogger log)
 {
     private readonly LeaderTenure _tenure = new(state, time);
     private readonly IntendedSize _size = new(node.ExpectedVoters, time);
     private volatile ClusterHealth? _lastHealth;
 
-    /// <summary>The Raft members, and the former ones that are still listed. Followers watch this too, in case they become the leader.</summary>
+    /// <summary>The Raft members, and the former ones that are still listed. Followers watch this too, as they may lead later.</summary>
     private HashSet<string> _knownMembers = [];
 
     /// <summary>The former members that were still listed in the last round.</summary>

@@ -130,7 +130,8 @@ internal sealed class ServerCertificate : IDisposable
         AllowTlsResume = false,
         CertificateChainPolicy = ChainPolicies.TrustingNothing(),
         RemoteCertificateValidationCallback = (_, certificate, chain, _) => SvidVerifier.For(_issuer.Bundle)
-            .Verify(certificate as X509Certificate2, chain?.ChainPolicy.ExtraStore, _time.GetUtcNow(), SvidUsage.Server) is { Accepted: true, Id: { IsServer: true } id }
+            .Verify(certificate as X509Certificate2, chain?.ChainPolicy.ExtraStore, _time.GetUtcNow(), SvidUsage.Server)
+            is { Accepted: true, Id: { IsServer: true } id }
             && (datacenter.Length == 0 || id.Datacenter == datacenter),
     };
 

@@ -41,7 +41,8 @@ internal sealed class AgentRegistry(ReplicatedState state, Heartbeats heartbeats
         {
             var check = OwnRegistration.Liveness(node.Name);
             heartbeats.Record(check);
-            var isCurrent = known is not null && (known.Id, known.Address) == (node.Id, node.Address) && known.Meta.SequenceEqual(node.Meta);
+            var isCurrent = known is not null && (known.Id, known.Address) == (node.Id, node.Address)
+                && known.Meta.SequenceEqual(node.Meta);
             if (!isCurrent || alive?.Status != CheckStatus.Passing)
                 commands.Add(new Register { Node = node, Checks = [check] });
             commands.AddRange(Changes(request, ManifestOf(catalog, node.Name)));

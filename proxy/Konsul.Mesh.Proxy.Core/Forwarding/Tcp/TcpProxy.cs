@@ -223,7 +223,8 @@ internal sealed class TcpProxy(
 
             // Behind a mesh gateway, the caller has chosen the endpoint and retries by itself.
             next = Next();
-            if (next is null && pinned is null && tried.Length < maxAttempts && Redial.IsWorthwhile(endpoint, start, isAskedFor: false, time))
+            if (next is null && pinned is null && tried.Length < maxAttempts
+                && Redial.IsWorthwhile(endpoint, start, isAskedFor: false, time))
             {
                 await Task.Delay(BackOff.Before(tried.Length, SystemRandom.Instance.NextDouble()), time.OnCurrentLoop());
                 next = cluster.Pick(hash, []);

@@ -44,7 +44,8 @@ public sealed class AddressChangeTests(ITestOutputHelper output)
         await deployment.StartServersAsync("raft");
         hosts.StartApp("api0", "return 200");
         deployment.Start("api0", "api0", $"konsul-proxy sidecar --service api --service-port 8080 --service-address {address} {Options}");
-        deployment.Start("agent-api0", "api0", $"konsul-proxy agent --node agent --agent-addr 127.0.0.1:18500 --advertise-addr {address} {Options}");
+        deployment.Start(
+            "agent-api0", "api0", $"konsul-proxy agent --node agent --agent-addr 127.0.0.1:18500 --advertise-addr {address} {Options}");
         await Deployment.UntilAsync("api passes", async () => Assert.Single(await deployment.PassingAsync("s0", "api")));
         await UntilNodeAsync(deployment, "agent", address);
         var complaint = $"no longer has the configured address {address}";
@@ -62,7 +63,8 @@ public sealed class AddressChangeTests(ITestOutputHelper output)
         await Deployment.UntilAsync("nothing is reported", async () =>
         {
             Assert.Single(await deployment.PassingAsync("s0", "api"));
-            Assert.DoesNotContain(complaint, await deployment.CallAsync("s0", HttpMethod.Get, "/v1/health/state/any"), StringComparison.Ordinal);
+            Assert.DoesNotContain(
+                complaint, await deployment.CallAsync("s0", HttpMethod.Get, "/v1/health/state/any"), StringComparison.Ordinal);
         });
     }
 

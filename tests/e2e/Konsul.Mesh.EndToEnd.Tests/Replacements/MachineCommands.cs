@@ -73,7 +73,7 @@ internal sealed class MachineCommands(Hosts hosts, bool isPeered, int appPort)
             + $"--bootstrap-expect 3 --retry-join servers.{datacenter}.test:7000 --acl-enabled {origin}";
     }
 
-    /// <summary>HAProxy passes HTTP/1.1 and gRPC to the test. A caller's also lets the test reach its upstreams, 100 ports higher.</summary>
+    /// <summary>HAProxy passes HTTP/1.1 and gRPC to the test. A caller's also offers its upstreams, 100 ports higher.</summary>
     private string AppOf(Machine machine)
     {
         var upstreams = Enum.GetValues<Upstream>().Where(_ => machine.Role == Role.Caller).Select(upstream => $"""

@@ -117,7 +117,8 @@ internal sealed class SteadyCalls(ReplacedMesh mesh) : Invariant(TimeSpan.FromMi
         try
         {
             using var response = await _http.SendAsync(request);
-            var trailers = response.Headers.Concat(response.TrailingHeaders).Where(h => h.Key.StartsWith("grpc-", StringComparison.Ordinal));
+            var trailers = response.Headers.Concat(response.TrailingHeaders)
+                .Where(h => h.Key.StartsWith("grpc-", StringComparison.Ordinal));
             var grpcStatus = string.Join(' ', trailers.SelectMany(header => header.Value));
             var isServed = response.IsSuccessStatusCode && (way.Kind != Kind.Grpc || grpcStatus == "0");
             return isServed ? null : $"{(int)response.StatusCode} {grpcStatus} {await response.Content.ReadAsStringAsync()}";

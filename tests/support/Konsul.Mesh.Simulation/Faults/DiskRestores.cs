@@ -66,7 +66,8 @@ internal sealed class DiskRestores(World world)
             return;
         }
 
-        var followers = world.Running.Where(r => r != leader && r.Log.Driver.Leader == leader.Id && r.Seen.Term == leader.Seen.Term).ToList();
+        var followers = world.Running.Where(r => r != leader && r.Log.Driver.Leader == leader.Id && r.Seen.Term == leader.Seen.Term)
+            .ToList();
         if (followers.Count < 2)
         {
             return;

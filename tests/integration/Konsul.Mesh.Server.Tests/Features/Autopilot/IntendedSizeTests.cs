@@ -18,7 +18,8 @@ public sealed class IntendedSizeTests
     public void ExpectedSize_IsNeverUndercut() => Assert.Equal(5, After(expected: 5, (5, 10), (4, 120)));
 
     [Fact]
-    public void StepsOfAClusterThatIsBeingFormed_DoNotCount() => Assert.Equal(5, After(expected: 1, (1, 10), (2, 0), (3, 0), (4, 0), (5, 0)));
+    public void StepsOfAClusterThatIsBeingFormed_DoNotCount() =>
+        Assert.Equal(5, After(expected: 1, (1, 10), (2, 0), (3, 0), (4, 0), (5, 0)));
 
     [Fact]
     public void ClusterThatWasGrownLongAgo_IsReplacedAtThatSize() => Assert.Equal(5, After(expected: 3, (3, 0), (5, 120), (6, 5)));
