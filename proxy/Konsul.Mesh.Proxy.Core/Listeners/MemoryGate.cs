@@ -66,6 +66,24 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         return true;
     }
 
+    /// <summary>Serves a connection, or parks it in the flow that its first bytes name.</summary>
+    public void Arrive(GatedConnection connection)
+    {
+        var model = listener.Model;
+        var work = ConnectionMemory.WorkOf(model);
+        if (_buffers.Admission.TryEnter(work) is { } admission)
+        {
+            if (TryServe(connection, admission, parked: null))
+            {
+                return;
+            }
+
+            admission.Dispose();
+        }
+
+        Park(connection, FirstBytes.Classify(connection, model), work);
+    }
+
     public void Refuse(GatedConnection connection, FlowKey flow)
     {
         try
@@ -129,7 +147,7 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
             // The client has left or sent an invalid header, or the connection was refused meanwhile.
         }
 
-        if (!parked.TryLeave())
+        if (!parked.TryLeave() && !await parked.WasSpared)
         {
             return;
         }
@@ -142,23 +160,6 @@ internal sealed class MemoryGate(IGatedListener listener, ConnectionMemory memor
         {
             listener.Drop(connection, isRefused: false);
         }
-    }
-
-    private void Arrive(GatedConnection connection)
-    {
-        var model = listener.Model;
-        var work = ConnectionMemory.WorkOf(model);
-        if (_buffers.Admission.TryEnter(work) is { } admission)
-        {
-            if (TryServe(connection, admission, parked: null))
-            {
-                return;
-            }
-
-            admission.Dispose();
-        }
-
-        Park(connection, FirstBytes.Classify(connection, model), work);
     }
 
     private ParkedConnection ParkUnheard(GatedConnection connection)

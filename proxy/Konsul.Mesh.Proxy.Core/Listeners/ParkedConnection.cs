@@ -6,12 +6,18 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 internal sealed class ParkedConnection(MemoryGate gate, GatedConnection connection, FlowKey key, Work work, BufferBudget buffers) : Waiter
 {
     private readonly Lock _lock = new();
+    private readonly TaskCompletionSource<bool>? _spared =
+        work == Work.Unheard ? new(TaskCreationOptions.RunContinuationsAsynchronously) : null;
+
     private int _bytes;
     private bool _hasLeft;
 
     public GatedConnection Connection => connection;
 
     public bool IsUnheard => work == Work.Unheard;
+
+    /// <summary>For an unheard connection that the queue has removed: whether it is still open.</summary>
+    public Task<bool> WasSpared => _spared!.Task;
 
     /// <summary>The queue may serve or refuse it before this returns.</summary>
     public void Enter()
@@ -68,7 +74,19 @@ internal sealed class ParkedConnection(MemoryGate gate, GatedConnection connecti
     protected override void Refuse()
     {
         Leave();
-        gate.Refuse(connection, key);
+
+        // The local app's connections share one flow until their requests are seen. One that has spoken since is judged by its own flow.
+        var isSpared = key.Client is null && (IsUnheard || connection.IsSilent) && FirstBytes.HaveArrived(connection.Client);
+        if (!isSpared)
+        {
+            gate.Refuse(connection, key);
+        }
+        else if (!IsUnheard)
+        {
+            _ = Task.Run(() => gate.Arrive(connection));
+        }
+
+        _spared?.TrySetResult(isSpared);
     }
 
     /// <returns>The bytes that it holds.</returns>
