@@ -48,7 +48,8 @@ public sealed class WakingConnectionTests : LimitedProxyTestBase
         ConcurrentQueue<Stream> idle = new();
         await ServedAsync(OpenIdleAsync);
         await ServedAsync(CallAsync);
-        Assert.InRange(await HoardAsync(4000, OpenIdleAsync), 300, 4000);
+        var hoarded = await HoardAsync(4000, OpenIdleAsync);
+        Assert.True(hoarded >= 300, $"Only {hoarded} idle connections were served.");
 
         foreach (var connection in idle)
         {
