@@ -195,7 +195,7 @@ internal sealed class EndpointState(
         {
             var named = sni is null ? target : target with { Sni = sni };
             named = isEncrypted ? named.WithoutOrigination() : named;
-            named = Reachability.PatienceForHandshake is { } patience ? named with { HandshakeTimeout = patience } : named;
+            named = Reachability.HandshakeTimeout is { } timeout ? named with { HandshakeTimeout = timeout } : named;
             var stream = await dialer.DialAsync(named, credentials, protocol, preferred, cancellation, sendsFirst);
             if (protocol == SslApplicationProtocol.Http2 && stream is PeerStream relay && relay.Protocol == TlsRules.KonsulTcp)
             {

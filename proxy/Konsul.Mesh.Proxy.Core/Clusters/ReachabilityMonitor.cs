@@ -47,12 +47,11 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
     public bool IsCutOff => endpoint.Load.IsUnreachable || dialer.HasJustLostGateway(endpoint.Target);
 
     /// <summary>How long to wait for an app that may only be paused, if no other can take its calls. Otherwise null.</summary>
-    public TimeSpan? PatienceForHandshake =>
+    public TimeSpan? HandshakeTimeout =>
         endpoint.Target.MayPause && !(endpoint.Cluster.HasChoice && endpoint.Cluster.HasUsableEndpoint) ? LongestPause : null;
 
     /// <summary>Whether the silence is only that of an app with the library, whose calls will be answered when it runs again.</summary>
-    private bool IsPaused => endpoint.Target.MayPause && Array.Exists(_shared, connection => connection.Link is { Failure: null }
-        && PeerLiveness.IsHostAlive((SocketStream)connection.Transport, time.GetElapsedTime(Volatile.Read(ref _pingedAt))));
+    private bool IsPaused => endpoint.Target.MayPause && Array.Exists(_shared, HasAcknowledgedPing);
 
     private bool IsBehindGateway => endpoint.Target.Gateways.Length > 0;
 
@@ -124,6 +123,12 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
     }
 
     private static bool IsOpen(PeerStream connection) => connection.Transport is SocketStream { Handle.IsClosed: false };
+
+    private bool HasAcknowledgedPing(PeerStream connection)
+    {
+        var sincePing = time.GetElapsedTime(Volatile.Read(ref _pingedAt));
+        return connection.Link is { Failure: null } && PeerLiveness.IsHostAlive((SocketStream)connection.Transport, sincePing);
+    }
 
     private void Arm()
     {

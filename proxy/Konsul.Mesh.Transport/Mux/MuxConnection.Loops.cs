@@ -334,13 +334,14 @@ public sealed partial class MuxConnection
             return;
         }
 
-        if (_pingedSilence == silentSince && !IsOnlyPaused(time.GetElapsedTime(_pingedAt)))
+        var isPingUnanswered = _pingedAt > silentSince;
+        if (isPingUnanswered && !IsOnlyPaused(time.GetElapsedTime(_pingedAt)))
         {
             Dispose();
             return;
         }
 
-        (_pingedSilence, _pingedAt) = (silentSince, now);
+        _pingedAt = now;
         Ping();
     }
 

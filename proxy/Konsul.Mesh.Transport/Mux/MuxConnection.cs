@@ -33,9 +33,6 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     private long _used;
     private long _pingedAt;
 
-    /// <summary>The value of <see cref="_silentSince"/> at the last keepalive PING. While they are equal, that is unanswered.</summary>
-    private long? _pingedSilence;
-
     /// <param name="stream">Owned.</param>
     /// <param name="time">The clock of <see cref="HeardAt"/>. The link's timeouts run on <see cref="MuxOptions.TransportTime"/>.</param>
     /// <param name="accept">Called on the receiving thread for each stream that the client opens; null on the client.</param>
