@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Authentication;
 namespace Konsul.Mesh.AspNetCore.Security;
 
 /// <summary>
-/// Supplies the caller's scheme to whoever names it, and as the default of an app that has no scheme. It is in no list and not in the
-/// app's options, so the app's login pages and its choice of a default stay as they are.
+/// Supplies the authentication scheme KonsulMesh when a policy names it, and as the default of an app that has no scheme. That scheme is
+/// never listed or added to the app's options, so the app's login pages and its choice of a default stay as they are.
 /// </summary>
 internal sealed class CallerSchemeProvider(IAuthenticationSchemeProvider inner, AuthenticationOptions options)
     : IAuthenticationSchemeProvider

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Server.Features.Autopilot;
 /// <param name="expected">The size with which the cluster was set up.</param>
 internal sealed class IntendedSize(int expected, TimeProvider time)
 {
-    /// <summary>A smaller cluster survives no failure, so nobody means to go back to it.</summary>
+    /// <summary>The lowest intended size. A cluster of fewer voters survives no failure.</summary>
     private const int Least = 3;
 
     private static readonly TimeSpan Memory = TimeSpan.FromHours(1);

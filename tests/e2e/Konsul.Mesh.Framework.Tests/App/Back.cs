@@ -32,6 +32,7 @@ public static class Back
         app.MapGrpcHealthChecksService();
         app.MapPost("/block", (DateTimeOffset until) =>
         {
+            // Blocks its thread on purpose, as a synchronous database driver does. SlowAppTests starves the thread pool with it.
             Thread.Sleep(TimeSpan.FromTicks(Math.Max(0, (until - DateTimeOffset.UtcNow).Ticks)));
             return Environment.ProcessId;
         });

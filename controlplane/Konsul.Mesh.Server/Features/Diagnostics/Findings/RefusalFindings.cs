@@ -4,7 +4,10 @@ using Konsul.Mesh.Wire.V1;
 namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>The proxies and agents that the servers keep refusing. Both check and explain report these.</summary>
-/// <remarks>Only a proven member is an error. A stranger is merely mentioned, so that nobody can fail a check from outside.</remarks>
+/// <remarks>
+/// A refusal is an error only if the client has proven that it belongs to the mesh. That of any other client is a warning or a note, so
+/// that nobody can fail the check from outside.
+/// </remarks>
 internal sealed class RefusalFindings(MeshFacts facts)
 {
     /// <summary>A new token is unknown to some servers for a moment.</summary>
