@@ -48,8 +48,9 @@ public sealed class WakingConnectionTests : LimitedProxyTestBase
         ConcurrentQueue<Stream> idle = new();
         await ServedAsync(OpenIdleAsync);
         await ServedAsync(CallAsync);
-        var hoarded = await HoardAsync(4000, OpenIdleAsync);
-        Assert.True(hoarded >= 300, $"Only {hoarded} idle connections were served.");
+
+        // The last batch of 50 may begin just below the count.
+        Assert.InRange(await HoardAsync(4000, OpenIdleAsync), 300, 4049);
 
         foreach (var connection in idle)
         {
