@@ -44,6 +44,9 @@ public sealed class SvidVerifier
     /// <summary>Returns the verifier cached for this bundle instance. Unparsable roots are not trusted.</summary>
     public static SvidVerifier For(TrustBundle bundle) => Verifiers.GetValue(bundle, static b => new SvidVerifier(b));
 
+    /// <summary>Whether a client's leaf names a service. Nothing is verified.</summary>
+    public static bool ClaimsAService(X509Certificate2 leaf) => SvidProfile.Check(leaf, SvidUsage.Client).Id?.Service is not null;
+
     /// <param name="leaf">The peer's certificate; null if it sent none.</param>
     /// <param name="others">The rest of the peer's chain in any order (ExtraStore in a TLS callback), or null.</param>
     /// <param name="now">The time at which every certificate of the chain must be valid.</param>

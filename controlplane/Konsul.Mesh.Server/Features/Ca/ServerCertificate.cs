@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>
 /// The gRPC port's certificate from the mesh CA, renewed at 50% to 70% of its lifetime without closing connections. A client certificate is
-/// optional, but the handshake fails if it is not a workload certificate of this trust domain.
+/// optional, but the handshake fails for one that its holder could not renew here, such as a leaf of another trust domain.
 /// </summary>
 internal sealed class ServerCertificate : IDisposable
 {
@@ -98,8 +98,9 @@ internal sealed class ServerCertificate : IDisposable
     };
 
     /// <summary>
-    /// An expired or future-dated leaf passes the handshake, or its holder could never renew it. It proves nothing: authorization calls
-    /// <see cref="Verify"/> again for every request.
+    /// An expired or future-dated leaf passes the handshake, or its holder could never renew it. So does a service's leaf of an unknown
+    /// root, which the sidecars have when the servers are rebuilt from a snapshot that predates a rotation. Such a leaf proves nothing:
+    /// authorization calls <see cref="Verify"/> again for every request.
     /// </summary>
     private bool MayConnect(X509Certificate2? certificate, X509Chain? chain)
     {
@@ -109,6 +110,7 @@ internal sealed class ServerCertificate : IDisposable
         if (result is { Accepted: true, BoundTo: { } datacenter } && datacenter != _issuer.Datacenter && chain is not null)
             _presented.AddOrUpdate(certificate!, [.. chain.ChainPolicy.ExtraStore.Select(other => new X509Certificate2(other))]);
         return result is { Accepted: true } or { Error: SvidError.NotYetValid }
+            || (result.Error == SvidError.Untrusted && SvidVerifier.ClaimsAService(certificate!))
             || certificate?.NotAfter.ToUniversalTime() <= _time.GetUtcNow().UtcDateTime;
     }
 

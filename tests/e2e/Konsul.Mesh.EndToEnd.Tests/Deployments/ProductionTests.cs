@@ -7,11 +7,24 @@ namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
 public sealed class ProductionTests
 {
     private const string Replacement = "spare";
+    private const string Recovery = "## If all servers are lost";
+
+    /// <summary>Precedes the recovery. Within 30 s of the rotation, each sidecar has a leaf of a root that the snapshot lacks.</summary>
+    private const string Disaster = """
+        $ konsulctl ca rotate >/dev/null
+        $ until konsulctl ca status | grep -q retiring; do sleep 1; done; sleep 32
+        $ for host in s1 s2 s3; do ssh $host 'sudo systemctl disable --quiet --now konsul-server && sudo rm -r /var/lib/konsul-server'; done
+        $ ssh app2 curl -sI http://127.0.0.1:9191/ | grep ^HTTP
+        HTTP/1.1 200 OK
+
+
+        """;
+
     private static readonly string[] Machines = ["s1", "s2", "s3", "app1", "app2", Replacement];
     private static readonly string Scripts = Path.Combine(Programs.Root, "eng", "suites", "production");
 
     [Fact]
-    public async Task Commands_FromTheTarballToAReplacedServer_PrintWhatThePageShows()
+    public async Task Commands_FromTheTarballToARestoredCluster_PrintWhatThePageShows()
     {
         await using var hosts = await TestHosts.CreateAsync([Walkthrough.HostName, .. Machines]);
         var folder = Directory.CreateDirectory(hosts.PathOf("work")).FullName;
@@ -40,7 +53,9 @@ public sealed class ProductionTests
         try
         {
             await Task.WhenAll(machines.Select(machine => machine.WaitForLineAsync("has booted")));
-            await walkthrough.RunAsync(Walkthrough.Read("docs/guides/production.md"), atLeast: 20, ShownOutput.AssertWhole);
+            var page = Walkthrough.Read("docs/guides/production.md");
+            var withDisaster = page.Insert(page.IndexOf(Recovery, StringComparison.Ordinal), Disaster);
+            await walkthrough.RunAsync(withDisaster, atLeast: 30, ShownOutput.AssertWhole);
         }
         finally
         {

@@ -219,6 +219,41 @@ public sealed class GrpcTests
         Assert.IsType<HttpRequestException>(refused.Status.DebugException);
     }
 
+    /// <summary>As after the servers were rebuilt from a snapshot that is older than a root rotation.</summary>
+    [Fact]
+    public async Task Sign_ProxyWithALeafOfAnUnknownRoot_RenewsIt_ThoughTheLeafProvesNothing()
+    {
+        await using var server = await TestServer.StartAsync(change: s => s with { ManagementToken = Management });
+        await server.SendAsync("PUT", "/v1/agent/service/register", Pair, ("X-Consul-Token", Management));
+        using var lostCa = await LostCaOfAsync(server);
+        using var leaf = lostCa.Leaf(lostCa.Id("web"));
+        using var channel = Dial(server, leaf);
+        using var http = new HttpClient(Handler(leaf)) { BaseAddress = Address(server) };
+        http.DefaultRequestHeaders.Add("X-Consul-Token", Management);
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var (client, request) = (new Wire.V1.Certificates.CertificatesClient(channel), Request(key, "web-sidecar-proxy"));
+
+        var signed = await client.SignAsync(request, new Metadata { { "x-consul-token", Management } });
+        var withoutToken = await Assert.ThrowsAsync<RpcException>(async () => await client.SignAsync(request));
+        using var delivery = await http.GetAsync(new Uri(Contracts.Routes.SecretRoutes.Deliver.Path, UriKind.Relative));
+
+        Assert.NotEmpty(signed.Chain);
+        Assert.Equal(StatusCode.PermissionDenied, withoutToken.StatusCode);
+        Assert.Equal(System.Net.HttpStatusCode.Forbidden, delivery.StatusCode);
+        Assert.Contains("requires a service's mesh certificate", await delivery.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Handshake_ServerLeafOfAnUnknownRoot_IsRefused()
+    {
+        await using var server = await TestServer.StartAsync();
+        using var lostCa = await LostCaOfAsync(server);
+        using var leaf = lostCa.Leaf(SpiffeId.ForServer(lostCa.TrustDomain, "dc2"));
+        using var http = new HttpClient(Handler(leaf)) { BaseAddress = Address(server) };
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync(new Uri("/v1/status/leader", UriKind.Relative)));
+    }
+
     [Fact]
     public async Task HttpApi_OverTheGrpcPort_IsTheSame()
     {
@@ -296,5 +331,12 @@ public sealed class GrpcTests
         if (certificate is not null)
             handler.SslOptions.LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate;
         return handler;
+    }
+
+    /// <summary>A CA of the server's trust domain whose root it does not have.</summary>
+    private static async Task<TestKit.CertFactory> LostCaOfAsync(TestServer server)
+    {
+        var domain = (await server.GetAsync("/v1/connect/ca/roots")).Json.GetProperty("TrustDomain").GetString()!;
+        return new TestKit.CertFactory(clusterId: Guid.Parse(domain.Split('.')[0]));
     }
 }
