@@ -21,7 +21,7 @@ internal sealed class ClusterChecks(MeshFacts facts)
     /// <param name="health">Null if no leader confirms a read.</param>
     public IEnumerable<Finding> Quorum(ClusterHealth? health)
     {
-        var silent = facts.Servers.Where(s => s.Status is null).Select(s => s.Name).ToList();
+        var silent = facts.Servers.Where(s => s.Status is null).ToList();
         if (health is null)
         {
             var hasMajority = 2 * silent.Count < facts.Servers.Count;
@@ -31,14 +31,14 @@ internal sealed class ClusterChecks(MeshFacts facts)
                     + "If they are lost, run `konsul-server recover --data-dir DIR`.";
             yield return Finding.Error(
                 "There is no leader, so nothing can be changed; proxies keep their last configuration."
-                + (silent.Count > 0 ? $" Not responding: {Finding.List(silent)}." : ""),
+                + (silent.Count > 0 ? $" Not responding: {Finding.List(silent.Select(s => s.Name))}." : ""),
                 fix).About(facts.Datacenter);
             yield break;
         }
 
         foreach (var server in health.Servers.Where(s => !s.IsHealthy))
         {
-            var (problem, fix) = facts.Servers.FirstOrDefault(report => report.Name == server.Name) switch
+            var (problem, fix) = facts.Servers.FirstOrDefault(report => report.Id == server.Id) switch
             {
                 { } report when StorageFindings.Explains(report) =>
                     ("cannot keep its log", "Repair what the check of the servers' storage names."),
@@ -50,13 +50,26 @@ internal sealed class ClusterChecks(MeshFacts facts)
                 .About(server.Name);
         }
 
-        foreach (var name in silent.Where(name => health.Servers.Any(s => s.Name == name && s.IsHealthy)))
+        foreach (var report in silent.Where(report => health.Servers.Any(s => s.Id == report.Id && s.IsHealthy)))
         {
             yield return Finding.Warning(
                 "The server is healthy but did not report, so its clock and its proxies are not checked.",
-                "Upgrade it if it runs an older version; otherwise check the network between the servers.").About(name);
+                "Upgrade it if it runs an older version; otherwise check the network between the servers.").About(report.Name);
         }
+
+        foreach (var finding in SharedNames(health))
+            yield return finding;
     }
+
+    /// <summary>A replaced server shares its name with its successor for a while, but is not healthy then.</summary>
+    private static IEnumerable<Finding> SharedNames(ClusterHealth health) =>
+        from server in health.Servers
+        where server.IsHealthy && server.Name.Length > 0
+        group server.Address by server.Name into namesakes
+        where namesakes.Count() > 1
+        select Finding.Warning(
+            $"The servers at {Finding.List(namesakes)} have the same name, so each misses the traffic reports and proxies of the others.",
+            "Give each its own host name or `--node-id`, and restart them one at a time.").About(namesakes.Key);
 
     public IEnumerable<Finding> Storage() =>
         from server in facts.Servers

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Diagnostics.Refusals;
@@ -84,8 +85,10 @@ internal sealed class StatusCollector(
 
     private async Task<ServerReport[]> QueryAllAsync(string service, CancellationToken cancellation)
     {
-        var others = state.View.Cluster.Servers.Where(s => s.Name != state.NodeName).Select(s => QueryAsync(s, service, cancellation));
-        return [new ServerReport(state.NodeName, Own(service), TimeSpan.Zero), .. await Task.WhenAll(others)];
+        // On etcd, a server's name is its ID.
+        var ownId = state.Consensus is { } raft ? ServerId.Format(raft.Consensus.Self) : state.NodeName;
+        var others = state.View.Cluster.Servers.Where(s => s.Id != ownId).Select(s => QueryAsync(s, service, cancellation));
+        return [new ServerReport(state.NodeName, Own(service), TimeSpan.Zero) { Id = ownId }, .. await Task.WhenAll(others)];
     }
 
     private async Task<ServerReport> QueryAsync(ServerMember server, string service, CancellationToken cancellation)
@@ -93,11 +96,12 @@ internal sealed class StatusCollector(
         var sent = time.GetUtcNow().ToUnixTimeMilliseconds();
         var call = peers()?.CallAsync(server, PeerCallKind.GetStatus, Encoding.UTF8.GetBytes(service), cancellation);
         if (call is null || await call is not { IsEmpty: false } body)
-            return new ServerReport(server.Name, null, TimeSpan.Zero);
+            return new ServerReport(server.Name, null, TimeSpan.Zero) { Id = server.Id };
         var received = Math.Max(sent, time.GetUtcNow().ToUnixTimeMilliseconds());
         var status = ServerStatus.Parser.ParseFrom(body.Span);
 
         // Count only the skew beyond the round trip time.
-        return new ServerReport(server.Name, status, TimeSpan.FromMilliseconds(status.NowMs - Math.Clamp(status.NowMs, sent, received)));
+        var skew = TimeSpan.FromMilliseconds(status.NowMs - Math.Clamp(status.NowMs, sent, received));
+        return new ServerReport(server.Name, status, skew) { Id = server.Id };
     }
 }
