@@ -214,6 +214,8 @@ internal sealed class TrafficSnapshot(
         share.Add(received, Calls(all) > 0 ? Calls(own) / Calls(all) : 1);
         foreach (var (i, total) in all.Values.Index().Where(value => value.Item > 0))
             share.Values[i] = received.Values[i] * own.Values[i] / total;
+        foreach (var (flag, total) in all.Flags.Where(flag => flag.Value > 0 && received.Flags.ContainsKey(flag.Key)))
+            share.SetFlag(flag, received.Flags[flag] * own.Flags.GetValueOrDefault(flag) / total);
         return share;
     }
 

@@ -144,11 +144,13 @@ internal sealed class TrafficStats
             AddFlag(flag, count * weight);
     }
 
-    public void AddFlag(string flag, double count)
+    public void AddFlag(string flag, double count) => SetFlag(flag, Flags.GetValueOrDefault(flag) + count);
+
+    public void SetFlag(string flag, double count)
     {
         _flags ??= [];
-        if (_flags.TryGetValue(flag, out var known) || _flags.Count < MaxFlags)
-            _flags[flag] = known + count;
+        if (_flags.Count < MaxFlags || _flags.ContainsKey(flag))
+            _flags[flag] = count;
     }
 
     /// <summary>Null without requests.</summary>

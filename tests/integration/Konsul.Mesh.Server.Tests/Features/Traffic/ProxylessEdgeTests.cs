@@ -47,6 +47,21 @@ public sealed class ProxylessEdgeTests
         Assert.Equal(3, Edges(Reporter.Source).Count);
     }
 
+    [Fact]
+    public void Edges_AsTheDestinationCountsThem_HaveEachFlagInTheSubsetWhoseCallersSawIt()
+    {
+        var refused = new EdgeReport(Sent("web", "api", 10)) { Subset = "v2", Denied = 10, Flags = { ["INT"] = 10 } };
+        _store.Report("web", 1, new EdgeReport(Sent("web", "api", 90)) { Subset = "v1" }, refused);
+        _store.Report("api", 1, new EdgeReport(Received("web", "api", 100)) { Denied = 10, Flags = { ["INT"] = 10, ["DC"] = 20 } });
+
+        var rows =
+            from edge in _store.Snapshot(TimeSpan.FromMinutes(1)).Edges(reporter: (_, _) => Reporter.Destination)
+            orderby edge.Subset
+            select $"{edge.Subset}: {edge.Stats.Denied} denied, {string.Join(' ', edge.Stats.ToCallStats().Flags)}";
+
+        Assert.Equal(["v1: 0 denied, [DC, 18]", "v2: 10 denied, [DC, 2] [INT, 10]"], rows);
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("dc2")]
