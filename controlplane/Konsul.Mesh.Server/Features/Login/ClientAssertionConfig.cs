@@ -54,19 +54,20 @@ internal sealed class ClientAssertionConfig
     public static void RequireKey(string pem)
     {
         using var key = ReadKey(pem);
-        if (pem.Contains("BEGIN CERTIFICATE-", StringComparison.Ordinal) && FindThumbprint(pem, key) is null)
+        using var certificate = FindCertificate(pem, key);
+        if (pem.Contains("BEGIN CERTIFICATE-", StringComparison.Ordinal) && certificate is null)
             throw new FormatException("OIDCClientAssertion.PrivateKey.PemKey has certificates, but none of them is for its key");
     }
 
-    /// <returns>The SHA-1 hash of the key's certificate; null if the text has none that can be read.</returns>
-    public static byte[]? FindThumbprint(string pem, RSA key)
+    /// <returns>The key's certificate, with that key; null if the text has none that can be read.</returns>
+    public static X509Certificate2? FindCertificate(string pem, RSA key)
     {
         var publicKey = key.ExportRSAPublicKey();
         X509Certificate2Collection certificates = [];
         try
         {
             certificates.ImportPem(pem);
-            return certificates.FirstOrDefault(certificate => certificate.GetPublicKey().SequenceEqual(publicKey))?.GetCertHash();
+            return certificates.FirstOrDefault(certificate => certificate.GetPublicKey().SequenceEqual(publicKey))?.CopyWithPrivateKey(key);
         }
         catch (CryptographicException)
         {

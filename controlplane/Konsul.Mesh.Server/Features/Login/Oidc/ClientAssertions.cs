@@ -1,9 +1,8 @@
-using System.Buffers.Text;
-using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json.Nodes;
 using Duende.IdentityModel;
 using Duende.IdentityModel.Client;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Konsul.Mesh.Server.Features.Login.Oidc;
 
@@ -11,17 +10,20 @@ namespace Konsul.Mesh.Server.Features.Login.Oidc;
 internal static class ClientAssertions
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
+    private static readonly JsonWebTokenHandler Handler = new() { SetDefaultTimesOnTokenCreation = false };
+
+    /// <summary>Without the process-wide cache, which would go on using a key after it is disposed.</summary>
+    private static readonly CryptoProviderFactory Crypto = new() { CacheSignatureProviders = false };
 
     /// <summary>A provider accepts each assertion once.</summary>
     public static ClientAssertion Create(string clientId, IReadOnlyList<string> audiences, string pemKey, DateTimeOffset now)
     {
-        using var key = ClientAssertionConfig.ReadKey(pemKey);
-        var header = new JsonObject { ["alg"] = ClientAssertionConfig.Algorithm, ["typ"] = "JWT" };
+        using var rsa = ClientAssertionConfig.ReadKey(pemKey);
+        using var certificate = ClientAssertionConfig.FindCertificate(pemKey, rsa);
 
-        // Entra ID and AD FS find the key by this. A kid beside it would mislead the providers that assign their own.
-        if (ClientAssertionConfig.FindThumbprint(pemKey, key) is { } thumbprint)
-            header["x5t"] = Base64Url.EncodeToString(thumbprint);
-
+        // A certificate adds x5t, by which Entra ID and AD FS find the key. A kid would mislead the providers that assign their own.
+        SecurityKey key = certificate is null ? new RsaSecurityKey(rsa) : new X509SecurityKey(certificate) { KeyId = null };
+        var credentials = new SigningCredentials(key, ClientAssertionConfig.Algorithm) { CryptoProviderFactory = Crypto };
         var claims = new JsonObject
         {
             ["iss"] = clientId,
@@ -32,14 +34,10 @@ internal static class ClientAssertions
             ["nbf"] = (now - JwtConfig.DefaultSkew).ToUnixTimeSeconds(),
             ["exp"] = (now + Lifetime).ToUnixTimeSeconds(),
         };
-        var content = $"{Encode(header)}.{Encode(claims)}";
-        var signature = key.SignData(Encoding.ASCII.GetBytes(content), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         return new ClientAssertion
         {
             Type = OidcConstants.ClientAssertionTypes.JwtBearer,
-            Value = $"{content}.{Base64Url.EncodeToString(signature)}",
+            Value = Handler.CreateToken(claims.ToJsonString(), credentials),
         };
     }
-
-    private static string Encode(JsonObject part) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(part.ToJsonString()));
 }

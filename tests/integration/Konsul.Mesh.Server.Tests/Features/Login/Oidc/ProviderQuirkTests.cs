@@ -104,7 +104,7 @@ public sealed class ProviderQuirkTests(OidcServer server) : OidcTest(server)
         AssertOk(await WriteKeyAsync(chain + key.ExportPkcs8PrivateKeyPem()));
 
         var thumbprint = hasCertificate ? $",\"x5t\":\"{Base64Url.EncodeToString(Convert.FromHexString(certificate.Thumbprint))}\"" : "";
-        Assert.Equal($$"""{"alg":"RS256","typ":"JWT"{{thumbprint}}}""", Encoding.UTF8.GetString(Base64Url.DecodeFromChars(parts[0])));
+        Assert.Equal($$"""{"alg":"RS256"{{thumbprint}},"typ":"JWT"}""", Encoding.UTF8.GetString(Base64Url.DecodeFromChars(parts[0])));
         var claims = JsonElement.Parse(Base64Url.DecodeFromChars(parts[1]));
         Assert.Equal(Provider.Issuer, claims.Text("aud"));
         Assert.InRange(claims.GetProperty("exp").GetInt64() - claims.GetProperty("nbf").GetInt64(), 300, 600);
