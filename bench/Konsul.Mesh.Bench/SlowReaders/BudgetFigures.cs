@@ -24,7 +24,7 @@ internal static class BudgetFigures
                 .Select(o => Row(o.Key, "transfers", o.Value, o.Key == LateTransfers.Complete ? $"{test.Count}" : "0")),
             Row("small calls failed", "", result.SmallOutcomes.Count(outcome => outcome != LateTransfers.Complete), "0"),
             Row("slowest small call", "s", result.SmallCalls.Max(call => call.Duration.TotalSeconds), "<= 1"),
-            Row("slowest lookalike", "s", result.Lookalikes.Max(call => call.Duration.TotalSeconds), null),
+            Row("slowest in the same flow", "s", result.SameFlow.Max(call => call.Duration.TotalSeconds), null),
             Row("source peak, with sockets", "MiB", result.Source.PeakBytes / Mebibyte, $"< {limit}"),
             Row("destination peak, with sockets", "MiB", result.Destination.PeakBytes / Mebibyte, $"< {limit}"),
             Row("CPU of both", "s", proxies.Sum(proxy => proxy.CpuSeconds), null),

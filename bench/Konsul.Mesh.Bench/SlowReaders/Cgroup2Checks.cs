@@ -103,7 +103,7 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
             .. ProblemsOf("the destination sidecar", result.Destination),
             .. FailuresOf("transfers", result.Transfers),
             .. FailuresOf("small calls", result.SmallCalls.Select(call => call.Outcome)),
-            .. FailuresOf("lookalikes", result.Lookalikes.Select(call => call.Outcome)),
+            .. FailuresOf("calls in the same flow", result.SameFlow.Select(call => call.Outcome)),
         ];
         if (CountTcpMemoryPressures() > pressuresBefore)
         {

@@ -8,9 +8,9 @@ internal sealed record SlowReaderResult(
     string[] Transfers, (string Outcome, TimeSpan Duration)[] SmallCalls, ProxyUsage Source, ProxyUsage Destination, TimeSpan Duration)
 {
     /// <summary>Small calls that have the transfers' own client address and destination.</summary>
-    public required (string Outcome, TimeSpan Duration)[] Lookalikes { get; init; }
+    public required (string Outcome, TimeSpan Duration)[] SameFlow { get; init; }
 
-    public IEnumerable<string> SmallOutcomes => SmallCalls.Concat(Lookalikes).Select(call => call.Outcome);
+    public IEnumerable<string> SmallOutcomes => SmallCalls.Concat(SameFlow).Select(call => call.Outcome);
 }
 
 /// <summary>One proxy under a memory limit.</summary>

@@ -78,7 +78,7 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
         var start = run.Time.GetTimestamp();
         var transfers = load.RunAsync(entry, test.Count, test.IsUpload, cancel);
         var smallCalls = load.CallBesideAsync(otherEntry, test.IsIngress ? OtherClient : null, transfers, cancel);
-        var lookalikes = load.CallBesideAsync(entry, source: null, transfers, cancel);
+        var sameFlow = load.CallBesideAsync(entry, source: null, transfers, cancel);
         while (!transfers.IsCompleted)
         {
             source.Sample();
@@ -92,7 +92,7 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
         var destinationUsage = await destination.ReadUsageAsync(cancel);
         return new(await transfers, await smallCalls, sourceUsage, destinationUsage, duration)
         {
-            Lookalikes = await lookalikes,
+            SameFlow = await sameFlow,
         };
     }
 
