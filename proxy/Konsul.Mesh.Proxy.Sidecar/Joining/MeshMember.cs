@@ -130,6 +130,7 @@ internal sealed class MeshMember : IDisposable
         plane.UseLoader(discovery.Services);
         State.Watch(discovery);
         discovery.ConnectionChanged += reporter.OnTargetChanged;
+        discovery.ConnectionChanged += () => PinRootsIfConnected(discovery.Snapshot);
         if (!hooks.HasPredecessor && await discovery.RestoreAsync())
         {
             _log.LogInformation("Serving the cached configuration from {Directory} until a server responds.", Options.CacheDirectory);
@@ -235,12 +236,21 @@ internal sealed class MeshMember : IDisposable
         if (refusal is null && !_stop.IsCancellationRequested)
         {
             Identity.UpdateBundle(snapshot.TrustBundle);
-            Servers.Trust.Pin(snapshot.TrustBundle);
+            PinRootsIfConnected(snapshot);
             hooks.OnApplied(snapshot);
             State.Applied(snapshot, CheckTlsVersions(snapshot));
         }
 
         return refusal;
+    }
+
+    /// <summary>Until a server has accepted the stream, the roots are those of the cache, and must not replace a newer --ca-cert.</summary>
+    private void PinRootsIfConnected(ProxySnapshot snapshot)
+    {
+        if (State.Discovery.Connected && snapshot.Version > 0)
+        {
+            Servers.Trust.Pin(snapshot.TrustBundle);
+        }
     }
 
     /// <summary>This is no reason for a NACK, which would keep the previous trust bundle and its permission for TLS 1.2 in force.</summary>

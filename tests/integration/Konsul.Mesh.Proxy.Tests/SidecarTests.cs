@@ -239,6 +239,41 @@ public sealed class SidecarTests : IDisposable
             "it says where its configuration is from", async () => (bool)(await second.AdminJsonAsync("/config_dump"))["discovery"]!["fromCache"]!);
     }
 
+    [Theory]
+    [InlineData("--ca-cert")]
+    [InlineData("first use")]
+    public async Task Run_RestartAfterTheRootWasReplaced_IsNotBoundToTheRootsOfItsCachedConfiguration(string source)
+    {
+        var cache = Path.Combine(_directory.FullName, "cache");
+        string[] options = ["--service-id", "w1", "--cache-dir", cache];
+        await using (var server = await FakeServer.StartAsync(_certificates))
+        {
+            server.Resources = server.WebResources(FreePorts.Next(), AppPort, FreePorts.Next());
+            await using var first = await StartAsync(server, options);
+            await first.ReadyAsync();
+            await Eventually.TrueAsync(() => File.Exists(Path.Combine(cache, "resources.bin")), () => first.Log);
+        }
+
+        using var replaced = _certificates.Impostor();
+        await using var rebuilt = await FakeServer.StartAsync(replaced);
+        rebuilt.Resources = rebuilt.WebResources(FreePorts.Next(), AppPort, FreePorts.Next());
+        var pinnedRoots = Path.Combine(cache, "server-roots.pem");
+        if (source == "first use")
+            File.Delete(pinnedRoots);
+        else
+            options = [.. options, "--ca-cert", WriteRoots(replaced)];
+
+        await using var second = await StartAsync(rebuilt, options);
+
+        await Eventually.TrueAsync(() => IsRejected() || IsStreaming(), () => second.Log);
+        Assert.False(IsRejected(), second.Log);
+        var onlyTheNewRoot = replaced.Root.ExportCertificatePem() + "\n";
+        await Eventually.TrueAsync(() => File.Exists(pinnedRoots) && File.ReadAllText(pinnedRoots) == onlyTheNewRoot, () => second.Log);
+
+        bool IsStreaming() => rebuilt.Requests.Any(request => request.Line.StartsWith("STREAM", StringComparison.Ordinal));
+        bool IsRejected() => second.Log.Contains("Rejected the server certificate", StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Run_PinnedServerReplacedByAnother_IsNeverTalkedTo()
     {
