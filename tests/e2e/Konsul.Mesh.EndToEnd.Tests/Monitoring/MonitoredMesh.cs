@@ -6,12 +6,13 @@ using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Monitoring;
 
 /// <summary>
 /// A mesh in which everything that the dashboards show keeps happening, scraped by Prometheus. An ingress gateway calls web, and web calls
-/// api, whose canary v2 always fails, and the TCP service db in a second datacenter. Its calls to slow and absent fail.
+/// api, whose canary v2 always fails, and the TCP service db in a second datacenter. Its calls to slow, slow-rpc and absent fail.
 /// </summary>
 public sealed class MonitoredMesh : IAsyncLifetime
 {
@@ -19,7 +20,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
 
     private readonly (int Ingress, int Api, int Db, int Agent) _ports =
         (FreePorts.Next(), FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
-    private readonly (int Slow, int Absent) _failing = (FreePorts.Next(), FreePorts.Next());
+    private readonly (int Slow, int SlowRpc, int Absent) _failing = (FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
     private readonly HttpClient _client = new();
     private readonly TemporaryFolder _issuer = new();
     private MeshHarness? _mesh;
@@ -53,11 +54,13 @@ public sealed class MonitoredMesh : IAsyncLifetime
             await one.AddSidecarAsync("api-v2", "api", one.Keep(await FakeApp.StartAsync(FailAsync)).Port, redis),
             await one.AddSidecarAsync(
                 "web", "web", web.Port, "--upstream", $"api:{_ports.Api}", "--upstream", $"db:{_ports.Db}:dc2",
-                "--upstream", $"slow:{_failing.Slow}", "--upstream", $"absent:{_failing.Absent}"),
+                "--upstream", $"slow:{_failing.Slow}", "--upstream", $"slow-rpc:{_failing.SlowRpc}",
+                "--upstream", $"absent:{_failing.Absent}"),
             await one.AddGatewayAsync("ingress", "edge", [.. redis, "--session-ttl", "10m"]),
         ];
 
         await one.AddSidecarAsync("slow", "slow", one.Keep(await FakeApp.StartAsync(HangAsync)).Port);
+        await one.AddSidecarAsync("slow-rpc", "slow-rpc", one.Keep(await FakeApp.StartAsync(HangAsync, HttpProtocols.Http2)).Port);
 
         // The port of this upstream is in use, so the proxy rejects the listener.
         var remote = await two.AddSidecarAsync("db", "db", db.Port, "--upstream", $"web:{web.Port}");
@@ -117,6 +120,8 @@ public sealed class MonitoredMesh : IAsyncLifetime
           {"Kind": "service-defaults", "Name": "web", "Protocol": "http"},
           {"Kind": "service-defaults", "Name": "api", "Protocol": "http"},
           {"Kind": "service-defaults", "Name": "slow", "Protocol": "http"},
+          {"Kind": "service-defaults", "Name": "slow-rpc", "Protocol": "grpc"},
+          {"Kind": "service-resolver", "Name": "slow-rpc", "RequestTimeout": "50ms"},
           {"Kind": "service-defaults", "Name": "absent", "Protocol": "tcp"},
           {"Kind": "service-router", "Name": "slow",
            "Routes": [{"Match": {"HTTP": {"PathPrefix": "/timeout"} }, "Destination": {"RequestTimeout": "50ms"} }]},
@@ -150,7 +155,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         await StatusAsync(_ports.Agent, "/v1/health/service/web");
         await SendUnparsableAsync(_ports.Api);
         await Task.WhenAll(
-            StatusAsync(_failing.Slow, "/timeout"), StatusAsync(_failing.Slow, "/timeout", "application/grpc"),
+            StatusAsync(_failing.Slow, "/timeout"), StatusAsync(_failing.SlowRpc, "/", "application/grpc"),
             GiveUpAsync(_failing.Slow), GiveUpAsync(_failing.Absent));
         int[] statuses =
         [

@@ -87,7 +87,7 @@ public sealed class CountTests(TrafficMesh mesh)
             {
                 var (_, table) = await mesh.CtlAsync(
                     server, ["stat", "api", "--by", by, "--from", "web", "--window", "1h", "-o", "wide", "--quiet"]);
-                return Regex.IsMatch(table, $@"ERRORS +FLAGS +4XX\n{worst}.* {errors} +\S+ +0(\n|$)") ? null : table;
+                return Regex.IsMatch(table, $@"ERRORS +ABANDONED +FLAGS +4XX\n{worst}.* {errors} +0 +\S+ +0(\n|$)") ? null : table;
             });
         }
     }
