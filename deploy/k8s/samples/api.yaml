@@ -164,7 +164,7 @@ spec:
               cpu: 50m
               memory: 64Mi
             limits:
-              memory: 128Mi
+              memory: 64Mi
           securityContext:
             runAsUser: 101
             runAsGroup: 101
