@@ -45,9 +45,9 @@ internal sealed class PeeringClient(PeerMesh mesh, TimeProvider time)
                 .Establish(PeeringSecrets.Headers(token.PeeringId, token.Secret), cancellationToken: cancellation);
             try
             {
-                var reading = call.ResponseStream.MoveNext(cancellation);
-                await Task.WhenAll(reading, call.RequestStream.WriteAsync(request, cancellation))
-                    .WaitAsync(PeeringStream.Timeout, time, cancellation);
+                // A peer refuses a token without reading the request. The write may then fail, and only the response has the reason.
+                _ = call.RequestStream.WriteAsync(request, cancellation);
+                await call.ResponseStream.MoveNext(cancellation).WaitAsync(PeeringStream.Timeout, time, cancellation);
                 return MeshMapping.Read(call.ResponseStream.Current) is var current && current.Domain == mesh.Domain
                     ? current
                     : throw new InvalidDataException("the peer's trust domain differs from the token's");

@@ -46,6 +46,20 @@ public sealed class PeeringApiTests : IAsyncLifetime
         await _west.UntilAsync("/v1/peering/east", "FAILING.*used or replaced");
     }
 
+    /// <summary>The refusal races with the write of the request, so one attempt shows little.</summary>
+    [Fact]
+    public async Task Token_ThatIsRefused_IsNeverReportedAsAnUnreachablePeer()
+    {
+        var voided = await _east.TokenAsync("west", _east.WanAddress);
+        await _east.TokenAsync("west", _east.WanAddress);
+
+        for (var attempt = 0; attempt < 200; attempt++)
+        {
+            var reply = (await _west.EstablishAsync("east", voided)).Text;
+            Assert.True(reply.Contains("used or replaced", StringComparison.Ordinal), $"attempt {attempt}: {reply}");
+        }
+    }
+
     [Fact]
     public async Task Token_ThroughGatewaysThatCannotRelay_IsRefused()
     {
