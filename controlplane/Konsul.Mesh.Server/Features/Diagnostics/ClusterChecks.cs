@@ -68,7 +68,7 @@ internal sealed class ClusterChecks(MeshFacts facts)
         group server.Address by server.Name into namesakes
         where namesakes.Count() > 1
         select Finding.Warning(
-            $"The servers at {Finding.List(namesakes)} have the same name, so each misses the traffic reports and proxies of the others.",
+            $"The servers at {Finding.List(namesakes)} have the same name, so they do not exchange their traffic reports.",
             "Give each its own host name or `--node-id`, and restart them one at a time.").About(namesakes.Key);
 
     public IEnumerable<Finding> Storage() =>
