@@ -34,6 +34,9 @@ missing=()
 for tool in "${!package[@]}"; do
   command -v "$tool" >/dev/null 2>&1 || missing+=("${package[$tool]}")
 done
+if [[ "${1:-}" = sidecar && "${PARTS:-attacks}" == *attacks* ]]; then
+  /usr/bin/python3 -c 'import h2' 2>/dev/null || missing+=(python3-h2)
+fi
 if [ ${#missing[@]} -gt 0 ]; then
   if [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null 2>&1; then
     echo "installing: ${missing[*]}"
