@@ -1,8 +1,9 @@
 # konsulctl, for init containers, Jobs and CI.
 #   docker build -f Dockerfile.ctl -t konsul-mesh/konsulctl:0.5.0 --build-arg COMMIT=$(git rev-parse HEAD) .
 
-# The sdk and build stages are the same in the Dockerfiles of all programs, so the layer cache compiles them once.
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS sdk
+# The sdk, node and build stages are the same in the Dockerfiles of all programs, so the layer cache compiles them once.
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS sdk
+FROM --platform=$BUILDPLATFORM docker.io/library/node:26-bookworm-slim AS node
 
 # A native program needs a glibc as new as the one it is linked with. Debian 12's lets the tarballs ship the same files as the images.
 FROM --platform=$BUILDPLATFORM docker.io/library/debian:12-slim AS build
@@ -10,7 +11,8 @@ ARG TARGETARCH
 COPY eng/images/toolchain.sh /
 RUN bash /toolchain.sh "$TARGETARCH"
 COPY --from=sdk /usr/share/dotnet/ /usr/share/dotnet/
-ENV PATH=/usr/share/dotnet:/usr/bin:/bin \
+COPY --from=node /usr/local/ /opt/node/
+ENV PATH=/usr/share/dotnet:/opt/node/bin:/usr/bin:/bin \
     DOTNET_CLI_TELEMETRY_OPTOUT=1 \
     DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=1 \
     DOTNET_GENERATE_ASPNET_CERTIFICATE=false \

@@ -33,6 +33,9 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13"

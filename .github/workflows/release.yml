@@ -34,6 +34,9 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       # The suite builds the release first. Root installs packages and creates namespaces. sudo would reset PATH.
       - name: make release test-release

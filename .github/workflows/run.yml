@@ -30,6 +30,9 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       - name: Let the tests' unprivileged users reach the checkout
         run: chmod o+x "$HOME"

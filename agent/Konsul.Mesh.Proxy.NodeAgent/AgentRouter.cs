@@ -33,7 +33,7 @@ internal sealed class AgentRouter(
                 ["", "health", "ready"] => _ready.HandleAsync(http),
 
                 // Once the agent is ready, a server adds whether there is a leader.
-                ["", "ready"] when context.Readiness.Missing.Any() => _ready.HandleAsync(http),
+                ["", "ready"] when context.Readiness.Missing.Count > 0 => _ready.HandleAsync(http),
                 ["", "health", "live"] => PlainResponse.WriteAsync(http, "alive\n"),
                 ["", "v1", "agent", not ("members" or "join" or "force-leave" or "connect"), ..] => local(http),
                 _ => ForwardAsync(http, request),

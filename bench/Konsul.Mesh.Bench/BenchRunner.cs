@@ -40,7 +40,7 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
             var report = await MeasureAsync(folder, cancel);
             var markdown = MarkdownWriter.Write(report);
             var path = await ReportFiles.WriteAsync(options.ResultsFolder, report.At.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture), report, markdown, cancel);
-            await output.WriteLineAsync($"wrote {path}.md and .json\n\n{markdown}");
+            await output.WriteLineAsync($"wrote {path}.md and .json\n\n{markdown}", cancel);
             return report.Failed.Count == 0 ? 0 : 1;
         }
         finally

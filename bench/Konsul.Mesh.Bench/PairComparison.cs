@@ -114,7 +114,7 @@ internal sealed class PairComparison(BenchOptions options, PairSetup setup, Benc
         await Task.WhenAll(
             SampleAsync(pair, load, options.Duration + TimeSpan.FromSeconds(1), cancel),
             PairProfiler.RecordAsync(pair, options.Duration, path, cancel));
-        await output.WriteLineAsync($"\n{await PairProfiler.SummarizeAsync(pair, path, cpu.Median, cancel)}");
+        await output.WriteLineAsync($"\n{await PairProfiler.SummarizeAsync(pair, path, cpu.Median, cancel)}", cancel);
     }
 
     private static string Describe(Sample s) =>

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Net;
 /// SslStream creates a context per connection unless resumption is allowed. So this takes the context from SslStream's cache, turns its
 /// sessions and tickets off as SslStream does for an uncached one, and only then sets AllowTlsResume. The lease keeps the cache from
 /// replacing the context. A context holds no roots: every peer goes through the validation callback of its own connection.
-/// These members are internal to .NET 10. Where they are missing, AllowTlsResume is false, and the first caller gets a warning.
+/// These members are internal to .NET. Where they are missing, AllowTlsResume is false, and the first caller gets a warning.
 /// </remarks>
 public static unsafe class SharedTlsContext
 {

@@ -26,7 +26,7 @@ ulimit -n "$(ulimit -Hn)"
 [ "${1:-}" = cluster ] && package=([etcd]=etcd-server [etcdctl]=etcd-client [h2load]=nghttp2-client)
 [ "${1:-}" = control ] && package=([dnsperf]=dnsperf [taskset]=util-linux [mosquitto]=mosquitto [h2load]=nghttp2-client)
 [ "${1:-}" = sidecar ] && package=([haproxy]=haproxy [nginx]=nginx-light [openssl]=openssl [curl]=curl [wrk]=wrk [redis-server]=redis-server [redis-cli]=redis-tools)
-[ "${1:-}" = proxyless ] && package=([node]=nodejs [npm]=npm [openssl]=openssl)
+[ "${1:-}" = proxyless ] && package=([openssl]=openssl)
 [ "${1:-}" = library ] && package=([haproxy]=haproxy [openssl]=openssl)
 [ "${1:-}" = wan ] && package=([nginx]=nginx-light [ip]=iproute2 [nft]=nftables)
 [[ "${1:-}" =~ ^(restore|rollout)$ ]] && package=()
@@ -58,7 +58,10 @@ fi
 
 # shellcheck source=eng/tools/third-party.sh
 . eng/tools/third-party.sh
-[ "${1:-}" != proxyless ] || install_grpc_python
+if [ "${1:-}" = proxyless ]; then
+  install_grpc_python
+  find_node || echo "could not install Node.js $node_version"
+fi
 if [[ "${1:-pairs}" =~ ^(pairs|all)$ && "${PAIRS:-traefik}" == *traefik* && "${LOADS:-ingress}" == *ingress* ]]; then
   conda_tool traefik traefik traefik=3 || echo "could not install traefik"
 fi

@@ -18,7 +18,7 @@ case "$(uname -s)-${ARCH:-$(uname -m)}" in
   Darwin-arm64) rid=osx-arm64 triple='' ;;
   *) echo "dist: unsupported platform $(uname -s) ${ARCH:-$(uname -m)}; ARCH may be amd64 or arm64" >&2; exit 64 ;;
 esac
-command -v dotnet >/dev/null || { echo "dist: dotnet is not on PATH; install the .NET 10 SDK" >&2; exit 69; }
+command -v dotnet >/dev/null || { echo "dist: dotnet is not on PATH; install the .NET 11 SDK" >&2; exit 69; }
 linker=$(command -v clang || command -v gcc || true)
 toolchain=(${linker:+"-p:CppCompilerAndLinker=${linker##*/}"})
 if [ -n "$triple" ] && [ "${triple%%-*}" != "$(uname -m)" ] && [ "${AOT:-}" != off ]; then

@@ -5,7 +5,7 @@
 #   ANALYZERS=true   as for eng/build/programs.sh. Without it, the next make build compiles the library's projects again
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-command -v dotnet >/dev/null || { echo "library: dotnet is not on PATH; install the .NET 10 SDK" >&2; exit 69; }
+command -v dotnet >/dev/null || { echo "library: dotnet is not on PATH; install the .NET 11 SDK" >&2; exit 69; }
 [ -z "${NO_BUILD:-}" ] || [ ! -d artifacts/packages ] || exit 0
 
 # NAME: NuGet never reads a version again once it is in its cache, so apps would keep the code of an earlier pack.

@@ -6,7 +6,7 @@
 #   ANALYZERS=true                     runs the analyzers, so that a later make build reuses the output
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-command -v dotnet >/dev/null || { echo "build: dotnet is not on PATH; install the .NET 10 SDK" >&2; exit 69; }
+command -v dotnet >/dev/null || { echo "build: dotnet is not on PATH; install the .NET 11 SDK" >&2; exit 69; }
 
 if [ -z "${NO_BUILD:-}" ]; then
   echo "Restoring packages and compiling. The first build takes a few minutes."

@@ -3,21 +3,11 @@
 #   eng/build/ui.sh dev   also installs the packages that the linter and the browser test need
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+# shellcheck source=eng/tools/node.sh
+. eng/tools/node.sh
 mkdir -p artifacts/ui
 exec 8>artifacts/ui/lock
 ! command -v flock >/dev/null || flock 8
-
-has_node() { command -v npm >/dev/null && [ "$(node -p 'parseInt(process.versions.node) >= 18' 2>/dev/null)" = true ]; }
-
-install_node() {
-  if command -v micromamba >/dev/null; then
-    local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/node
-    PATH=$prefix/bin:$PATH
-    has_node || micromamba create -y -q -p "$prefix" -c conda-forge nodejs
-  elif [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null; then
-    apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nodejs npm
-  fi >/dev/null
-}
 
 # NAME VALUE COMMAND...: runs the command unless it has already succeeded for this value.
 once() {
@@ -29,8 +19,7 @@ once() {
 }
 
 require_node() {
-  has_node || install_node || true
-  has_node || { echo "The web UI is left out: install Node.js 18 or later with npm, and build again."; exit 0; }
+  find_node || { echo "The web UI is left out: install Node.js $node_version or later with npm, and build again."; exit 0; }
 }
 
 install_packages() { require_node; npm ci --prefix ui --ignore-scripts --no-audit --no-fund --no-update-notifier --loglevel error "$@"; }

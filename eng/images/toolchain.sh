@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # toolchain.sh ARCH: in a Dockerfile's build stage, installs what eng/build/dist.sh needs beside the SDK to compile for amd64 or arm64.
 set -euo pipefail
-packages=(ca-certificates clang nodejs npm)
+packages=(ca-certificates clang libatomic1) # Node.js links libatomic
 if [ "$1" != "$(dpkg --print-architecture)" ]; then
   case $1 in
     amd64) packages+=(gcc-x86-64-linux-gnu libc6-dev-amd64-cross) ;;

@@ -77,16 +77,13 @@ python_scripts() {
 
 node_scripts() {
   new_files '*.mjs' '*.js' ':!ui/' || return 0
-  command -v npm >/dev/null || { echo "SKIP JavaScript: npm is not installed"; return; }
+  find_node || { echo "SKIP JavaScript: Node.js $node_version or later with npm is not installed"; return; }
   [ -d eng/lint/node_modules ] || npm ci --prefix eng/lint --ignore-scripts --silent || return
   eng/lint/node_modules/.bin/eslint --config eng/lint/eslint.config.mjs "${files[@]}"
 }
 
 web_ui() {
-  if ! command -v npm >/dev/null || [ "$(node -p 'parseInt(process.versions.node) >= 20')" != true ]; then
-    echo "SKIP web UI: Node.js 20 or later with npm is not installed"
-    return
-  fi
+  find_node || { echo "SKIP web UI: Node.js $node_version or later with npm is not installed"; return; }
   eng/build/ui.sh dev >/dev/null && npm run --prefix ui --silent --no-update-notifier lint
 }
 

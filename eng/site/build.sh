@@ -6,8 +6,10 @@ cd "$(dirname "$0")/../.."
 repository=$PWD
 work=artifacts/site
 
-if ! command -v npm >/dev/null || [ "$(node -p 'parseInt(process.versions.node) >= 20')" != true ]; then
-  echo "make site needs Node.js 20 or later with npm." >&2
+# shellcheck source=eng/tools/node.sh
+. eng/tools/node.sh
+if ! find_node; then
+  echo "make site needs Node.js $node_version or later with npm." >&2
   exit 1
 fi
 

@@ -46,7 +46,7 @@ user=(env -i PATH="$work/path" HOME="$work/home" TMPDIR="$work/tmp" SSL_CERT_FIL
 "${user[@]}" dotnet dev-certs https --quiet --format pem --export-path "$work/localhost.pem" || abort_suite certificate
 
 cd "$work" || exit
-"${user[@]}" dotnet Tests/bin/Debug/net10.0/Tests.dll -noLogo -noColor -showLiveOutput "$@" 2>&1 | tee log
+"${user[@]}" dotnet Tests/bin/Debug/net11.0/Tests.dll -noLogo -noColor -showLiveOutput "$@" 2>&1 | tee log
 code=$?
 count() { sed -nE "s/.*[ ,]$1: ([0-9]+),.*/\1/p" log | tail -n 1; }
 total=$(count Total) failed=$(count Failed) skipped=$(count Skipped)

@@ -1,19 +1,17 @@
 #!/usr/bin/env bash
 # make test-framework: builds tests/e2e/Konsul.Mesh.Framework.Tests outside the checkout from the library's NuGet package, and runs it.
 #   eng/suites/framework.sh [XUNIT-OPTION...]
-#   VERSIONS          of the libraries that the app shares with the package: lowest, newest, both, or next for the newest on the next
-#                     major version of .NET (default: all three)
+#   VERSIONS          of the libraries that the app shares with the package: lowest, newest or both (default)
 #   KONSUL_PACKAGES   a folder with the package to test, such as dist/release (default: packs it)
 #   KONSUL_BIN        the folder of the programs (default: a plain build; with NO_BUILD=1, the existing one)
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
 # shellcheck source=eng/suites/checks.sh
 . eng/suites/checks.sh
-case ${VERSIONS:=all} in
-  all) VERSIONS='lowest newest next' ;;
-  both) VERSIONS='lowest newest' ;;
-  lowest | newest | next) ;;
-  *) echo "test-framework: VERSIONS must be lowest, newest, next, both or all" >&2; exit 64 ;;
+case ${VERSIONS:=both} in
+  both | all) VERSIONS='lowest newest' ;;
+  lowest | newest) ;;
+  *) echo "test-framework: VERSIONS must be lowest, newest or both" >&2; exit 64 ;;
 esac
 [ -n "${NO_BUILD:-}" ] || eng/tools/install-test-tools.sh gate
 command -v redis-server >/dev/null || skip_suite_if framework "redis-server is not installed"
@@ -44,12 +42,7 @@ for versions in $VERSIONS; do
   rm -rf "$work"/{App,Tests}/{bin,obj}
   Versions=$versions eng/build/dotnet.sh build "$work/Tests" -v q -nologo -clp:NoSummary ||
     abort_suite "building with the $versions versions"
-  runtime=()
-  if [ "$versions" = next ]; then
-    root=$(eng/tools/next-runtime.sh) || abort_suite "fetching the next runtime"
-    runtime=("PATH=$root:$PATH" "DOTNET_ROOT=$root" DOTNET_ROLL_FORWARD=Major)
-  fi
-  env "${runtime[@]}" dotnet "$work/Tests/bin/Debug/net10.0/Tests.dll" -noLogo -noColor "$@" 2>&1 | tee "$work/log"
+  dotnet "$work/Tests/bin/Debug/net11.0/Tests.dll" -noLogo -noColor "$@" 2>&1 | tee "$work/log"
   code=$? total=$(count Total) failures=$(count Failed)
   passed=$((passed + total - failures))
   [ $code = 0 ] || [ "${failures:-0}" -gt 0 ] || failures=1

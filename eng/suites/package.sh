@@ -178,13 +178,13 @@ runtime_choice() {
   tar -c --exclude node_modules agent ca cli controlplane core eng proxy Directory.* global.json Konsul.Mesh.sln | tar -x -C "$work/pinned"
   cd "$work/pinned"
 
-  result=$(restore_with 10.0.0)
+  result=$(restore_with 11.0.0)
   contains "PinnedRuntimeVersion=$bundled" "$result"
   [[ $result != *warning* ]]
 
-  result=$(restore_with 10.0.999)
+  result=$(restore_with 11.0.999)
   contains "PinnedRuntimeVersion=$bundled" "$result"
-  contains "because 10.0.999 is unavailable" "$result"
+  contains "because 11.0.999 is unavailable" "$result"
 }
 
 [ $# -gt 0 ] || set -- checksums manual each_program_alone main_job dotnet_client make_install systemd_units load_balancers \

@@ -35,12 +35,13 @@ native_inputs=('Directory.*' global.json {agent,ca,cli,controlplane,core,proxy}'
 native_suites=(smoke e2e package)
 
 toolchain=('Directory.*' global.json eng/build/{programs.sh,dotnet.sh,'*.slnf'})
-harness=("${toolchain[@]}" tests/support/Konsul.Mesh.TestKit "$e2e/*" eng/test/xunit.sh eng/tools/{install-test-tools,third-party}.sh)
+harness=("${toolchain[@]}" tests/support/Konsul.Mesh.TestKit "$e2e/*" eng/test/xunit.sh eng/tools/{install-test-tools,node,third-party}.sh)
 storage=(project:{Etcd,State,Wire})
 server=(references:Server "$plane.Server/*"
   "$plane".Server/{Authorization,Composition,Configuration,ConsulAgent,Http,Replication,Scheduling,Startup})
 engine=("$proxy.Proxy" project:{Otlp,Passwords,Proxy.Sidecar})
-images=("${toolchain[@]}" 'Dockerfile.*' .dockerignore eng/images eng/build/{dist.sh,notices,restore.sh,stamp.sh,ui.sh})
+images=("${toolchain[@]}" 'Dockerfile.*' .dockerignore eng/images eng/build/{dist.sh,notices,restore.sh,stamp.sh,ui.sh}
+  eng/tools/node.sh)
 local_cluster=("${images[@]}" eng/k8s/{cluster,cluster.sh,common.sh,e2e.sh,images.sh,tools.sh} eng/tools/third-party.sh)
 pods=("${local_cluster[@]}" eng/k8s/{apps,kube.py,scenarios.py} deploy/k8s/chart references:Kubernetes "$controller/*"
   "$controller"/{Configuration,Runtime,Startup})
@@ -107,9 +108,9 @@ suite library 'the .NET library beside sidecars: third-party peers, root rotatio
   namespaces=Library classes=parallel -- \
   "${harness[@]}" "$e2e"/{InProcess,Library} "${engine[@]}" project:AspNetCore \
   tests/integration/Konsul.Mesh.Proxy.Core.Tests/{Fidelity,Interop}
-suite framework "an app that uses ASP.NET Core widely, with and without the library's package (VERSIONS=lowest|newest|next)" \
+suite framework "an app that uses ASP.NET Core widely, with and without the library's package (VERSIONS=lowest|newest)" \
   command=eng/suites/framework.sh -- \
-  "${toolchain[@]}" eng/suites/{checks,framework}.sh eng/tools/next-runtime.sh tests/e2e/Konsul.Mesh.Framework.Tests \
+  "${toolchain[@]}" eng/suites/{checks,framework}.sh tests/e2e/Konsul.Mesh.Framework.Tests \
   "${engine[@]}" project:AspNetCore \
   docs/guides/dotnet-mesh.md
 # The gate runs these tests too, but never on the native programs.

@@ -122,6 +122,7 @@ if [ -z "${NO_BUILD:-}" ]; then
   eng/build/dotnet.sh build $solution -c Release -v q -nologo -clp:NoSummary || abort build
   wait
 fi
+find_node || echo "Node.js $node_version is missing."
 if [ -z "${KONSUL_BIN:-}" ]; then
   if wants "$published"; then
     [ -n "${NO_BUILD:-}" ] || eng/build/dist.sh || abort dist

@@ -10,8 +10,9 @@ PATH=$PATH:/usr/sbin
 
 # Debian has no Consul, Nomad, oauth2-proxy, OpenTofu, Traefik or Vault.
 conda_tool vault vault vault || echo "Tests that need Vault will be skipped."
+find_node || echo "Tests that need Node.js $node_version may fail or be skipped."
 declare -A package=(
-  [redis-server]=redis-server [redis-cli]=redis-tools [openssl]=openssl [curl]=curl [promtool]=prometheus [node]=nodejs [npm]=npm
+  [redis-server]=redis-server [redis-cli]=redis-tools [openssl]=openssl [curl]=curl [promtool]=prometheus
   [etcd]=etcd-server [etcdctl]=etcd-client [nginx]=nginx-light [psql]=postgresql [shellcheck]=shellcheck [python3]=python3
   [javac]=default-jdk-headless [g++]=g++ [slapd]=slapd [ldapadd]=ldap-utils [ip]=iproute2 [nft]=nftables [strace]=strace [jq]=jq
   [htpasswd]=apache2-utils [mariadbd]=mariadb-server-core [mariadb]=mariadb-client-core [php]=php-cli

@@ -2,6 +2,8 @@
 # Sourced: one function for each third-party program that a suite installs for itself, and that make prepare installs ahead of it.
 # shellcheck source=eng/tools/debian-packages.sh
 . "$(dirname "${BASH_SOURCE[0]}")/debian-packages.sh"
+# shellcheck source=eng/tools/node.sh
+. "$(dirname "${BASH_SOURCE[0]}")/node.sh"
 
 # shellcheck disable=SC2034 # the scripts that source this use it
 kernel_folder=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/debian-13-kernel

@@ -26,7 +26,7 @@ internal sealed class Traffic : IAsyncDisposable
         using var response = await web.GetAsync("/", cancellation);
         var text = await response.Content.ReadAsStringAsync(cancellation);
         return response.IsSuccessStatusCode
-            ? JsonDocument.Parse(text).RootElement.GetProperty("instance").GetString()!
+            ? JsonElement.Parse(text).GetProperty("instance").GetString()!
             : throw new HttpRequestException($"{(int)response.StatusCode} {text}");
     }
 

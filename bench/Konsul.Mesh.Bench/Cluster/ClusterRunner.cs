@@ -19,9 +19,9 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
         {
             var report = await MeasureAsync(folder, cancel);
             var markdown = ClusterMarkdown.Write(report);
-            await output.WriteLineAsync($"\n{markdown}");
+            await output.WriteLineAsync($"\n{markdown}", cancel);
             var path = await ReportFiles.WriteAsync(options.ResultsFolder, "cluster-" + report.At.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture), report, markdown, cancel);
-            await output.WriteLineAsync($"wrote {path}.md and .json");
+            await output.WriteLineAsync($"wrote {path}.md and .json", cancel);
             return report.Failed.Count == 0 ? 0 : 1;
         }
         finally
@@ -106,7 +106,7 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
             catch (Exception e) when (BenchException.IsOfOnePart(e, cancel))
             {
                 failed.Add($"{name}: {e.Message.Trim()}");
-                await output.WriteLineAsync($"{name} FAILED: {e.Message.Trim()}");
+                await output.WriteLineAsync($"{name} FAILED: {e.Message.Trim()}", cancel);
             }
         }
     }

@@ -29,14 +29,14 @@ internal sealed class FailoverFigures(BenchOptions options, KonsulCluster cluste
             }
 
             await output.WriteLineAsync(
-                $"SIG{signal}, write gaps (ms@start after the signal, old>new leader): {string.Join(", ", phases)}");
+                $"SIG{signal}, write gaps (ms@start after the signal, old>new leader): {string.Join(", ", phases)}", cancel);
             figures.AddRange(Rows($"SIG{signal} to the leader, client on a follower", elsewhere, wanted, "0"));
             figures.AddRange(Rows($"SIG{signal} to the leader, client on the leader", there, null, signal == "TERM" ? "0" : null));
         }
 
         foreach (var figure in figures)
         {
-            await output.WriteLineAsync(figure.ToString());
+            await output.WriteLineAsync(figure.ToString(), cancel);
         }
 
         return figures;

@@ -31,7 +31,7 @@ internal sealed class FollowerFigures(BenchOptions options, KonsulCluster cluste
         ];
         foreach (var figure in figures)
         {
-            await output.WriteLineAsync(figure.ToString());
+            await output.WriteLineAsync(figure.ToString(), cancel);
         }
 
         return figures;

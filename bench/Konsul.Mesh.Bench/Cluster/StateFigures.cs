@@ -86,7 +86,7 @@ internal sealed class StateFigures(BenchOptions options, KonsulCluster cluster, 
             cluster.Start(victim);
             took.Add((await cluster.ReadyAsync(victim, cancel)).TotalSeconds);
             await output.WriteLineAsync(cluster.Process(victim).Output.Split('\n')
-                .FirstOrDefault(l => l.Contains("Ready after", StringComparison.Ordinal)) ?? "");
+                .FirstOrDefault(l => l.Contains("Ready after", StringComparison.Ordinal)) ?? "", cancel);
         }
 
         await ReportAsync("time to ready after SIGKILL with this state", "s", took, "< 10 s");

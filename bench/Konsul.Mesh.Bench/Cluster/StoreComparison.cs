@@ -50,7 +50,8 @@ internal sealed class StoreComparison(BenchOptions options, string folder, TextW
 
         samples.Add(sample);
         await output.WriteLineAsync(string.Create(
-            CultureInfo.InvariantCulture, $"{load.Name,-48} {store.Name,-7} {sample.RequestsPerSecond,8:0}/s  p50 {sample.P50,7:0} us  p99 {sample.P99,7:0} us"));
+            CultureInfo.InvariantCulture,
+            $"{load.Name,-48} {store.Name,-7} {sample.RequestsPerSecond,8:0}/s  p50 {sample.P50,7:0} us  p99 {sample.P99,7:0} us"), cancel);
     }
 
     private StoreRow Row(StoreLoad load, IStoreCluster store, IStoreCluster reference)

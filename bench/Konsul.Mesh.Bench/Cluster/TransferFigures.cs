@@ -16,7 +16,8 @@ internal sealed class TransferFigures(BenchOptions options, KonsulCluster cluste
     {
         var leader = await cluster.LeaderAsync(cancel);
         var filled = await new KeyFiller(cluster, options.Keys, options.ValueBytes, time).RunAsync(leader, cancel);
-        await output.WriteLineAsync(FormattableString.Invariant($"{options.Keys:N0} keys of {options.ValueBytes} B written in {filled.TotalSeconds:0.0} s"));
+        await output.WriteLineAsync(
+            FormattableString.Invariant($"{options.Keys:N0} keys of {options.ValueBytes} B written in {filled.TotalSeconds:0.0} s"), cancel);
         var target = cluster.Write(leader);
 
         // Always wipe the same server: it rejoins as a non-voter for a few seconds, so the other two must form the quorum.
@@ -48,7 +49,7 @@ internal sealed class TransferFigures(BenchOptions options, KonsulCluster cluste
         ];
         foreach (var figure in figures)
         {
-            await output.WriteLineAsync(figure.ToString());
+            await output.WriteLineAsync(figure.ToString(), cancel);
         }
 
         return figures;

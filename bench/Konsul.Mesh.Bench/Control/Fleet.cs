@@ -60,7 +60,7 @@ internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
         Task EachAsync(string step, Func<int, Task> start) => Parallel.ForAsync(0, sidecars.Length, parallel, async (i, token) =>
         {
             if (i % 1000 == 0)
-                await output.WriteLineAsync($"{time.GetUtcNow():T} {step} sidecar {i}");
+                await output.WriteLineAsync($"{time.GetUtcNow():T} {step} sidecar {i}", token);
             try
             {
                 await start(i).WaitAsync(StartTimeout, time, token);

@@ -83,7 +83,8 @@ internal sealed class FleetFigures(PartRun run, KonsulCluster cluster, Simulated
         await using var fleet = new Fleet(timers);
         var roots = RootsFile.Parse(await Pairs.Http.Client.GetStringAsync(new Uri(mesh.Api, "connect/ca/roots?pem=true"), cancel));
         await fleet.StartAsync(mesh, [.. Servers.Select(s => new HostPort("127.0.0.1", cluster.GrpcPort(s)))], roots, run.Output, cancel);
-        await run.Output.WriteLineAsync($"{fleet.Sidecars.Count} sidecars started in {run.Time.GetElapsedTime(started).TotalSeconds:0} s");
+        await run.Output.WriteLineAsync(
+            $"{fleet.Sidecars.Count} sidecars started in {run.Time.GetElapsedTime(started).TotalSeconds:0} s", cancel);
 
         var figures = new FleetFigures(run, cluster, mesh, fleet, cancel) { _firstTerm = firstTerm };
         await figures.UntilAllAsync("report", s => s.IsReporting);

@@ -78,7 +78,7 @@ internal static class WebSocketFigures
             }
 
             await run.Output.WriteLineAsync($"{service}: {open.Count} opened; source {MebibytesOf(source)} MiB, "
-                + $"destination {MebibytesOf(destination)} MiB");
+                + $"destination {MebibytesOf(destination)} MiB", cancel);
             return await CountEchoesAsync(open, cancel);
         }
         finally

@@ -42,7 +42,7 @@ internal sealed class FigureRunner(BenchOptions options, PairSetup setup, TextWr
         catch (Exception e) when (BenchException.IsOfOnePart(e, cancel))
         {
             failed.Add($"figures, {what}: {e.Message.Trim()}");
-            await output.WriteLineAsync($"figures, {what} FAILED: {e.Message.Trim()}");
+            await output.WriteLineAsync($"figures, {what} FAILED: {e.Message.Trim()}", cancel);
         }
     }
 

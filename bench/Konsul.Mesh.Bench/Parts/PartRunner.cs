@@ -29,10 +29,10 @@ internal sealed class PartRunner(string title, IReadOnlyList<Part> parts, BenchO
 
         var at = time.GetUtcNow();
         var markdown = Write(at, figures, failed);
-        await output.WriteLineAsync($"\n{markdown}");
+        await output.WriteLineAsync($"\n{markdown}", cancel);
         var name = title.ToLowerInvariant().Replace(' ', '-') + "-" + at.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
         var path = await ReportFiles.WriteAsync(options.ResultsFolder, name, new { At = at, Machine = Machine.Describe(), Figures = figures, Failed = failed }, markdown, cancel);
-        await output.WriteLineAsync($"wrote {path}.md and .json");
+        await output.WriteLineAsync($"wrote {path}.md and .json", cancel);
         return failed.Count == 0 ? 0 : 1;
     }
 
@@ -48,12 +48,12 @@ internal sealed class PartRunner(string title, IReadOnlyList<Part> parts, BenchO
             var measured = await part.Measure(new PartRun(options, server, folder, time, output), cancel);
             figures.AddRange(measured);
             foreach (var figure in measured)
-                await output.WriteLineAsync(figure.ToString());
+                await output.WriteLineAsync(figure.ToString(), cancel);
         }
         catch (Exception e) when (BenchException.IsOfOnePart(e, cancel))
         {
             failed.Add($"{part.Name}: {e.Message.Trim()}");
-            await output.WriteLineAsync($"{part.Name} FAILED: {e.Message.Trim()}");
+            await output.WriteLineAsync($"{part.Name} FAILED: {e.Message.Trim()}", cancel);
         }
     }
 

@@ -47,7 +47,7 @@ internal sealed record BenchReport(DateTimeOffset At, string Machine, int Rounds
         catch (Exception e) when (BenchException.IsOfOnePart(e, cancel))
         {
             Failed.Add($"{name}: {e.Message.Trim()}");
-            await output.WriteLineAsync($"{name} FAILED: {e.Message.Trim()}");
+            await output.WriteLineAsync($"{name} FAILED: {e.Message.Trim()}", cancel);
             return false;
         }
     }

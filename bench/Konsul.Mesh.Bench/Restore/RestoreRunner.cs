@@ -18,7 +18,9 @@ internal sealed class RestoreRunner(BenchOptions options, TimeProvider time, Tex
             }
 
             await output.WriteLineAsync(string.Create(
-                CultureInfo.InvariantCulture, $"{options.Keys:N0} keys of {options.ValueBytes} B, a snapshot of {new FileInfo(path).Length / 1e6:0} MB; {Machine.Describe()}"));
+                CultureInfo.InvariantCulture,
+                $"{options.Keys:N0} keys of {options.ValueBytes} B, a snapshot of {new FileInfo(path).Length / 1e6:0} MB; {Machine.Describe()}"),
+                cancel);
             var runs = programs.ToDictionary(p => p, _ => new List<Run>());
             for (var i = 0; i < options.Rounds; i++)
             {
@@ -38,7 +40,7 @@ internal sealed class RestoreRunner(BenchOptions options, TimeProvider time, Tex
             {
                 var ratio = Spread.Of(runs[before].Zip(runs[after], (b, a) => a.Seconds / b.Seconds));
                 await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
-                    $"restore time ratio, second build to first: {ratio.Median:0.00} ({ratio.Min:0.00}-{ratio.Max:0.00})"));
+                    $"restore time ratio, second build to first: {ratio.Median:0.00} ({ratio.Min:0.00}-{ratio.Max:0.00})"), cancel);
             }
 
             return 0;

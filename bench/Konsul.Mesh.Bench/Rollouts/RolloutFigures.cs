@@ -34,7 +34,7 @@ internal static class RolloutFigures
             {
                 var phase = ReportInterval * round / run.Options.Rounds;
                 seconds.Add((await MeasureAsync(run, destination, phase, killsLeader, cancel)).TotalSeconds);
-                await run.Output.WriteLineAsync($"{name}, started {phase.TotalSeconds:0.#} s after a report: {seconds[^1]:0.0} s");
+                await run.Output.WriteLineAsync($"{name}, started {phase.TotalSeconds:0.#} s after a report: {seconds[^1]:0.0} s", cancel);
             }
 
             return [new FigureRow($"{title}: time in effect", "s", Spread.Of(seconds), goal)];

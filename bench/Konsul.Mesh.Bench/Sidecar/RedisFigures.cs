@@ -78,7 +78,8 @@ internal static class RedisFigures
                     : [new("… time until all proxies use Redis again", "ms", Spread.Of([back]), "< 1000 ms")],
                 new("… failed requests", "", Spread.Of([load.Failed]), "0"),
             ];
-            await run.Output.WriteLineAsync($"  {what}: {string.Join("; ", rows.Select(r => $"{r.Value.Median:0.#} {r.Unit}"))}; {load.Problem}");
+            await run.Output.WriteLineAsync(
+                $"  {what}: {string.Join("; ", rows.Select(r => $"{r.Value.Median:0.#} {r.Unit}"))}; {load.Problem}", cancel);
             return rows;
         }
 

@@ -56,7 +56,7 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
             }
 
             _failures += problems.Count;
-            await output.WriteLineAsync(problems.Count == 0 ? $"passed: {name}" : $"failed: {name}: {string.Join("; ", problems)}");
+            await output.WriteLineAsync(problems.Count == 0 ? $"passed: {name}" : $"failed: {name}: {string.Join("; ", problems)}", cancel);
         }
     }
 
@@ -95,7 +95,7 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
             {test.Name}: {result.Duration.TotalSeconds:0} s; {result.SmallCalls.Length} small calls, slowest {slowestCall:0.0} s
               source:      {Describe(result.Source)}
               destination: {Describe(result.Destination)}
-            """));
+            """), cancel);
 
         List<string> problems =
         [

@@ -72,7 +72,7 @@ internal static class TrafficFigures
         var mesh = new SimulatedTraffic(services);
         await feeder.RegisterAsync(mesh.Services, cancel);
         await feeder.ReportAsync(mesh.Services, mesh.LastHour, cancel);
-        await output.WriteLineAsync($"reporting for {services} services until interrupted");
+        await output.WriteLineAsync($"reporting for {services} services until interrupted", cancel);
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(IntervalSeconds), time);
         while (await timer.WaitForNextTickAsync(cancel))
             await feeder.ReportAsync(mesh.Services, s => [mesh.Interval(s, IntervalSeconds)], cancel);

@@ -15,7 +15,7 @@ internal static class RuntimeSelfTest
     private const string Fix = "Upgrade Konsul.Mesh.AspNetCore, or run the app on a version of .NET that it was tested on.";
 
     /// <summary>Whether the library's suites run on this major version of .NET.</summary>
-    public static bool IsTestedRuntime => Environment.Version.Major is 10 or 11;
+    public static bool IsTestedRuntime => Environment.Version.Major == 11;
 
     public static async Task ReportAsync(ILogger log, bool usesUnframedGrpc)
     {

@@ -28,13 +28,13 @@ public static class ConfigEntryWriter
 
     /// <summary>A part of an entry, such as a route.</summary>
     public static void WritePart<T>(Utf8JsonWriter writer, T part)
-        where T : class => JsonSerializer.Serialize(writer, part, Sparse.GetTypeInfo(typeof(T)));
+        where T : class => JsonSerializer.Serialize(writer, part, Sparse.GetTypeInfo<T>());
 
     /// <summary>A part that refers to services, as it appears in the entry of the given qualified name.</summary>
     public static void WriteReferringPart<T>(Utf8JsonWriter writer, T part, string entryName)
         where T : class
     {
-        var type = Sparse.GetTypeInfo(typeof(T));
+        var type = Sparse.GetTypeInfo<T>();
         using var document = JsonSerializer.SerializeToDocument(part, type);
         WriteValue(writer, document.RootElement, type, entryName);
     }

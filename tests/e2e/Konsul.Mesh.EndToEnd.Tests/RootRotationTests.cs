@@ -135,13 +135,13 @@ public sealed class RootRotationTests
         await using var ctl = ProgramProcess.Start(
             "konsulctl", Programs.Ctl, ["ca", "rotate", "-o", "json", "--timeout", "100s", "--address", server.ToString()]);
         Assert.True(await ctl.WaitForExitAsync() == 0, ctl.Output);
-        return JsonDocument.Parse(ctl.StandardOutput).RootElement.GetProperty("RootID").GetString()!;
+        return JsonElement.Parse(ctl.StandardOutput).GetProperty("RootID").GetString()!;
     }
 
     private static Task UntilStageAsync(HttpClient http, string stage) => Eventually.HoldsAsync($"the rotation is {stage}", async () =>
     {
         var shown = await http.GetStringAsync(Rotation);
-        return JsonDocument.Parse(shown).RootElement.GetProperty("Stage").GetString() == stage ? null : shown;
+        return JsonElement.Parse(shown).GetProperty("Stage").GetString() == stage ? null : shown;
     }, Whole);
 
     internal static Task UntilOnlyAsync(HttpClient http, string root) => Eventually.HoldsAsync("only the new root is served", async () =>

@@ -48,7 +48,7 @@ public sealed partial class DockerfileTests
     [MemberData(nameof(Files))]
     [InlineData("Dockerfile.cni")]
     public void BuildStages_AreTheSameInEveryDockerfile(string file) =>
-        Assert.Equal(Read("Dockerfile.proxy").Stages.Take(2).SelectMany(s => s), Read(file).Stages.Take(2).SelectMany(s => s));
+        Assert.Equal(Read("Dockerfile.proxy").Stages.Take(3).SelectMany(s => s), Read(file).Stages.Take(3).SelectMany(s => s));
 
     [Theory]
     [InlineData("controlplane/Konsul.Mesh.Server")]

@@ -62,7 +62,7 @@ internal sealed class WebUiEndpoints(bool isEnabled, string? directory) : IEndpo
         var isAsset = context.Parameter.StartsWith(Assets, StringComparison.Ordinal);
         var name = isAsset ? context.Parameter : Index;
         var body = await ReadAsync(name, context.Aborted) ?? throw ApiException.NotFound(
-            isAsset ? "No such file\n" : "This server was built without the web UI, which needs Node.js 18 or later\n");
+            isAsset ? "No such file\n" : "This server was built without the web UI, which needs Node.js 26 or later\n");
 
         // The names of assets contain a hash of their content.
         var headers = context.Http.Response.Headers;

@@ -27,8 +27,8 @@ public sealed class AclClientTests
         var manager = client.Lines.Last(l => l.Length > 0).Trim();
 
         await CtlAsync(server, manager, "rbac", "role", "create", "--name", "developer", "--policies", "kv-read,service-read");
-        var alice = JsonDocument.Parse(await CtlAsync(server, manager, "rbac", "assign", "--user", "alice", "--role", "developer", "-o", "json"))
-            .RootElement.GetProperty("SecretID").GetString()!;
+        var assigned = await CtlAsync(server, manager, "rbac", "assign", "--user", "alice", "--role", "developer", "-o", "json");
+        var alice = JsonElement.Parse(assigned).GetProperty("SecretID").GetString()!;
         Assert.Equal("1", (await CtlAsync(server, alice, "kv", "get", "a")).Trim());
         await CtlAsync(server, alice, refused: true, "kv", "set", "a", "2");
 

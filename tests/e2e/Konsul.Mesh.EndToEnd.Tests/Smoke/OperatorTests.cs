@@ -19,7 +19,7 @@ public sealed class OperatorTests(SharedServer shared) : IClassFixture<SharedSer
     {
         Assert.Equal(0, (await CtlAsync("service", "register", "--name", "db", "--address", "10.0.0.5", "--port", "5432", "--tags", "primary,eu")).Code);
         var services = await Ctl.StandardOutputAsync(_mesh, "service", "get", "db", "--format", "json");
-        Assert.Equal("10.0.0.5", JsonDocument.Parse(services).RootElement[0].EnumerateObject().First(p => p.Name.Equals("address", StringComparison.OrdinalIgnoreCase)).Value.GetString());
+        Assert.Equal("10.0.0.5", JsonElement.Parse(services)[0].EnumerateObject().First(p => p.Name.Equals("address", StringComparison.OrdinalIgnoreCase)).Value.GetString());
 
         Assert.Equal(0, (await CtlAsync("intention", "create", "--deny", "web", "db")).Code);
         var denied = await CtlAsync("intention", "check", "web", "db");

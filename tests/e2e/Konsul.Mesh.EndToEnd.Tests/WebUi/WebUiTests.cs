@@ -133,7 +133,7 @@ public sealed class WebUiTests
     {
         Assert.SkipWhen(Programs.Find("node") is null || Programs.Find("npm") is null, "node and npm are not installed");
         var major = int.Parse(await RunAsync("node", ["-p", "process.versions.node.split('.')[0]"]), CultureInfo.InvariantCulture);
-        Assert.SkipWhen(major < 20, $"Node.js 20 or later is needed, and this is {major}");
+        Assert.SkipWhen(major < 26, $"Node.js 26 or later is needed, and this is {major}");
         await RunAsync(Path.Combine(Programs.Root, "eng", "build", "ui.sh"), ["dev"]);
     }
 

@@ -41,7 +41,7 @@ internal sealed class MemoryWatch(SidecarProcess proxy, int mebibytes)
 
     public async Task WatchAsync(Task workload)
     {
-        while (await Task.WhenAny(workload, Task.Delay(Interval)) != workload && !proxy.Process.HasExited)
+        while (await OutlastsIntervalAsync(workload) && !proxy.Process.HasExited)
         {
             var page = await proxy.Admin.GetStringAsync("/metrics");
             var (resident, waiting) = (proxy.Process.PrivateMemory(), Gauge(page, "konsul_proxy_buffer_waiting"));
@@ -58,4 +58,10 @@ internal sealed class MemoryWatch(SidecarProcess proxy, int mebibytes)
     private static double Gauge(string page, string name) => page.Split('\n')
         .Where(line => line.StartsWith(name, StringComparison.Ordinal))
         .Sum(line => double.Parse(line[line.LastIndexOf(' ')..], CultureInfo.InvariantCulture));
+
+    private static async Task<bool> OutlastsIntervalAsync(Task workload)
+    {
+        await Record.ExceptionAsync(() => workload.WaitAsync(Interval));
+        return !workload.IsCompleted;
+    }
 }

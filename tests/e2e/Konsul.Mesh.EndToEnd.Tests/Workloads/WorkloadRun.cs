@@ -99,7 +99,7 @@ internal sealed class WorkloadRun
             using var patience = new CancellationTokenSource(Patience);
             using var client = _createClient();
             await RecordAsync(SmallCall, () => client.SmallCallAsync(patience.Token));
-            await Task.WhenAny(sending, Task.Delay(SmallCallInterval));
+            await Record.ExceptionAsync(() => sending.WaitAsync(SmallCallInterval));
         }
     }
 

@@ -2,10 +2,12 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
+using Xunit.Sdk;
+using Xunit.v3;
 using static FrameworkTests.Processes;
 
 [assembly: AssemblyFixture(typeof(FrameworkTests.Sites))]
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Parallelization(Mode = ParallelMode.None)]
 
 namespace FrameworkTests;
 
@@ -125,5 +127,5 @@ public sealed class Sites : IAsyncLifetime
 
     private void StartApp(string role, string site, params string[] settings) => Programs.Start(
         $"{site} {role}", "dotnet",
-        ["bin/Debug/net10.0/App.dll", $"--Role={role}", $"--Database={Programs.Folder}/{site}.db", .. settings]);
+        ["bin/Debug/net11.0/App.dll", $"--Role={role}", $"--Database={Programs.Folder}/{site}.db", .. settings]);
 }

@@ -236,7 +236,7 @@ public sealed class EtcdGatewayTests(SharedServer shared) : IClassFixture<Shared
         {
             using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
             var line = await Lines.ReadLineAsync(deadline.Token);
-            return JsonDocument.Parse(line ?? throw new EndOfStreamException("the watch has ended")).RootElement.GetProperty("result");
+            return JsonElement.Parse(line ?? throw new EndOfStreamException("the watch has ended")).GetProperty("result");
         }
 
         public void Dispose()

@@ -182,6 +182,6 @@ public sealed class SessionTests(SharedServer shared) : IClassFixture<SharedServ
     internal static async Task<string> CreateAsync(TestServer server, string body, string query = "")
     {
         var reply = await server.MustPutAsync($"/v1/session/create{query}", body);
-        return JsonDocument.Parse(reply.Text).RootElement.GetProperty("ID").GetString()!;
+        return JsonElement.Parse(reply.Text).GetProperty("ID").GetString()!;
     }
 }

@@ -181,7 +181,7 @@ internal sealed record Reply(HttpStatusCode Status, byte[] Body, IReadOnlyDictio
 {
     public string Text => Encoding.UTF8.GetString(Body);
 
-    public JsonElement Json => JsonDocument.Parse(Body).RootElement;
+    public JsonElement Json => JsonElement.Parse(Body);
 
     public ulong Index => ulong.Parse(Headers["X-Consul-Index"], CultureInfo.InvariantCulture);
 }

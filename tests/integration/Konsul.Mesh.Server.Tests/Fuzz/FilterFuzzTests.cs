@@ -10,10 +10,10 @@ namespace Konsul.Mesh.Server.Tests.Fuzz;
 /// <summary>Any filter either evaluates or is rejected with a message.</summary>
 public sealed class FilterFuzzTests
 {
-    private static readonly JsonElement Item = JsonDocument.Parse("""
+    private static readonly JsonElement Item = JsonElement.Parse("""
         {"Node":{"Node":"n1","Meta":{"zone":"a","a-b":"c"}},"Service":{"Port":80,"Tags":["v1","blue"],"Meta":{},"Address":""},
          "Checks":[{"Status":"passing"},{"Status":"critical"}],"Enabled":true}
-        """).RootElement;
+        """);
 
     private static readonly string[] Fragments =
     [

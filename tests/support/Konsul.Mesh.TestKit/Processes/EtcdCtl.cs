@@ -30,8 +30,8 @@ public static class EtcdCtl
     public static async Task CompactAsync(EtcdMember etcd)
     {
         var status = await RunAsync(etcd, "endpoint", "status", "-w", "json");
-        var revision = JsonDocument.Parse(status[status.IndexOf('[', StringComparison.Ordinal)..])
-            .RootElement[0].GetProperty("Status").GetProperty("header").GetProperty("revision").GetInt64();
+        var revision = JsonElement.Parse(status[status.IndexOf('[', StringComparison.Ordinal)..])[0]
+            .GetProperty("Status").GetProperty("header").GetProperty("revision").GetInt64();
         await RunAsync(etcd, "compact", "--physical", revision.ToString(CultureInfo.InvariantCulture));
     }
 }

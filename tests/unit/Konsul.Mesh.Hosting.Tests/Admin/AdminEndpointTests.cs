@@ -121,7 +121,7 @@ public sealed class AdminEndpointTests : IAsyncLifetime
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, before.StatusCode);
         Assert.Equal("not ready: snapshot: none received yet\n", await before.Content.ReadAsStringAsync());
-        var missing = JsonDocument.Parse(await json.Content.ReadAsStringAsync()).RootElement;
+        var missing = JsonElement.Parse(await json.Content.ReadAsStringAsync());
         Assert.False(missing.GetProperty("ready").GetBoolean());
         Assert.Equal("snapshot", missing.GetProperty("missing")[0].GetProperty("name").GetString());
         Assert.Equal(HttpStatusCode.OK, after.StatusCode);

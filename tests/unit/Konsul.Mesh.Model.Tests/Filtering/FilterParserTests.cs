@@ -5,10 +5,10 @@ namespace Konsul.Mesh.Model.Tests.Filtering;
 
 public sealed class FilterParserTests
 {
-    private static readonly JsonElement Item = JsonDocument.Parse("""
+    private static readonly JsonElement Item = JsonElement.Parse("""
         {"Node":{"Node":"n1","Meta":{"zone":"a","a-b":"c"}},"Service":{"Port":80,"Tags":["v1","blue"],"Meta":{},"Address":""},
          "Checks":[{"Status":"passing"},{"Status":"critical"}],"Enabled":true}
-        """).RootElement;
+        """);
 
     [Theory]
     [InlineData("Node.Node == n1", true)]

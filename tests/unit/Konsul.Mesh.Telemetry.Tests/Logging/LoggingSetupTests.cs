@@ -40,7 +40,7 @@ public sealed class LoggingSetupTests : IDisposable
     {
         var lines = Logged(LogFormat.Json, LogLevel.Information, log => log.LogInformation("Service {Name} has {Count}", "a\"b\n", 3));
 
-        var json = JsonDocument.Parse(Assert.Single(lines)).RootElement;
+        var json = JsonElement.Parse(Assert.Single(lines));
         Assert.Equal("2031-02-03T04:05:06.789Z", json.GetProperty("time").GetString());
         Assert.Equal("info", json.GetProperty("level").GetString());
         Assert.Equal("Konsul.Mesh.Discovery.Streams", json.GetProperty("category").GetString());

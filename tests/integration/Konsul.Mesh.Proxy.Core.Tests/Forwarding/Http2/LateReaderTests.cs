@@ -20,7 +20,9 @@ public class LateReaderTests
         using var client = await RequestAsync(pair);
 
         var drained = pair.Web.Engine.DrainAsync(TimeSpan.FromHours(1));
-        await Task.WhenAny(drained, Task.Delay(2500));
+
+        // Time for the drain to close the connection too early.
+        await Record.ExceptionAsync(() => drained.WaitAsync(TimeSpan.FromSeconds(2.5)));
         await client.SendAsync(Frame(WindowUpdate, 0, 0, 0, 0, 0, 1));
 
         Assert.Equal(Length, await ReadBodyAsync(client));

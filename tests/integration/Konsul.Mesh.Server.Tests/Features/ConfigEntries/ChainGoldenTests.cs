@@ -20,7 +20,7 @@ public sealed class ChainGoldenTests
     [MemberData(nameof(Names))]
     public void Compile_GoldenInput_GivesGoldenOutput(string name)
     {
-        var entries = new Entries(JsonDocument.Parse(File.ReadAllText(Path.Combine(Folder(), name + ".in.json"))).RootElement.EnumerateArray()
+        var entries = new Entries(JsonElement.Parse(File.ReadAllText(Path.Combine(Folder(), name + ".in.json"))).EnumerateArray()
             .Select(e => ConfigEntryReader.Read(Encoding.UTF8.GetBytes(e.GetRawText()))));
         var expectedPath = Path.Combine(Folder(), name + ".out.json");
 
