@@ -54,7 +54,7 @@ public static unsafe class SharedTlsContext
         {
             var converted = CreateOptions();
             copy(converted, options);
-            var context = GetOrCreateSslContextHandle(null, converted, allowCached: true);
+            var context = GetOrCreateSslContextHandle(null, converted, allowCached: true, enableResume: true);
             _ = SslCtxSetCaching(null, context, mode: 0, cacheSize: -1, 0, default, null, null);
             ReleaseBuffersWhenIdle((SafeHandle)context);
             return (IDisposable)context;
@@ -100,7 +100,7 @@ public static unsafe class SharedTlsContext
     [return: UnsafeAccessorType(Context)]
     private static extern object GetOrCreateSslContextHandle(
         [UnsafeAccessorType("Interop+OpenSsl, System.Net.Security")] object? owner, [UnsafeAccessorType(Options)] object options,
-        bool allowCached);
+        bool allowCached, bool enableResume);
 
     [UnsafeAccessor(UnsafeAccessorKind.StaticMethod)]
     private static extern int SslCtxSetCaching(

@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Cli.Manifests;
 
 /// <summary>
 /// Accepts both YAML 1.2 and what kubectl reads, neither of which includes the other. YamlDotNet refuses much that Helm charts print, such
-/// as a text block whose first line has only spaces, or a quoted text or a list in brackets that continues without indentation.
+/// as a quoted text or a list in brackets that continues without indentation.
 /// </summary>
 internal static class YamlSyntax
 {

@@ -28,6 +28,7 @@ internal static class HandlerCopy
         EnableMultipleHttp2Connections = own.EnableMultipleHttp2Connections,
         EnableMultipleHttp3Connections = own.EnableMultipleHttp3Connections,
         Expect100ContinueTimeout = own.Expect100ContinueTimeout,
+        InitialHttp2MaxConcurrentStreams = own.InitialHttp2MaxConcurrentStreams,
         InitialHttp2StreamWindowSize = own.InitialHttp2StreamWindowSize,
         KeepAlivePingDelay = own.KeepAlivePingDelay,
         KeepAlivePingPolicy = own.KeepAlivePingPolicy,

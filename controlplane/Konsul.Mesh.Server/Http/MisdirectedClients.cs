@@ -1,13 +1,15 @@
-using System.Diagnostics;
 using System.Net;
-using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Konsul.Mesh.Server.Http;
 
 /// <summary>Remembers who sends TLS handshakes to the plaintext HTTP port: usually a proxy with the wrong port in --server.</summary>
-internal sealed class MisdirectedClients(TimeProvider time) : IObserver<KeyValuePair<string, object?>>
+internal sealed class MisdirectedClients(TimeProvider time)
 {
-    private const string BadRequestEvent = "Microsoft.AspNetCore.Server.Kestrel.BadRequest";
+    /// <summary>The content type that begins a TLS handshake. No HTTP request starts with this byte.</summary>
+    private const byte HandshakeRecord = 0x16;
+
     private const int MaxClients = 32;
 
     /// <summary>Longer than a proxy's longest backoff.</summary>
@@ -24,31 +26,24 @@ internal sealed class MisdirectedClients(TimeProvider time) : IObserver<KeyValue
         }
     }
 
-    /// <summary>The subscription ends when the host disposes its listener.</summary>
-    public void Watch(DiagnosticListener kestrel) => kestrel.Subscribe(this, name => name == BadRequestEvent);
-
-    public void OnNext(KeyValuePair<string, object?> value)
+    /// <param name="listen">A listener without TLS.</param>
+    public void Watch(ListenOptions listen) => listen.Use((ConnectionDelegate next) => connection =>
     {
-        if (value is not { Key: BadRequestEvent, Value: IFeatureCollection features }
-            || features.Get<IBadRequestExceptionFeature>()?.Error?.Message.Contains("TLS handshake", StringComparison.Ordinal) != true
-            || features.Get<IHttpConnectionFeature>()?.RemoteIpAddress is not { } client)
+        connection.Transport = new FirstByteReader(connection.Transport, first =>
         {
-            return;
-        }
+            if (first == HandshakeRecord && connection.RemoteEndPoint is IPEndPoint client)
+                Remember(client.Address);
+        });
+        return next(connection);
+    });
 
+    private void Remember(IPAddress client)
+    {
         lock (_lastSeen)
         {
             _lastSeen[client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client] = time.GetTimestamp();
             if (_lastSeen.Count > MaxClients)
                 _lastSeen.Remove(_lastSeen.MinBy(c => c.Value).Key);
         }
-    }
-
-    public void OnCompleted()
-    {
-    }
-
-    public void OnError(Exception error)
-    {
     }
 }

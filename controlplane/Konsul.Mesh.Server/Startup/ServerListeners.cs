@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -80,6 +79,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                 {
                     clients.Watch(plain = listen);
                     connections.Watch(listen);
+                    misdirected.Watch(listen);
                     listen.Protocols = HttpProtocols.Http1;
                 });
             }
@@ -104,6 +104,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                     clients.Watch(listen);
                     if (also is IPEndPoint)
                         connections.Watch(listen);
+                    misdirected.Watch(listen);
                     listen.Protocols = HttpProtocols.Http1;
                 });
             }
@@ -115,6 +116,7 @@ internal sealed class ServerListeners : IAsyncDisposable
                     clients.Watch(metrics = listen);
                     connections.Watch(listen);
                     MetricsPortGuard.Mark(listen);
+                    misdirected.Watch(listen);
                     listen.Protocols = HttpProtocols.Http1;
                 });
             }
@@ -133,7 +135,6 @@ internal sealed class ServerListeners : IAsyncDisposable
         });
 
         var app = builder.Build();
-        misdirected.Watch(app.Services.GetRequiredService<DiagnosticListener>());
         app.Use(ConnectionDrain.InvokeAsync);
         if (audit is not null)
             app.Use((http, next) => RequestAudit.InvokeAsync(audit, http, next));

@@ -64,7 +64,7 @@ internal sealed class InboundTls(
 
             if (log.IsEnabled(LogLevel.Debug))
             {
-                var reason = validator!.FailureReason.Length > 0 ? validator.FailureReason : e.Message;
+                var reason = validator!.FailureReason.Length > 0 ? validator.FailureReason : TlsFailure.ReasonOf(e);
                 log.LogDebug("Inbound TLS handshake failed: {Reason}", reason);
             }
 

@@ -72,9 +72,9 @@ internal static class RedisDiagnosis
         {
             return $"{step} timed out{hint}";
         }
-        catch (AuthenticationException e) when (e.InnerException is null)
+        catch (AuthenticationException e) when (e.GetBaseException() is AuthenticationException refusal)
         {
-            return $"{step} failed: {e.Message.TrimEnd('.')}";
+            return $"{step} failed: {refusal.Message.TrimEnd('.')}";
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException)
         {

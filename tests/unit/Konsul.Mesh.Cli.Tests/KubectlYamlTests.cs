@@ -62,7 +62,7 @@ public sealed class KubectlYamlTests
     [InlineData(Entry + "  protocol: tcp\n", ":13: field \"protocol\" is specified more than once")]
     [InlineData("Kind: mesh\nKind: mesh\n", ":9: field \"Kind\" is specified more than once")]
     [InlineData(Pod + "  a: |\n    \n    x\n  b: c: d\n", ":16: invalid YAML")]
-    [InlineData(Pod + "  a: |\n    \n    x\n  b: [#]\n!  c:\n    |\n", ":16: invalid YAML")]
+    [InlineData(Pod + "  a: \"x\ny\nz\"\n  b: [#]\n!  c:\n    |\n", ":16: invalid YAML")]
     [InlineData("apiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nmetadata: {name: a}\n\nspec: 1\n", ":12: spec")]
     public async Task Validate_MistakeAfterAManifest_IsReportedAtItsLine(string document, string expected)
     {

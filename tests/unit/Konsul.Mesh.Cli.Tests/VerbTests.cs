@@ -120,7 +120,7 @@ public sealed class VerbTests : IAsyncLifetime
     [InlineData("service list --token x\ny", "the token must be non-empty printable ASCII without spaces")]
     [InlineData("servce list", "unknown command, option or argument \"servce\"; see konsulctl --help")]
     [InlineData("service list --bogus", "unknown command, option or argument \"--bogus\"; see konsulctl service list --help")]
-    [InlineData("service get", "Required argument missing for command: 'get'; see konsulctl service get --help")]
+    [InlineData("service get", "Required argument 'name' missing for command: 'get'; see konsulctl service get --help")]
     [InlineData("kv set key value --cas minus", "--cas must be a non-negative integer, got \"minus\"")]
     public async Task Usage_Wrong_64AndOneLine(string commandLine, string sentence)
     {

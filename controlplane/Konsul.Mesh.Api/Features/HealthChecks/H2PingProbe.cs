@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
@@ -49,7 +50,7 @@ internal sealed class H2PingProbe : IProbe
         }
         catch (Exception e) when (e is SocketException or ArgumentException or IOException or AuthenticationException)
         {
-            return Failed(target, e.Message);
+            return Failed(target, TlsFailure.ReasonOf(e));
         }
     }
 

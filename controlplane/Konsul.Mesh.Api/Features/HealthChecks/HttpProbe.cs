@@ -4,6 +4,7 @@ using System.Text;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
@@ -25,7 +26,7 @@ internal sealed class HttpProbe : IProbe
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidOperationException or FormatException or NotSupportedException)
         {
-            return new ProbeResult(CheckStatus.Critical, $"{Method(definition)} {Url(definition)}: {e.Message}");
+            return new ProbeResult(CheckStatus.Critical, $"{Method(definition)} {Url(definition)}: {TlsFailure.ReasonOf(e)}");
         }
     }
 

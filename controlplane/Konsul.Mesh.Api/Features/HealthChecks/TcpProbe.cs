@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
@@ -29,7 +30,7 @@ internal sealed class TcpProbe(Func<HealthCheck, int> portOf) : IProbe
         }
         catch (Exception e) when (e is SocketException or ArgumentException or IOException or AuthenticationException)
         {
-            return new ProbeResult(CheckStatus.Critical, $"TCP connect {target}: {e.Message}");
+            return new ProbeResult(CheckStatus.Critical, $"TCP connect {target}: {TlsFailure.ReasonOf(e)}");
         }
     }
 }

@@ -16,8 +16,11 @@ internal sealed partial class AuditFile(AuditSettings settings, TimeProvider tim
 {
     private const string StampFormat = "yyyyMMdd'T'HHmmss.fff'Z'";
 
-    /// <summary>O_RDWR, O_CREAT, O_APPEND, O_NONBLOCK and O_CLOEXEC. FileMode.Append only seeks, which races with copytruncate.</summary>
-    private const int OpenFlags = 0x2 | 0x40 | 0x400 | 0x800 | 0x80000;
+    /// <summary>
+    /// O_RDWR, O_CREAT, O_APPEND and O_CLOEXEC. FileMode.Append only seeks, which races with copytruncate. With O_NONBLOCK, RandomAccess
+    /// would ignore its offsets. A named pipe does not need that flag, because Linux opens one for reading and writing without waiting.
+    /// </summary>
+    private const int OpenFlags = 0x2 | 0x40 | 0x400 | 0x80000;
 
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 

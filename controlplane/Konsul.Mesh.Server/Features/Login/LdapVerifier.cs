@@ -3,6 +3,7 @@ using System.Formats.Asn1;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Login;
@@ -73,7 +74,9 @@ internal sealed class LdapVerifier(TimeProvider time, ILogger log)
             or AsnContentException or OperationCanceledException)
         {
             cancellation.ThrowIfCancellationRequested();
-            var reason = timeout.IsCancellationRequested ? $"no response within {DurationText.Format(config.Timeout)}" : e.Message;
+            var reason = timeout.IsCancellationRequested
+                ? $"no response within {DurationText.Format(config.Timeout)}"
+                : TlsFailure.ReasonOf(e);
             log.LogWarning("Request to LDAP server {Url} failed: {Reason}", url, reason);
             return null;
         }

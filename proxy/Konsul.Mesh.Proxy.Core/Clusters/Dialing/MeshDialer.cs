@@ -244,7 +244,7 @@ internal sealed class MeshDialer(
         _ when timedOut => $"{target}: connect timeout after {target.ConnectTimeout.TotalMilliseconds:0} ms.",
         SocketException socket => $"{target}: {socket.Message}.",
         AuthenticationException when validator is { Id: null, FailureReason.Length: > 0 } => $"{target}: {validator.FailureReason}",
-        _ => $"{target}: {e.Message}",
+        _ => $"{target}: {TlsFailure.ReasonOf(e)}",
     };
 
     internal bool HasJustLostGateway(PeerTarget target) => target.Gateways.Length > 0 && gateways!.WasJustReset(target.Gateways);

@@ -60,7 +60,7 @@ internal sealed class TlsOrigination(FileSecrets files)
                 : e is AuthenticationException ? "the TLS handshake failed"
                 : FileSecrets.IsUnusable(e) ? "the gateway cannot use the certificate files of its config entry"
                 : "the connection was closed during the TLS handshake";
-            throw new DialException($"{target}: {reason}: {e.Message}", e) { Reason = reason };
+            throw new DialException($"{target}: {reason}: {TlsFailure.ReasonOf(e)}", e) { Reason = reason };
         }
     }
 

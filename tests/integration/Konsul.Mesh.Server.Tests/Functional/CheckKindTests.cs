@@ -65,6 +65,20 @@ public sealed class CheckKindTests(SharedServer shared) : IClassFixture<SharedSe
         Assert.Equal("critical", StatusOf(await Server.GetAsync("/v1/health/checks/tls-strict")));
     }
 
+    [Theory]
+    [InlineData("untrusted-tcp", "\"TCP\":\"127.0.0.1:PORT\",\"TCPUseTLS\":true")]
+    [InlineData("untrusted-ping", "\"H2PING\":\"127.0.0.1:PORT\"")]
+    [InlineData("untrusted-http", "\"HTTP\":\"https://127.0.0.1:PORT/\"")]
+    public async Task Check_OfAnUntrustedServer_SaysWhyItsCertificateIsRefused(string name, string target)
+    {
+        var fields = target.Replace("PORT", $"{Server.Server.GrpcPort}", StringComparison.Ordinal);
+        await RegisterAsync(name, $$"""{{{fields}},"Interval":"200ms"}""");
+
+        var checks = await Server.UntilAsync($"/v1/health/checks/{name}", r => OutputOf(r).Length > 0);
+
+        Assert.Contains("The remote certificate is invalid", OutputOf(checks), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Http_DisableRedirects_JudgesTheRedirectItself()
     {
@@ -147,6 +161,8 @@ public sealed class CheckKindTests(SharedServer shared) : IClassFixture<SharedSe
         Server.MustPutAsync("/v1/agent/service/register", $$"""{"Name":"{{name}}","Check":{{check}}}""");
 
     private static string StatusOf(Reply reply) => reply.Json[0].GetProperty("Status").GetString()!;
+
+    private static string OutputOf(Reply reply) => reply.Json[0].GetProperty("Output").GetString()!;
 
     /// <summary>A server that speaks HTTP/2 only, with gRPC's health service.</summary>
     private sealed class Http2App : IAsyncDisposable

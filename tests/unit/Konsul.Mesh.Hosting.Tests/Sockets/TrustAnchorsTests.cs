@@ -75,7 +75,7 @@ public sealed class TrustAnchorsTests
         var failure = await Record.ExceptionAsync(() => tls.AuthenticateAsClientAsync(options));
         client.Close();
         await Record.ExceptionAsync(() => serving);
-        return failure is null ? null : Assert.IsType<AuthenticationException>(failure).Message;
+        return failure is null ? null : TlsFailure.ReasonOf(Assert.IsType<AuthenticationException>(failure));
     }
 
     private static X509Certificate2 LeafOf(ExternalCa signer)

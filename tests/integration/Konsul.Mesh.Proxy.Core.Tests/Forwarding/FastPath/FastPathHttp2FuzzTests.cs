@@ -12,9 +12,11 @@ public sealed class FastPathHttp2FuzzTests
     private const int Concurrency = 8;
 
     private static readonly string[] Methods = ["GET", "HEAD", "DELETE", "OPTIONS", "POST", "PUT", "PATCH", "PURGE", "TRACE", "get"];
+
+    /// <summary>Without a fragment, for which Kestrel resets the stream and the fast path returns 400; Http2RequestTests has it.</summary>
     private static readonly string[] Targets =
     [
-        "/", "/a%40b?c=%20", "/a/../b", "/%41", "//a", "/a%2Fb", "/a%zz", "/a#b", "/a\\b", "/a?\"<>", "/{a}^", "/a?\u00e4", "*", "a",
+        "/", "/a%40b?c=%20", "/a/../b", "/%41", "//a", "/a%2Fb", "/a%zz", "/a\\b", "/a?\"<>", "/{a}^", "/a?\u00e4", "*", "a",
     ];
 
     /// <summary>Without those for which Kestrel closes the whole connection; Http2RequestTests has them.</summary>
@@ -22,7 +24,7 @@ public sealed class FastPathHttp2FuzzTests
     [
         "accept: */*", "cookie: a=1", "cookie: b=2", "x-empty: ", "x_a: 1", "x-odd: \u00e4", "x-tab: a\tb", "te: trailers",
         "trailer: x-sum", "content-type: a/b", "content-encoding: gzip", "x-forwarded-client-cert: forged",
-        "x_forwarded_client_cert: forged", "alpn: h2", "http2-settings: a", "keep-alive: 5", "proxy-connection: a", "upgrade: h2c",
+        "x_forwarded_client_cert: forged", "alpn: h2", "http2-settings: a",
         "x-pad:  a ", "x y: 1", "expect: x", "sec-fetch-mode: navigate", "host: api.x:80", "host: a b", "proxy-authorization: a",
         $"x-long: {new string('l', 5000)}", $"cookie: big={new string('c', 11_000)}", $"x-long: {new string('l', 20_000)}",
     ];

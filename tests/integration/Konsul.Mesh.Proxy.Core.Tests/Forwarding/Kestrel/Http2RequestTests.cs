@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
 using Konsul.Mesh.TestKit;
 
@@ -15,6 +16,7 @@ public sealed class Http2RequestTests : IDisposable
     /// <summary>CVE-2026-33186 and the ways from HTTP/2 to HTTP/1.1 of CVE-2023-27491.</summary>
     [Theory]
     [InlineData("admin", "", "", "")]
+    [InlineData("/a#b", "", "", "")]
     [InlineData("/ HTTP/1.1\r\nx: ", "", "", "")]
     [InlineData("/", "x", "a\r\n\r\nGET /admin HTTP/1.1", "")]
     [InlineData("/", "x", "a\nx-role: admin", "")]
@@ -42,13 +44,25 @@ public sealed class Http2RequestTests : IDisposable
     [Theory]
     [InlineData("x: a\r\nx-role", "admin", "", "GET /")]
     [InlineData("x-role:", "admin", "", "GET /")]
-    [InlineData("transfer-encoding", "chunked", "5\r\nhello", "GET / | transfer-encoding: chunked | 8~5~hello~0~~")]
     public async Task Field_AmbiguousInHttp1_IsDropped(string name, string value, string body, string seen)
     {
         await SendAsync("/", name, value, body, isRefused: false);
 
-        var withoutTheGatewaysFields = Regex.Replace(_app.Seen, @" \| x-(forwarded-(for|proto|host)|real-ip): \S+", "");
-        Assert.Equal($"{seen}\n{seen}\n{seen}\nGET /good\n", withoutTheGatewaysFields);
+        Assert.Equal($"{seen}\n{seen}\n{seen}\nGET /good\n", SeenWithoutTheGatewaysFields());
+    }
+
+    /// <summary>Kestrel serves peers, whose proxies never send these fields. It serves the other two only without the fast path.</summary>
+    [Theory]
+    [InlineData("keep-alive", "5", "", "GET /")]
+    [InlineData("proxy-connection", "a", "", "GET /")]
+    [InlineData("upgrade", "h2c", "", "GET /")]
+    [InlineData("transfer-encoding", "chunked", "5\r\nhello", "GET / | transfer-encoding: chunked | 8~5~hello~0~~")]
+    public async Task Field_OfOneHop_IsDropped_ButRefusedByKestrel(string name, string value, string body, string seen)
+    {
+        await SendAsync("/", name, value, body, isRefused: null);
+
+        var served = Sidecar.LongTimeouts.FastestLane == Lane.Pipeline ? "" : $"{seen}\n{seen}\n";
+        Assert.Equal($"{served}GET /good\n", SeenWithoutTheGatewaysFields());
     }
 
     public void Dispose()
@@ -56,6 +70,8 @@ public sealed class Http2RequestTests : IDisposable
         _app.Dispose();
         _certs.Dispose();
     }
+
+    private string SeenWithoutTheGatewaysFields() => Regex.Replace(_app.Seen, @" \| x-(forwarded-(for|proto|host)|real-ip): \S+", "");
 
     /// <summary>As an app, a peer and an ingress client; then a good request.</summary>
     private async Task SendAsync(string path, string name, string value, string body, bool? isRefused)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text;
 using Konsul.Mesh.Hosting.Lifecycle;
@@ -58,6 +59,19 @@ public sealed class AuditFileTests : IDisposable
         var error = await Assert.ThrowsAsync<StartupException>(() => StartAsync());
 
         Assert.Equal($"cannot write to --audit-file {LogPath}: Is a directory", error.Message);
+    }
+
+    [Fact]
+    public async Task Start_NamedPipeWithoutAReader_FailsAtOnce()
+    {
+        using (var mkfifo = Process.Start("mkfifo", LogPath))
+        {
+            await mkfifo.WaitForExitAsync();
+        }
+
+        var error = await Assert.ThrowsAsync<StartupException>(() => Task.Run(StartAsync).WaitAsync(Eventually.DefaultTimeout));
+
+        Assert.Equal($"cannot write to --audit-file {LogPath}: it is not a regular file", error.Message);
     }
 
     [Fact]
