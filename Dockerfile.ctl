@@ -12,7 +12,9 @@ COPY eng/images/toolchain.sh /
 RUN bash /toolchain.sh "$TARGETARCH"
 COPY --from=sdk /usr/share/dotnet/ /usr/share/dotnet/
 COPY --from=node /usr/local/ /opt/node/
+# Node.js has its own list of CAs, which lacks one that the base image adds for a package mirror.
 ENV PATH=/usr/share/dotnet:/opt/node/bin:/usr/bin:/bin \
+    NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt \
     DOTNET_CLI_TELEMETRY_OPTOUT=1 \
     DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=1 \
     DOTNET_GENERATE_ASPNET_CERTIFICATE=false \

@@ -6,7 +6,7 @@
 set -uo pipefail
 
 # A compiler or MSBuild node that outlived the command would pass its priority on to other builds, and theirs would lend it their own.
-export SharedCompilationId=konsul-idle MSBUILDDISABLENODEREUSE=1
+export SharedCompilationId=konsul-idle MSBUILDDISABLENODEREUSE=1 DOTNET_CLI_USE_MSBUILD_SERVER=0
 hash chrt setsid 2>/dev/null || exec nice -n 19 "$@"
 
 # A shell's background jobs ignore Ctrl-C, and the terminal does not send it to another session. This script passes it on.
