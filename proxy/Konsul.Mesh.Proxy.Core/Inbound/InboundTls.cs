@@ -41,7 +41,7 @@ internal sealed class InboundTls(
     public async Task<(TlsStream Tls, PeerCertificateValidator Validator, RoutedCluster? ExternalService, string? Sni)> HandshakeAsync(
         ListenerState listener, SocketStream client)
     {
-        using var limit = new CancellationTokenSource(options.HandshakeTimeout, options.TransportTime);
+        using var limit = new HandshakeDeadline(options.HandshakeTimeout, options.TransportTime);
         PeerCertificateValidator? validator = null;
         TlsStream? tls = null;
         RoutedCluster? outside = null;
@@ -57,7 +57,7 @@ internal sealed class InboundTls(
         catch (Exception e) when (tls is not null)
         {
             await tls.DisposeAsync();
-            if (limit.IsCancellationRequested)
+            if (limit.Token.IsCancellationRequested)
             {
                 bounds.Handshakes.Inc();
             }
@@ -80,6 +80,12 @@ internal sealed class InboundTls(
             var credentials = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
             validator = new PeerCertificateValidator(credentials.Bundle, SvidUsage.Client, null, time) { Peerings = identity.Peerings };
             tls = new TlsStream(client, client.Budget);
+            if (options.Links.MayPause)
+            {
+                // Not earlier: a client that waits for its turn has unread bytes too.
+                limit.ExtendWhileUnread(client);
+            }
+
             if (listener.Model.SniRoutes is { } services)
             {
                 return tls.AuthenticateAsServerAsync(

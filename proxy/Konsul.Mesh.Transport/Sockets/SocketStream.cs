@@ -45,6 +45,9 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     public (int Unread, int Capacity) ReceiveMemory =>
         Platform.IsLinux && KernelMemory.Of(this) is var memory ? (memory.Total, memory.Capacity) : default;
 
+    /// <summary>Whether the kernel holds received data; false if unknown. Unlike a peek, it may be asked during a read.</summary>
+    public bool HasUnreadData => Platform.IsLinux && KernelMemory.Of(this).Unread > 0;
+
     /// <summary>Whether <see cref="Shed"/> has ended it, so that its failure is not the peer's doing.</summary>
     public bool IsShed { get; private set; }
 
