@@ -45,7 +45,8 @@ public static class KonsulHostingExtensions
 
     /// <summary>
     /// Makes an executable a member of the mesh, under its resource's name in lower case, and starts a sidecar for it. Its references to
-    /// other members lead to ports of that sidecar.
+    /// other members lead to ports of that sidecar. A project from <c>AddDotnetProject</c> gets no sidecar: like any other project, it must
+    /// call <c>AddKonsulMesh()</c>.
     /// </summary>
     /// <typeparam name="T">The kind of executable.</typeparam>
     /// <param name="executable">The executable.</param>
@@ -59,8 +60,13 @@ public static class KonsulHostingExtensions
         ArgumentNullException.ThrowIfNull(konsul);
 
         var member = new MeshMember(executable.Resource, endpointName);
+        if (member.UsesLibrary && endpointName is not null)
+        {
+            throw new ArgumentException("All HTTP endpoints of a project are in the mesh, so it cannot name one.", nameof(endpointName));
+        }
+
         Join(member, konsul);
-        if (executable.ApplicationBuilder.ExecutionContext.IsRunMode)
+        if (!member.UsesLibrary && executable.ApplicationBuilder.ExecutionContext.IsRunMode)
         {
             member.Sidecar = SidecarSetup.AddResource(executable.Resource, konsul);
             executable.WaitFor(member.Sidecar);

@@ -13,7 +13,8 @@ internal sealed class MeshMember(IResourceWithEndpoints resource, string? endpoi
     /// <summary>In lower case, because it is also the host in URLs and the name of a Kubernetes resource.</summary>
     public string Service { get; } = resource.Name.ToLowerInvariant();
 
-    public bool UsesLibrary => resource is ProjectResource;
+    /// <summary>True for the projects of both AddProject and AddDotnetProject, although the latter are executables.</summary>
+    public bool UsesLibrary => resource is IDotnetProgramResource;
 
     /// <summary>Null for a project, and when publishing.</summary>
     public IResourceBuilder<ExecutableResource>? Sidecar { get; set; }

@@ -12,7 +12,7 @@ internal sealed class Upstreams
     public Upstreams(IResourceWithEndpoints listener, IEnumerable<MeshMember> destinations)
     {
         // Each replica of a project calls its own port. A sidecar has one port, which its app can learn only as the endpoint's public one.
-        var property = listener is ProjectResource ? EndpointProperty.TargetPort : EndpointProperty.Port;
+        var property = listener is IDotnetProgramResource ? EndpointProperty.TargetPort : EndpointProperty.Port;
         var option = new ReferenceExpressionBuilder();
         foreach (var destination in destinations)
         {

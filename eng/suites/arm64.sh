@@ -35,6 +35,6 @@ else
 fi
 
 export NO_BUILD=1
-KONSUL_BIN=$programs step smoke eng/test/xunit.sh smoke -- -parallel none
+KONSUL_BIN=$programs step smoke eng/test/xunit.sh smoke -- -parallelMode none
 ARCH=arm64 step test-images eng/suites/images.sh
 summarize arm64

@@ -34,6 +34,13 @@ export NUGET_PACKAGES=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/aspire-package
 rm -rf "$NUGET_PACKAGES"/konsul.*
 KonsulVersion=$(sed -nE 's|.*<Version>(.*)</Version>.*|\1|p' Directory.Build.props)
 export KonsulVersion
+
+# An app host takes the orchestrator and the dashboard from Aspire's CLI, which unpacks them during the first build.
+aspire_version=$(sed -nE 's|.*"Aspire.Hosting" Version="([^"]*)".*|\1|p' Directory.Packages.props)
+cli_folder=${NUGET_PACKAGES%/*}/aspire-cli-$aspire_version
+[ -e "$cli_folder/aspire" ] || dotnet tool install Aspire.Cli --version "$aspire_version" --tool-path "$cli_folder" || abort_suite cli
+export AspireCliPath=$cli_folder/aspire ASPIRE_HOME=$cli_folder/home ASPIRE_CLI_TELEMETRY_OPTOUT=true
+export features__updateNotificationsEnabled=false
 python3 tests/e2e/Konsul.Mesh.Aspire.Tests/free-ports.py "$work"/Starter/*/Properties/launchSettings.json || abort_suite ports
 eng/build/dotnet.sh build "$work/Tests" -v q -nologo -clp:NoSummary || abort_suite build
 
@@ -42,7 +49,8 @@ ln -s "$(command -v dotnet)" "$(command -v sh)" "$(python3 -c 'import sys; print
 [ -e "$work/path/python3" ] || mv "$work"/path/python* "$work/path/python3"
 user=(env -i PATH="$work/path" HOME="$work/home" TMPDIR="$work/tmp" SSL_CERT_FILE="$work/localhost.pem" DOTNET_ROOT="${DOTNET_ROOT:-}"
   NUGET_PACKAGES="$NUGET_PACKAGES" KonsulVersion="$KonsulVersion" KONSUL_BIN="$KONSUL_BIN" DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
-  DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true ASPIRE_VERSION_CHECK_DISABLED=true ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true)
+  DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true ASPIRE_VERSION_CHECK_DISABLED=true ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true
+  ASPIRE_CLI_TELEMETRY_OPTOUT=true features__updateNotificationsEnabled=false)
 "${user[@]}" dotnet dev-certs https --quiet --format pem --export-path "$work/localhost.pem" || abort_suite certificate
 
 cd "$work" || exit

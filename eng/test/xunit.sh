@@ -171,7 +171,7 @@ for suite in "${suites[@]}"; do
     done
   else
     read -rd '' -a options < <(filter "$suite")
-    [ "${classes[$suite]}" = serial ] || options+=(-parallel collections -maxThreads "$slots")
+    [ "${classes[$suite]}" = serial ] || options+=(-parallelMode collections -maxThreads "$slots")
     # Chromium fails requests with ERR_NETWORK_CHANGED when an address changes, as when other tests create their networks.
     # Node's xDS server listens on every interface.
     if [[ $suite =~ ^(ui|proxyless)$ ]] && unshare --net ip link set lo up 2>/dev/null; then

@@ -32,6 +32,16 @@ public sealed class MistakeTests : IAsyncDisposable
     }
 
     [Fact]
+    public void WithKonsul_EndpointOfADotnetProject_IsRefused()
+    {
+        var api = _app.Builder.AddDotnetProject("api", Path.Combine(TestApp.Root, "Apps", "Relay", "Relay.csproj"));
+
+        var error = Assert.Throws<ArgumentException>(() => api.WithKonsul(_app.Builder.AddKonsul(), "http"));
+
+        Assert.StartsWith("All HTTP endpoints of a project are in the mesh", error.Message);
+    }
+
+    [Fact]
     public void WithKonsul_Twice_IsRefused()
     {
         var konsul = _app.Builder.AddKonsul();

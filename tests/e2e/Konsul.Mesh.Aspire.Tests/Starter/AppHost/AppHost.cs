@@ -2,11 +2,11 @@ var builder = DistributedApplication.CreateBuilder(args);
 
 var konsul = builder.AddKonsul();
 
-var apiService = builder.AddProject<Projects.Starter_ApiService>("apiservice")
+var apiService = builder.AddDotnetProject("apiservice", "../ApiService/Starter.ApiService.csproj")
     .WithKonsul(konsul)
     .WithHttpHealthCheck("/health");
 
-builder.AddProject<Projects.Starter_Web>("webfrontend")
+builder.AddDotnetProject("webfrontend", "../Web/Starter.Web.csproj")
     .WithKonsul(konsul)
     .WithExternalHttpEndpoints()
     .WithHttpHealthCheck("/health")
