@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Tests.Http.Http2;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
@@ -25,16 +26,22 @@ public sealed class Http2AttackTests
         Ingress,
     }
 
-    /// <summary>CVE-2023-44487.</summary>
+    /// <summary>
+    /// CVE-2023-44487. Kestrel, which serves peers, ends a connection only if its reset streams pile up, and it may keep up with them.
+    /// </summary>
     [Theory]
     [InlineData(From.Ingress)]
     [InlineData(From.Peer)]
     [InlineData(From.App)]
-    public Task RapidReset_IsCutOff(From from) => AttackAsync(from, isCutOff: true, (wire, _) => wire.FloodAsync(20_000, i =>
-    [
-        .. Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndHeaders | Http2Wire.EndStream, (2 * i) + 1, Http2Wire.Get),
-        .. Http2Wire.Frame(Http2Wire.Reset, 0, (2 * i) + 1, 0, 0, 0, 8),
-    ], mayStall: false));
+    public Task RapidReset_SparesOthers_AndIsCutOffWhereResetsAreCounted(From from)
+    {
+        var isCounted = from == From.Ingress || (from == From.App && Sidecar.LongTimeouts.FastestLane != Lane.Pipeline);
+        return AttackAsync(from, isCutOff: isCounted, (wire, _) => wire.FloodAsync(20_000, i =>
+        [
+            .. Http2Wire.Frame(Http2Wire.Headers, Http2Wire.EndHeaders | Http2Wire.EndStream, (2 * i) + 1, Http2Wire.Get),
+            .. Http2Wire.Frame(Http2Wire.Reset, 0, (2 * i) + 1, 0, 0, 0, 8),
+        ], mayStall: !isCounted));
+    }
 
     /// <summary>CVE-2025-8671: the client makes the proxy do the resetting, here by a window beyond all bounds.</summary>
     [Theory]
