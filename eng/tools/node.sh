@@ -8,8 +8,12 @@ has_node() { command -v npm >/dev/null && [ "$(node -p "parseInt(process.version
 find_node() {
   local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/node-$node_version
   ! has_node || return 0
-  if [ ! -x "$prefix/bin/node" ] && command -v micromamba >/dev/null; then
-    micromamba create -y -q -p "$prefix" -c conda-forge "nodejs=$node_version" >/dev/null || return
+  if command -v micromamba >/dev/null; then
+    mkdir -p "${prefix%/*}"
+    (
+      flock 9 2>/dev/null || true # the gate's steps run side by side
+      [ -x "$prefix/bin/node" ] || micromamba create -y -q -p "$prefix" -c conda-forge "nodejs=$node_version" >/dev/null
+    ) 9>"$prefix.lock" || return
   fi
   PATH=$prefix/bin:$PATH
   has_node
