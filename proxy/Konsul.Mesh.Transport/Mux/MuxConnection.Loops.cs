@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Net.Sockets;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
-using Konsul.Mesh.Transport.Sockets;
 using Konsul.Mesh.Transport.Streams;
 
 namespace Konsul.Mesh.Transport.Mux;
@@ -251,6 +250,7 @@ public sealed partial class MuxConnection
         {
             if (!_isClosed && _state.TryTakeOutput(_sent, out output))
             {
+                _keepalive.RecordFlush();
                 return true;
             }
 
@@ -297,7 +297,7 @@ public sealed partial class MuxConnection
         var now = _time.GetTimestamp();
         var transportTime = _options.TransportTime;
         Volatile.Write(ref _heard, now);
-        Volatile.Write(ref _silentSince, ReferenceEquals(transportTime, _time) ? now : transportTime.GetTimestamp());
+        _keepalive.RecordHeard(ReferenceEquals(transportTime, _time) ? now : transportTime.GetTimestamp());
     }
 
     private void CheckTimeouts()
@@ -327,34 +327,29 @@ public sealed partial class MuxConnection
             _state.ReleaseIdleCredit();
         }
 
-        Flush();
-        var silentSince = Interlocked.Read(ref _silentSince);
-        if (time.GetElapsedTime(silentSince, now) < _options.PingAfter)
-        {
-            return;
-        }
-
-        var isPingUnanswered = _pingedAt > silentSince;
-        if (isPingUnanswered && !IsOnlyPaused(time.GetElapsedTime(_pingedAt)))
-        {
-            Dispose();
-            return;
-        }
-
-        _pingedAt = now;
-        Ping();
+        CheckPeer();
     }
 
-    /// <summary>Whether a PING is unanswered only because one end has stopped together with its app.</summary>
-    private bool IsOnlyPaused(TimeSpan sincePing)
+    private void CheckPeer()
     {
-        if (_stream is not TlsStream { Transport: SocketStream socket })
+        Keepalive.Verdict verdict;
+        lock (_lock)
         {
-            return false;
+            var peerMayPause = _state.IsCaller ? ServerMayPause : _state.PeerMayPause;
+            verdict = _keepalive.Check(_isFlushing, peerMayPause);
+            if (verdict == Keepalive.Verdict.Ping && !_isClosed)
+            {
+                _state.Ping();
+            }
         }
 
-        var peerMayPause = _state.IsCaller ? ServerMayPause : _state.PeerMayPause;
-        return (peerMayPause && PeerLiveness.IsHostAlive(socket, sincePing))
-            || (_options.MayPause && PeerLiveness.HasSentWithin(socket, _options.PingAfter));
+        if (verdict == Keepalive.Verdict.Close)
+        {
+            Dispose();
+        }
+        else
+        {
+            Flush();
+        }
     }
 }

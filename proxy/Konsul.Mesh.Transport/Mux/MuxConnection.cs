@@ -11,7 +11,6 @@ namespace Konsul.Mesh.Transport.Mux;
 /// </summary>
 public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
 {
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
     private readonly Lock _lock = new();
     private readonly List<MuxEvent> _received = [];
     private readonly List<MuxEvent> _sent = [];
@@ -21,6 +20,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     private readonly TimeProvider _time;
     private readonly Action<MuxStream>? _accept;
     private readonly MuxState _state;
+    private readonly Keepalive _keepalive;
     private readonly long _created;
     private int _dispatchingThread;
     private bool _isFlushing;
@@ -28,10 +28,8 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     private bool _isClosed;
     private long _heard;
 
-    // These three are timestamps of the transport clock, unlike the others.
-    private long _silentSince;
+    /// <summary>A timestamp of the transport clock, unlike the others.</summary>
     private long _used;
-    private long _pingedAt;
 
     /// <param name="stream">Owned.</param>
     /// <param name="time">The clock of <see cref="HeardAt"/>. The link's timeouts run on <see cref="MuxOptions.TransportTime"/>.</param>
@@ -43,7 +41,8 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         (_stream, _options, _time, _accept) = (stream, options, time, accept);
         _state = new MuxState(isCaller: accept is null, options.Limits, options.Budget, options.MayPause);
         _created = _heard = time.GetTimestamp();
-        _silentSince = _used = options.TransportTime.GetTimestamp();
+        _used = options.TransportTime.GetTimestamp();
+        _keepalive = new Keepalive(options, (stream as TlsStream)?.Transport as SocketStream);
         if (Platform.IsLinux && stream is TlsStream { Transport: LoopStream { Buffers: { } buffers } })
         {
             // The streams' windows bound what the peer sends, and are already in the budget.
@@ -100,7 +99,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     public async Task RunAsync()
     {
         using var looking = _options.TransportTime.OnSharedTick()
-            .CreateTimer(static c => ((MuxConnection)c!).CheckTimeouts(), this, CheckInterval, CheckInterval);
+            .CreateTimer(static c => ((MuxConnection)c!).CheckTimeouts(), this, Keepalive.CheckInterval, Keepalive.CheckInterval);
         _options.Links.Add(this);
         _ = ReceiveAsync();
         await _over.Task;

@@ -27,6 +27,10 @@ public static class PeerLiveness
     public static bool HasSentWithin(SocketStream socket, TimeSpan time) =>
         Platform.IsLinux ? TcpInfo.SinceReceived(socket) < time : IsOnThisHost(socket);
 
+    /// <summary>Whether data has arrived lately that could be read now. Data behind a gap in the sequence does not count.</summary>
+    public static bool HasUnreadDataWithin(SocketStream socket, TimeSpan time) =>
+        socket.HasUnreadData && TcpInfo.SinceReceived(socket) + ClockSlack < time;
+
     private static bool IsOnThisHost(SocketStream socket) =>
         socket is { RemoteEndPoint: IPEndPoint remote, LocalEndPoint: IPEndPoint local }
         && (IPAddress.IsLoopback(remote.Address) || remote.Address.Equals(local.Address));

@@ -19,7 +19,7 @@ public static class Back
     {
         var database = $"Data Source={builder.Configuration["Database"] ?? ":memory:"}";
         builder.Services.AddDbContext<Catalog>(options => options.UseSqlite(database));
-        builder.Services.AddAuthorization().AddOutputCache().AddResponseCaching().AddGrpc();
+        builder.Services.AddHttpClient().AddAuthorization().AddOutputCache().AddResponseCaching().AddGrpc();
         builder.Services.AddGrpcHealthChecks(options => options.Services.Map("self", check => check.Name == "self"));
         var app = builder.Build();
         using (var scope = app.Services.CreateScope())
@@ -30,12 +30,7 @@ public static class Back
         app.UseResponseCaching();
         app.UseOutputCache();
         app.MapGrpcHealthChecksService();
-        app.MapPost("/block", (DateTimeOffset until) =>
-        {
-            // Blocks its thread on purpose, as a synchronous database driver does. SlowAppTests starves the thread pool with it.
-            Thread.Sleep(TimeSpan.FromTicks(Math.Max(0, (until - DateTimeOffset.UtcNow).Ticks)));
-            return Environment.ProcessId;
-        });
+        Starvation.Map(app);
         app.MapGet("/output-cached", () => Interlocked.Increment(ref _runs)).CacheOutput();
         app.MapGet("/response-cached", (HttpResponse response) =>
         {

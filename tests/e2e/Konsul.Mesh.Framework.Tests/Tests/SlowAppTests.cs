@@ -17,10 +17,10 @@ public sealed class SlowAppTests(Sites sites) : IAsyncDisposable
     public async Task Calls_ThroughAStall_AllSucceed()
     {
         var results = await Task.WhenAll(
-            StarveAsync(instances: 1), StarveAsync(instances: 2), PauseCalleeAsync(hasLink: true), PauseCalleeAsync(hasLink: false),
-            PauseCallerAsync());
+            StarveAsync(instances: 1), StarveAsync(instances: 2), StarveCallerAsync(),
+            PauseCalleeAsync(hasLink: true), PauseCalleeAsync(hasLink: false), PauseCallerAsync());
 
-        Assert.Equal(["OK", "OK", "OK", "OK", "OK"], results);
+        Assert.Equal(["OK", "OK", "OK", "OK", "OK", "OK"], results);
     }
 
     private static async Task<string> StatusOfAsync(Task<HttpResponseMessage> call)
@@ -52,6 +52,29 @@ public sealed class SlowAppTests(Sites sites) : IAsyncDisposable
         var until = DateTimeOffset.UtcNow + Stall;
         var statuses = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => BlockAsync(client, $"http://{service}", until)));
         return string.Join(", ", statuses.Distinct());
+    }
+
+    /// <summary>The callee has a second instance, so a caller that blamed the first for the silence would give it up.</summary>
+    private async Task<string> StarveCallerAsync()
+    {
+        var caller = LocalApps.NewName();
+        var callee = LocalApps.NewName();
+        await sites.AllowAsync(caller, callee);
+        sites.StartBack(caller, caller);
+        sites.StartBack($"{callee}-0", callee);
+        sites.StartBack($"{callee}-1", callee);
+        var client = (await _apps.StartCallerAsync(caller)).CreateClient();
+        var route = $"http://{caller}/call-and-starve?service={callee}";
+        HashSet<string> reached = [];
+        await sites.Programs.EventuallyAsync(async () =>
+        {
+            using var response = await client.PostAsync($"{route}&until=2000-01-01", null);
+            reached.Add(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
+            Assert.Equal(2, reached.Count);
+        });
+
+        var until = DateTimeOffset.UtcNow + Stall;
+        return await StatusOfAsync(client.PostAsync($"{route}&until={Uri.EscapeDataString($"{until:O}")}", null));
     }
 
     private async Task<string> PauseCalleeAsync(bool hasLink)
