@@ -13,13 +13,22 @@ public static class Starvation
         app.MapPost("/call-and-starve", CallAndStarveAsync);
     }
 
-    private static void SleepUntil(DateTimeOffset until) =>
-        Thread.Sleep(TimeSpan.FromTicks(Math.Max(0, (until - DateTimeOffset.UtcNow).Ticks)));
+    /// <summary>The sleep is the fault under test. An await would free the thread, and the pool makes up for a wait on a task.</summary>
+    private static void SleepUntil(DateTimeOffset until)
+    {
+        var remaining = until - DateTimeOffset.UtcNow;
+        if (remaining > TimeSpan.Zero)
+        {
+            Thread.Sleep(remaining);
+        }
+    }
 
     /// <summary>Runs out of threads while it waits for a slow call.</summary>
     private static async Task<IResult> CallAndStarveAsync(string service, DateTimeOffset until, IHttpClientFactory clients)
     {
         var call = clients.CreateClient().PostAsync($"http://{service}/block?until={Uri.EscapeDataString($"{until:O}")}", null);
+
+        // The request needs a thread to leave, and nothing reports that it has.
         await Task.Delay(TimeSpan.FromMilliseconds(100));
         for (var i = 0; i < 200; i++)
         {

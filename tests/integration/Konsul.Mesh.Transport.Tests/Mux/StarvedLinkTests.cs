@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Transport.Tests.Mux;
 /// <summary>One end of a link runs in an app, whose keepalive checks go on while it has no thread to read or write.</summary>
 public sealed class StarvedLinkTests : IAsyncDisposable
 {
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CheckInterval = Keepalive.CheckInterval;
 
     /// <summary>The kernel's clock is real, so the tests have to outwait this.</summary>
     private static readonly TimeSpan PingAfter = TimeSpan.FromMilliseconds(50);
