@@ -126,8 +126,8 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
 
     private bool HasAcknowledgedPing(PeerStream connection)
     {
-        var sincePing = time.GetElapsedTime(Volatile.Read(ref _pingedAt));
-        return connection.Link is { Failure: null } && PeerLiveness.IsHostAlive((SocketStream)connection.Transport, sincePing);
+        var pingedAt = Volatile.Read(ref _pingedAt);
+        return connection.Link is { Failure: null } && PeerLiveness.IsHostAlive((SocketStream)connection.Transport, time, pingedAt);
     }
 
     private void Arm()

@@ -56,7 +56,7 @@ internal sealed class Keepalive(MuxOptions options, SocketStream? socket)
                 return Verdict.Wait;
             }
 
-            if (!IsOnlyPaused(peerMayPause, _time.GetElapsedTime(_pingQueuedAt, now)))
+            if (!IsOnlyPaused(peerMayPause))
             {
                 return Verdict.Close;
             }
@@ -82,14 +82,14 @@ internal sealed class Keepalive(MuxOptions options, SocketStream? socket)
     }
 
     /// <summary>Whether a PING is unanswered only because one end has stopped together with its app.</summary>
-    private bool IsOnlyPaused(bool peerMayPause, TimeSpan sincePing)
+    private bool IsOnlyPaused(bool peerMayPause)
     {
         if (socket is null)
         {
             return false;
         }
 
-        return (peerMayPause && PeerLiveness.IsHostAlive(socket, sincePing))
+        return (peerMayPause && PeerLiveness.IsHostAlive(socket, _time, _pingQueuedAt))
             || (options.MayPause && PeerLiveness.HasSentWithin(socket, options.PingAfter));
     }
 }

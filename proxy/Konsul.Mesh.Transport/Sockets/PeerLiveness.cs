@@ -13,14 +13,18 @@ public static class PeerLiveness
     private static readonly TimeSpan ClockSlack = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Whether the peer's kernel has acknowledged anything since a PING that was sent a few seconds ago.</summary>
-    public static bool IsHostAlive(SocketStream socket, TimeSpan sincePing)
+    /// <param name="pingedAt">A timestamp of <paramref name="time"/>.</param>
+    public static bool IsHostAlive(SocketStream socket, TimeProvider time, long pingedAt)
     {
         if (!Platform.IsLinux)
         {
             return IsOnThisHost(socket);
         }
 
-        return TcpInfo.Of(socket) is { HasPeerEnded: false, SinceAcknowledged: { } since } && since <= sincePing + ClockSlack;
+        // The clock is read last. In the other order, a pause of this thread would make the acknowledgment seem older than the PING.
+        var connection = TcpInfo.Of(socket);
+        var sincePing = time.GetElapsedTime(pingedAt);
+        return connection is { HasPeerEnded: false, SinceAcknowledged: { } since } && since <= sincePing + ClockSlack;
     }
 
     /// <summary>Whether data has arrived lately, even if this process has not read it.</summary>

@@ -97,6 +97,26 @@ public sealed class StarvedLinkTests : IAsyncDisposable
         Assert.Equal(MuxCode.Lost, _app!.Failure);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Check_HeldUpBeforeItAsksTheKernel_KeepsTheLinkToAPausedApp(bool isInApp)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "TCP_INFO is Linux's");
+        var (dialed, accepted) = await TestLink.ConnectAsync();
+        await using var pausedApp = accepted;
+        await using var socket = Wrap(dialed);
+        var keepalive = new Keepalive(new MuxOptions(new BufferBudget()) { MayPause = isInApp, PingAfter = TimeSpan.Zero }, socket);
+        await Task.Delay(PingAfter);
+        Assert.Equal(Keepalive.Verdict.Ping, keepalive.Check(isFlushing: false, peerMayPause: true));
+        await socket.WriteAsync("PING"u8.ToArray());
+        await Eventually.HoldsAsync("the app's kernel acknowledges", () => Task.FromResult(TcpInfo.Of(socket).Backlog == 0));
+
+        socket.OptionDelay = TimeSpan.FromMilliseconds(300);
+
+        Assert.Equal(Keepalive.Verdict.Ping, keepalive.Check(isFlushing: false, peerMayPause: true));
+    }
+
     private static async Task<(TlsStream Client, TlsStream Server)> HandshakeAsync(SocketStream clientSocket, SocketStream serverSocket)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Konsul.Mesh.TestKit;
@@ -31,12 +30,12 @@ public sealed class PeerLivenessTests
         }
 
         await Task.Delay(Silence);
-        var sincePing = Stopwatch.StartNew();
+        var pingedAt = TimeProvider.System.GetTimestamp();
         await socket.WriteAsync("ping"u8.ToArray());
         await Task.Delay(Silence);
 
         await Eventually.HoldsAsync(
-            "the kernel tells", () => Task.FromResult(PeerLiveness.IsHostAlive(socket, sincePing.Elapsed) != isGone));
+            "the kernel tells", () => Task.FromResult(PeerLiveness.IsHostAlive(socket, TimeProvider.System, pingedAt) != isGone));
         GC.KeepAlive(own);
     }
 

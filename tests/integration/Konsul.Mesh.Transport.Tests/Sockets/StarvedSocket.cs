@@ -16,6 +16,9 @@ internal sealed class StarvedSocket(SocketStream inner) : SocketStream(inner.Bud
 
     public Task WritesResume { get; set; } = Task.CompletedTask;
 
+    /// <summary>How long the thread is held up before it reads a socket option, as by the scheduler, a collection or the JIT.</summary>
+    public TimeSpan OptionDelay { get; set; }
+
     public override SafeHandle Handle => inner.Handle;
 
     public override EndPoint? LocalEndPoint => inner.LocalEndPoint;
@@ -42,7 +45,11 @@ internal sealed class StarvedSocket(SocketStream inner) : SocketStream(inner.Bud
 
     public override void Reset() => inner.Reset();
 
-    public override bool TryGetOption(int level, int name, Span<byte> value) => inner.TryGetOption(level, name, value);
+    public override bool TryGetOption(int level, int name, Span<byte> value)
+    {
+        Thread.Sleep(OptionDelay);
+        return inner.TryGetOption(level, name, value);
+    }
 
     protected override void Dispose(bool disposing)
     {
