@@ -20,7 +20,7 @@ public sealed class SlowAppTests(Sites sites) : IAsyncDisposable
             StarveAsync(instances: 1), StarveAsync(instances: 2), StarveCallerAsync(),
             PauseCalleeAsync(hasLink: true), PauseCalleeAsync(hasLink: false), PauseCallerAsync());
 
-        Assert.Equal(["OK", "OK", "OK", "OK", "OK", "OK"], results);
+        Assert.All(results, result => Assert.True(result == "OK", result));
     }
 
     private static async Task<string> StatusOfAsync(Task<HttpResponseMessage> call)
