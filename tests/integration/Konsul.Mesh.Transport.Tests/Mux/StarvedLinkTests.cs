@@ -107,7 +107,6 @@ public sealed class StarvedLinkTests : IAsyncDisposable
         await using var pausedApp = accepted;
         await using var socket = Wrap(dialed);
         var keepalive = new Keepalive(new MuxOptions(new BufferBudget()) { MayPause = isInApp, PingAfter = TimeSpan.Zero }, socket);
-        await Task.Delay(PingAfter);
         Assert.Equal(Keepalive.Verdict.Ping, keepalive.Check(isFlushing: false, peerMayPause: true));
         await socket.WriteAsync("PING"u8.ToArray());
         await Eventually.HoldsAsync("the app's kernel acknowledges", () => Task.FromResult(TcpInfo.Of(socket).Backlog == 0));

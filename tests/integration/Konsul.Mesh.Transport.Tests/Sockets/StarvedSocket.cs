@@ -47,7 +47,12 @@ internal sealed class StarvedSocket(SocketStream inner) : SocketStream(inner.Bud
 
     public override bool TryGetOption(int level, int name, Span<byte> value)
     {
-        Thread.Sleep(OptionDelay);
+        if (OptionDelay > TimeSpan.Zero)
+        {
+            // The call is synchronous, and the kernel's clock must advance too, which a manual clock cannot make it do.
+            Thread.Sleep(OptionDelay);
+        }
+
         return inner.TryGetOption(level, name, value);
     }
 
