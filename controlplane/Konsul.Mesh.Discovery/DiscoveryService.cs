@@ -18,7 +18,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
 {
     private readonly ConcurrentDictionary<ProxyStream, Task> _streams = new();
     private readonly CancellationTokenSource _stopping = new();
-    private readonly StreamContext _context;
+    private volatile StreamContext _context;
 
     /// <param name="remote">Null where there is no other datacenter.</param>
     public DiscoveryService(StateStore store, DiscoveryOptions options, TimeProvider time, ILoggerFactory loggers, IRemoteServices? remote = null)
@@ -57,6 +57,17 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         return (streams.Count, streams.Count(s => s.HeldTrustBundle != version));
     }
 
+    /// <summary>
+    /// Ends every stream and drops what they share, because all of it derives from the options and from the access of each token. Proxies
+    /// keep their configuration and reconnect. Call it on the log's loop.
+    /// </summary>
+    public void Restart(DiscoveryOptions options)
+    {
+        var old = _context;
+        _context = new StreamContext(old.Store, options, new ResourceCache(), old.Remote, old.Meter, old.Time, old.Log);
+        _ = old.Replaced.CancelAsync();
+    }
+
     public override Task StreamDeltas(
         IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context) =>
         ServeAsync(requestStream, responseStream, context, EndpointVisibility.Unlimited);
@@ -66,7 +77,9 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context,
         EndpointVisibility visibility)
     {
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _stopping.Token);
+        var shared = _context;
+        using var cancellation =
+            CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _stopping.Token, shared.Replaced.Token);
         if (!await requestStream.MoveNext(cancellation.Token))
         {
             return;
@@ -79,7 +92,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
             throw new RpcException(new Status(StatusCode.InvalidArgument, $"node.proxy_id {reason}."));
         }
 
-        var stream = new ProxyStream(_context, first.Node!, visibility, responseStream);
+        var stream = new ProxyStream(shared, first.Node!, visibility, responseStream);
         Gate?.Enter(stream.Name.Node, stream.Name.ProxyId, first.HonorsPushback);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _streams[stream] = ended.Task;
@@ -91,6 +104,10 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
             throw new RpcException(new Status(StatusCode.Unavailable, "The server is shutting down."));
+        }
+        catch (OperationCanceledException) when (shared.Replaced.IsCancellationRequested)
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, "The cluster's security settings have changed."));
         }
         catch (Exception e) when (e is IOException
             || (e is InvalidOperationException && context.CancellationToken.IsCancellationRequested))

@@ -6,6 +6,7 @@ using Konsul.Mesh.Contracts.Proxies;
 using Konsul.Mesh.Contracts.Rehearsal;
 using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Contracts.Secrets;
+using Konsul.Mesh.Contracts.Security;
 using Konsul.Mesh.Contracts.Traffic;
 
 namespace Konsul.Mesh.Contracts;
@@ -41,4 +42,5 @@ namespace Konsul.Mesh.Contracts;
 [JsonSerializable(typeof(RehearsalReport))]
 [JsonSerializable(typeof(IntentionSuggestions))]
 [JsonSerializable(typeof(IReadOnlyList<DeliveredSecret>))]
+[JsonSerializable(typeof(SecurityReport))]
 public sealed partial class MeshJson : JsonSerializerContext;

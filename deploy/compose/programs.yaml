@@ -4,5 +4,6 @@ x-programs: &programs
 
 services:
   server: *programs
+  setup: *programs
   web-sidecar: *programs
   api-sidecar: *programs

@@ -1,5 +1,5 @@
-# The chart values that generate-base.sh renders into base/: three servers without ACLs, for hand-written sidecars.
-acl: {enabled: false}
+# The chart values that generate-base.sh renders into base/: three servers, for hand-written sidecars.
+acl: {existingSecret: konsul-management-token}
 tls: {enabled: false}
 controller: {enabled: false}
 metrics: {enabled: false}

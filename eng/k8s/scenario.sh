@@ -9,7 +9,8 @@ namespaces=(konsul-system mesh-sample konsul-e2e) clean_up=${1:-} passed=0 curre
 
 sample() { kubectl -n mesh-sample "$@"; }
 requests() { kubectl -n konsul-e2e logs load; }
-api() { kubectl get --raw "/api/v1/namespaces/konsul-system/services/konsul-server:8500/proxy/v1/$1"; }
+token=$(openssl rand -hex 32)
+api() { kubectl get --raw "/api/v1/namespaces/konsul-system/services/konsul-server:8500/proxy/v1/$1?token=${2-$token}"; }
 konsulctl() { system exec konsul-server-0 -- konsulctl "$@"; }
 
 finish() {
@@ -51,10 +52,18 @@ install() {
   kubectl apply -f deploy/k8s/base/namespace.yaml
   openssl rand -base64 32 | system create secret generic konsul-kek --from-file=kek=/dev/stdin
   openssl rand -hex 32 | system create secret generic konsul-join --from-file=token=/dev/stdin
+  system create secret generic konsul-management-token --from-literal "token=$token"
   kubectl apply -k deploy/k8s/base
   kubectl apply -k deploy/k8s/samples
   kubectl create namespace konsul-e2e
   within 180 servers_ready
+  if api agent/connect/ca/leaf/api ''; then return 1; fi
+  konsulctl ca roots --pem | sample create secret generic konsul-ca-roots --from-file=ca.pem=/dev/stdin
+  local service
+  for service in web api; do
+    konsulctl acl token create --service-identity $service -o json | jq -j .SecretID |
+      sample create secret generic $service-token --from-file=token=/dev/stdin
+  done
   rolled_out api
   rolled_out web
   within 30 web_responds 403

@@ -54,7 +54,7 @@ line_length() {
 
 scripts() {
   command -v shellcheck >/dev/null || { echo "SKIP scripts: shellcheck is not installed"; return; }
-  shellcheck -x .ci/run eng/*/*.sh eng/*/*/*.sh bench/ui/run
+  shellcheck -x .ci/run eng/*/*.sh eng/*/*/*.sh bench/ui/run deploy/compose/setup.sh
 }
 
 workflows() {

@@ -92,19 +92,21 @@ contents() {
   grep -q '^Yarp.ReverseProxy ' "$work/konsul-proxy/usr/share/doc/konsul-proxy/THIRD-PARTY-NOTICES.txt"
 }
 
-# PODMAN-OPTION...: a server and a sidecar with nothing but a volume each. The server's data and key outlive its container.
+# PODMAN-OPTION...: a server and a sidecar with nothing but a volume each. The server's data and key outlive its container, and other
+# hosts reach it only once it has ACLs.
 runs_on_defaults() {
   trap clean_up EXIT
   run konsul-server -d --name server --hostname server -v data:/var/lib/konsul "$@" --
-  eventually responds true "$(address server):8500/v1/kv/color" -X PUT -d green
-  responds text/html "$(address server):8500/ui/"
+  eventually podman exec server konsulctl kv set color green
+  diff /dev/null <(get "$(address server):8500/v1/kv/color")
   contains 'SECURITY: the key-encryption key is in /var/lib/konsul/' "$(podman logs server 2>&1)"
   podman stop --time 60 server
   [ "$(podman inspect --format '{{.State.ExitCode}}' server)" = 0 ]
   podman rm server
 
-  run konsul-server -d --name server --hostname server -v data:/var/lib/konsul "$@" --
-  eventually responds green "$(address server):8500/v1/kv/color?raw"
+  run konsul-server -d --name server --hostname server -v data:/var/lib/konsul "$@" -- --acl-enabled --initial-management-token $token
+  eventually responds green "$(address server):8500/v1/kv/color?raw" -H "X-Consul-Token: $token"
+  responds text/html "$(address server):8500/ui/"
   run konsul-proxy -d --name web -v cache:/var/lib/konsul "$@" -- \
     sidecar --server server:8503 --service web --service-port 8080 --health-addr 0.0.0.0:9091
   eventually responds ' 200 ' "$(address web):9091/ready"
@@ -254,6 +256,7 @@ compose() {
   docker-compose up -d --pull never
   eventually responds ' 403 ' localhost:8080
   responds text/html localhost:8500/ui/
+  responds ' 403 ' localhost:8500/v1/agent/connect/ca/leaf/api
   docker-compose exec -T server /opt/konsul/konsulctl intention create --allow web api </dev/null
   eventually responds /svc/web localhost:8080
   eventually responds '"3"]' localhost:9090/api/v1/query -d 'query=sum(up)'

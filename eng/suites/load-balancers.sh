@@ -20,7 +20,7 @@ await() {
 
 for i in 1 2 3; do
   konsul-server --dev --node-id s$i --data-dir s$i --http-addr 10.0.0.1$i:8500 --grpc-addr 127.0.0.1:851$i --raft-addr 127.0.0.1:700$i \
-    --dns-enabled=false --bootstrap-expect 3 --retry-join 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003 >s$i.log 2>&1 &
+    --insecure-no-acl --dns-enabled=false --bootstrap-expect 3 --retry-join 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003 >s$i.log 2>&1 &
   servers[i]=$!
 done
 cat >entries.yaml <<'END'

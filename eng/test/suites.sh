@@ -91,6 +91,10 @@ suite deployments 'multi-host deployments, the production page, node agents and 
   "$sidecar"/{Joining,Options,Registration,Restart,Secrets} "$features"/{Audit,Database,Login,NodeAgents,Secrets,Vault} \
   README.md docs/guides/{cluster,nomad,production}.md samples/Konsul.Samples.Api eng/suites/production \
   cli/Konsul.Mesh.Cli/Commands/Init
+suite defaults 'each program and shipped deployment with its defaults, tried by another host, another user and the weakest token (root)' \
+  namespaces=Defaults classes=parallel -- \
+  "${harness[@]}" "$e2e"/{Defaults,Deployments} "${server[@]}" "${engine[@]}" project:Proxy.NodeAgent "$features"/{Acl,Security} \
+  deploy/{compose,k8s/base,systemd} cli/Konsul.Mesh.Cli/Commands/{Init,Security}
 suite clients 'third-party Consul, etcd and DNS clients' \
   namespaces='Clients Dns' classes=parallel -- \
   "${harness[@]}" "$e2e"/{Clients,Dns} project:{Api,Client,Dns} \

@@ -203,7 +203,7 @@ internal sealed class OfflineKv(
             hasPending = true;
         }
 
-        var handler = api.Handler(api.StateOf(store, Enqueue), scope => [new KvEndpoints(scope.State, scope.Queries, listPolicy: false)]);
+        var handler = api.Handler(api.StateOf(store, Enqueue), scope => [new KvEndpoints(scope.State, scope.Queries)]);
         return BufferedResponse.FromAsync(handler, method, request.Target, request.Token, body);
 
         Task<ApplyResult> Enqueue(Command command)

@@ -24,6 +24,7 @@ using Konsul.Mesh.Cli.Commands.Rbac;
 using Konsul.Mesh.Cli.Commands.Rollout;
 using Konsul.Mesh.Cli.Commands.Route;
 using Konsul.Mesh.Cli.Commands.Secret;
+using Konsul.Mesh.Cli.Commands.Security;
 using Konsul.Mesh.Cli.Commands.Service;
 using Konsul.Mesh.Cli.Commands.Session;
 using Konsul.Mesh.Cli.Commands.Snapshot;
@@ -102,6 +103,7 @@ internal static class KonsulCtl
             LogoutCommand.Create(environment),
             AclCommands.Create(environment),
             RbacCommands.Create(environment),
+            SecurityCommands.Create(environment),
             InitCommands.Create(environment),
             RaftCommands.Create(environment),
             DatacenterCommands.Create(environment),

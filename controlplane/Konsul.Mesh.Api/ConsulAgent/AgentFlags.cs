@@ -48,6 +48,7 @@ public static class AgentFlags
         ["grpc-tls-port"] = (Kind.Number, "ports.grpc_tls"),
         ["http-port"] = (Kind.Number, "ports.http"),
         ["https-port"] = (Kind.Number, "ports.https"),
+        ["insecure-no-acl"] = (Kind.Bool, "insecure_no_acl"),
         ["join"] = (Kind.List, "retry_join"),
         ["join-token"] = (Kind.Text, "join_token"),
         ["join-wan"] = (Kind.List, "retry_join_wan"),

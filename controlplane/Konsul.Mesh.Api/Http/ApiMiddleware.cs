@@ -22,8 +22,10 @@ namespace Konsul.Mesh.Api.Http;
 /// </summary>
 public sealed class ApiMiddleware
 {
+    public const string DefaultPolicyHeader = "X-Consul-Default-ACL-Policy";
+
     /// <summary>Matches how long Consul holds a request while there is no leader.</summary>
-    private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(7);
+    public static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(7);
 
     private const string UnknownPath = "Invalid URL path: not a recognized HTTP API endpoint\n";
     private readonly ApiRouter _router;
@@ -180,7 +182,7 @@ public sealed class ApiMiddleware
     /// <summary>Steps 1 to 4. Null if the request was fully handled here.</summary>
     private ApiContext? Admit(HttpContext http, RequestTarget target, ref ApiRoute route)
     {
-        http.Response.Headers["X-Consul-Default-ACL-Policy"] = _acl.AllowsByDefault ? "allow" : "deny";
+        http.Response.Headers[DefaultPolicyHeader] = _acl.AllowsByDefault ? "allow" : "deny";
         if (RequestTarget.Decode(target.Path, plusIsSpace: false, printable: true) is null)
             throw ApiException.BadRequest("Invalid URL path: malformed percent-encoding or non-printable character");
 

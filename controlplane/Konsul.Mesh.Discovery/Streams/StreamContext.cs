@@ -13,6 +13,9 @@ internal sealed record StreamContext(
     StateStore Store, DiscoveryOptions Options, ResourceCache Cache, IRemoteServices Remote, DiscoveryMeter Meter,
     TimeProvider Time, ILogger Log)
 {
+    /// <summary>Cancelled when the server has made another context. It has no timer, so it needs no disposal.</summary>
+    public CancellationTokenSource Replaced { get; } = new();
+
     public ServiceChanges Services { get; } = new();
 
     public EntryCache Entries { get; } = new(Store, Cache, Remote, Time);

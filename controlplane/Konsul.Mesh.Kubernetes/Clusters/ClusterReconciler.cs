@@ -101,7 +101,7 @@ internal sealed class ClusterReconciler : IReconciler
         {
             var (next, waiting) = await StepAsync(set, spec, cancellationToken);
             if (set.PatchTo(next, live.ResourceVersion()) is not { } patch)
-                return (set, waiting);
+                return (set, waiting ?? await _scaler.ApplyDefaultAllowAsync(set, cancellationToken));
             live = await _kubernetes.AppsV1.PatchNamespacedStatefulSetAsync(
                 new V1Patch(patch.ToJsonString(), V1Patch.PatchType.StrategicMergePatch), ServerSet.Name, _namespace,
                 cancellationToken: cancellationToken);

@@ -10,6 +10,7 @@ namespace Konsul.Mesh.Kubernetes.Clusters;
 internal sealed class ServerScaler(ServerClient server, ResourceCache<V1Pod> pods, Func<string, CancellationToken, Task> deleteClaim)
 {
     private const string JoinVariable = "KONSUL_RETRY_JOIN";
+    private const string IntentionVariable = "KONSUL_DEFAULT_INTENTION_POLICY";
 
     /// <summary>The variables for the settings in which <paramref name="spec"/> differs from the release.</summary>
     public static ImmutableSortedDictionary<string, string> Overrides(ServerSet set, ClusterSpec spec)
@@ -18,7 +19,7 @@ internal sealed class ServerScaler(ServerClient server, ResourceCache<V1Pod> pod
         if (spec.LogLevel is { } level && level != set.Release.LogLevel)
             env = env.Add("KONSUL_LOG_LEVEL", level);
         if (spec.DefaultIntentionPolicy is { } policy && policy != set.Release.DefaultIntentionPolicy)
-            env = env.Add("KONSUL_DEFAULT_INTENTION_POLICY", policy);
+            env = env.Add(IntentionVariable, policy);
 
         // A release of one server has no join addresses, so each added server would create a cluster of its own.
         // The variable then stays, because removing it would restart the last server for nothing.
@@ -48,6 +49,27 @@ internal sealed class ServerScaler(ServerClient server, ResourceCache<V1Pod> pod
 
         // New servers join as learners, so any number can be added at once.
         return (WouldLoseData(set, spec) ? set : set with { Replicas = desired, Members = desired, Env = Overrides(set, spec) }, null);
+    }
+
+    /// <summary>
+    /// Options alone cannot open a cluster that denies by default, so this sends the command once every server runs with the option.
+    /// </summary>
+    /// <returns>Why the servers still deny, if they should allow.</returns>
+    public async Task<string?> ApplyDefaultAllowAsync(ServerSet set, CancellationToken cancellationToken)
+    {
+        var policy = set.Env.GetValueOrDefault(IntentionVariable, set.Release.DefaultIntentionPolicy);
+        if (policy != "allow" || !set.IsRolledOut)
+            return null;
+        try
+        {
+            // It writes nothing if they already allow.
+            await server.PutAsync("/v1/mesh/security?default-intention-policy=allow", new JsonObject(), cancellationToken);
+            return null;
+        }
+        catch (Exception e) when (e is ServerException or HttpRequestException)
+        {
+            return $"cannot allow calls by default yet: {e.Message}";
+        }
     }
 
     private async Task<(ServerSet, string?)> RemoveLastAsync(ServerSet set, int desired, CancellationToken cancellationToken)

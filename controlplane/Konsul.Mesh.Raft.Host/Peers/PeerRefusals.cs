@@ -9,7 +9,7 @@ internal static class PeerRefusals
         PeerRefusal.DuplicateNodeId => "both servers have the same node ID.",
         PeerRefusal.Self => "the address points to this server itself.",
         PeerRefusal.TokenMismatch => "the join tokens differ.",
-        PeerRefusal.TokenRequired => "both servers need a join token, unless they connect over loopback.",
+        PeerRefusal.TokenRequired => "both servers need a join token, unless they connect over loopback and ACLs are off.",
         PeerRefusal.UnknownVersion => "no common protocol version.",
         PeerRefusal.NodeRemoved => "the node was removed from the cluster.",
         PeerRefusal.CertificateRejected => "the certificate is not valid in this mesh.",

@@ -11,6 +11,9 @@ public sealed record PeerTransportOptions
     /// <summary>The join token; null refuses first contact save between loopback addresses.</summary>
     public JoinToken? Token { get; init; }
 
+    /// <summary>Whether a connection over loopback needs no token. Asked at each handshake.</summary>
+    public Func<bool> TrustsLoopback { get; init; } = static () => true;
+
     public MessageLimits Messages { get; init; } = MessageLimits.Default;
 
     /// <summary>From the first byte to the end of the hello exchange, connecting included; default 5 s.</summary>

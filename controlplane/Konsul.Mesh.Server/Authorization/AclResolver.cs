@@ -14,7 +14,8 @@ namespace Konsul.Mesh.Server.Authorization;
 /// Resolves tokens against the replicated state. A token's policies are compiled on first use and again when the token or its rules
 /// change. The caches are weak, so entries are collected with their records.
 /// </summary>
-internal sealed class AclResolver(ReplicatedState state, AclSettings settings, string datacenter, TimeProvider time, ILogger<AclResolver> log) : IAclResolver
+internal sealed class AclResolver(
+    ReplicatedState state, ClusterSecurity security, string datacenter, TimeProvider time, ILogger<AclResolver> log) : IAclResolver
 {
     /// <summary>Bounds the wait of a request with a wrong token while the leader is silent.</summary>
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
@@ -22,9 +23,9 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
     private readonly ConditionalWeakTable<AclToken, Compiled> _callers = [];
     private readonly ConditionalWeakTable<AclPolicy, Parsed> _rules = [];
 
-    public bool Enabled => settings.Enabled;
+    public bool Enabled => security.HasAcls;
 
-    public bool AllowsByDefault => !settings.Enabled || settings.AllowsByDefault;
+    public bool AllowsByDefault => security.Current.Acl != AclMode.Deny;
 
     public bool IsBootstrapped => state.View.Acl.BootstrapIndex > 0;
 
@@ -32,21 +33,22 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
 
     public AclCaller? Find(string? secret)
     {
-        if (!settings.Enabled)
+        var mode = security.Current.Acl;
+        if (mode == AclMode.Off)
             return AclCaller.Unchecked;
         var acl = state.View.Acl;
         var token = string.IsNullOrEmpty(secret) ? acl.Token(AclToken.AnonymousId) : acl.TokenBySecret(secret);
         if (token is null || token.IsExpired(time.GetUtcNow()))
             return null;
-        if (_callers.TryGetValue(token, out var known) && known.GrantsIndex == acl.GrantsIndex)
+        if (_callers.TryGetValue(token, out var known) && known.GrantsIndex == acl.GrantsIndex && known.Mode == mode)
             return known.Caller;
         // A new caller makes each of the token's streams translate again, so it needs a change of the token's own rules.
         AclPolicy[] policies = [.. acl.PoliciesOf(token, datacenter)];
         (string, string)[] rules = [.. policies.Select(p => (p.Id, p.Rules))];
-        var caller = known is not null && known.Rules.SequenceEqual(rules)
+        var caller = known?.Mode == mode && known.Rules.SequenceEqual(rules)
             ? known.Caller
-            : new AclCaller(token.Id, Compile(policies)) { AuthMethod = token.AuthMethod, Username = acl.UsernameOf(token) };
-        _callers.AddOrUpdate(token, new Compiled(acl.GrantsIndex, rules, caller));
+            : new AclCaller(token.Id, Compile(policies, mode)) { AuthMethod = token.AuthMethod, Username = acl.UsernameOf(token) };
+        _callers.AddOrUpdate(token, new Compiled(acl.GrantsIndex, mode, rules, caller));
         return caller;
     }
 
@@ -66,7 +68,7 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
         }
     }
 
-    private IAclAuthorizer Compile(AclPolicy[] policies)
+    private IAclAuthorizer Compile(AclPolicy[] policies, AclMode mode)
     {
         // A management token needs no rule lookups.
         if (policies is [{ Id: AclPolicy.GlobalManagementId }])
@@ -74,7 +76,7 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
         try
         {
             var rules = policies.SelectMany(p => _rules.GetValue(p, static policy => new Parsed(AclRuleParser.Parse(policy))).Rules);
-            return AclAuthorizer.Compile(rules, AllowsByDefault);
+            return AclAuthorizer.Compile(rules, mode == AclMode.Allow);
         }
         catch (FormatException e)
         {
@@ -84,7 +86,7 @@ internal sealed class AclResolver(ReplicatedState state, AclSettings settings, s
         }
     }
 
-    private sealed record Compiled(ulong GrantsIndex, (string Policy, string Text)[] Rules, AclCaller Caller);
+    private sealed record Compiled(ulong GrantsIndex, AclMode Mode, (string Policy, string Text)[] Rules, AclCaller Caller);
 
     private sealed record Parsed(ImmutableArray<AclRule> Rules);
 }

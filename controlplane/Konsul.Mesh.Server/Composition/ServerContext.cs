@@ -26,13 +26,8 @@ internal sealed class ServerContext
         State = new ReplicatedState(store, Identity.NodeName, parts.Mesh.Log, Time);
         Own(new StateMetrics(State, parts.Mesh.Log));
         Staleness = new StalenessMonitor(State, parts.Readiness, Logger<StalenessMonitor>());
-        AclSettings = new AclSettings
-        {
-            Enabled = settings.AclEnabled,
-            AllowsByDefault = settings.AclAllowsByDefault,
-            InitialToken = Identity.PrimaryDatacenter == Datacenter ? settings.ManagementToken : null,
-        };
-        Acl = new AclResolver(State, AclSettings, Datacenter, Time, Logger<AclResolver>());
+        Security = new ClusterSecurity(State, settings, Logger<ClusterSecurity>());
+        Acl = new AclResolver(State, Security, Datacenter, Time, Logger<AclResolver>());
         (ApiMetrics, Timers, Presence) = (new(parts.Metrics), new(Time), new(Time));
         Pace = new FleetPace(() => State.View.Catalog, Time);
         Heartbeats = new Heartbeats(Presence, Pace);
@@ -53,7 +48,7 @@ internal sealed class ServerContext
 
     public StalenessMonitor Staleness { get; }
 
-    public AclSettings AclSettings { get; }
+    public ClusterSecurity Security { get; }
 
     public IAclResolver Acl { get; }
 

@@ -14,7 +14,7 @@ internal static class DnsSettings
 
     public static OptionSpec[] Options { get; } =
     [
-        OptionSpec.Listen("dns-addr", "DNS listen address, UDP and TCP (default 0.0.0.0:8600, with --dev 127.0.0.1:8600)"),
+        OptionSpec.Listen("dns-addr", "DNS listen address, UDP and TCP (default 127.0.0.1:8600, with ACLs 0.0.0.0:8600)"),
         OptionSpec.Choice("dns-enabled", "Enable the DNS server", "true", "true", "false"),
         OptionSpec.List("dns-domain", "DNS domains to serve; PTR records point into the first", "konsul,consul"),
         OptionSpec.Secret("dns-token", "ACL token for DNS queries (default: the permissions of a request without a token)"),

@@ -1,4 +1,3 @@
-using System.Net;
 using Konsul.Mesh.Hosting.Options;
 
 namespace Konsul.Mesh.Server.Configuration;
@@ -18,30 +17,26 @@ internal static class SecurityWarnings
                 + "key and the secrets. Move it to another volume and set --ca-kek-file";
         }
 
-        var exposed = string.Join(", ", WithoutClientVerification(settings)
-            .Where(l => !IPAddress.IsLoopback(l.EndPoint.Address)).Select(l => $"{l.EndPoint} ({l.Name})"));
+        var exposed = string.Join(", ", Exposure.RemoteApis(settings).Select(api => $"{api.EndPoint} ({api.Name})"));
         if (exposed.Length == 0)
+        {
+            var expectsOtherHosts = settings.JoinToken is not null || settings.Advertise is not null;
+            if (expectsOtherHosts && !settings.IsDev && !values.IsSet("grpc-addr"))
+            {
+                yield return "Other hosts cannot reach this server's APIs, which stay on loopback unless ACLs deny by default. "
+                    + $"Run \"konsulctl init cluster\" to write a secure configuration, or set --acl-enabled or --{Exposure.InsecureOption}";
+            }
+
             yield break;
+        }
+
         if (settings.Https?.ClientCaPath is not null)
             yield return $"--tls-verify-incoming applies only to --https-addr; {exposed} can be used without a client certificate";
-        if (!settings.AclEnabled)
+        if (settings.Acl != AclMode.Deny)
         {
-            yield return $"SECURITY: ACLs are disabled and the API listens on {exposed}. Anyone who can connect can read and change all "
-                + $"data{(settings.EnableScriptChecks ? ", run commands on this host" : "")} and obtain a certificate for any service. "
-                + "Set --acl-enabled, or listen on 127.0.0.1";
+            yield return $"SECURITY: ACLs {(settings.AclEnabled ? "allow by default" : "are disabled")} and the API listens on {exposed}. "
+                + $"Anyone who can connect can read and change all data{(settings.EnableScriptChecks ? ", run commands on this host" : "")} "
+                + $"and obtain a certificate for any service. Turn ACLs on, and remove --{Exposure.InsecureOption}";
         }
-    }
-
-    private static IEnumerable<(string Name, IPEndPoint EndPoint)> WithoutClientVerification(ServerSettings settings)
-    {
-        if (settings.HttpEnabled)
-            yield return ("HTTP", settings.Http.ToEndPoint());
-        foreach (var also in settings.HttpAlso.OfType<IPEndPoint>())
-            yield return ("HTTP", also);
-        if (settings.Https is { ClientCaPath: null } https)
-            yield return ("HTTPS", https.Address.ToEndPoint());
-        yield return ("gRPC", settings.Grpc.ToEndPoint());
-        if (settings.EtcdAddress is { } etcd)
-            yield return ("etcd", etcd.ToEndPoint());
     }
 }

@@ -35,7 +35,7 @@ internal static class ServerOptions
             OptionSpec.Text("datacenter", "Datacenter name", "dc1"),
             OptionSpec.Text("primary-datacenter",
                 "Datacenter that is authoritative for the root CA, intentions and config entries until a failover (default: --datacenter)"),
-            OptionSpec.Listen("http-addr", "HTTP API listen address (default 0.0.0.0:8500, with --dev 127.0.0.1:8500)") with
+            OptionSpec.Listen("http-addr", "HTTP API listen address (default 127.0.0.1:8500, with ACLs 0.0.0.0:8500)") with
             {
                 EnvironmentAliases = ["KONSUL_ADDRESS"],
             },
@@ -55,11 +55,11 @@ internal static class ServerOptions
                     File.Exists(Path.Combine(path, "index.html")) ? null : $"must contain an index.html, and \"{path}\" does not",
             },
             OptionSpec.Listen("grpc-addr",
-                "TLS listen address for gRPC (discovery, certificates) and the HTTP API (default 0.0.0.0:8503, with --dev 127.0.0.1:8503)"),
+                "TLS listen address for gRPC (discovery, certificates) and the HTTP API (default 127.0.0.1:8503, with ACLs 0.0.0.0:8503)"),
             OptionSpec.Listen("etcd-addr",
                 "Listen address for the etcd-compatible gRPC API to the KV store, without TLS, such as 127.0.0.1:2379 (default: disabled)"),
             OptionSpec.Listen("raft-addr",
-                "Raft listen address for server-to-server traffic (default 0.0.0.0:7000, with --dev 127.0.0.1:7000)") with
+                "Raft listen address for server-to-server traffic (default 127.0.0.1:7000, with --join-token 0.0.0.0:7000)") with
             {
                 EnvironmentAliases = ["KONSUL_RAFT_BIND_ADDR"],
             },
@@ -86,7 +86,7 @@ internal static class ServerOptions
                 + "and of peers; with it, those dial the gateways instead of the servers"),
             OptionSpec.Secret("join-token",
                 "Shared secret that authenticates servers, also across datacenters, until they have certificates; without it, servers "
-                + "can join only over loopback"),
+                + "can join only over loopback and without ACLs"),
             OptionSpec.Flag("cluster-enabled", "If false, a server without --retry-join runs standalone regardless of --raft-bootstrap"),
             OptionSpec.Flag("raft-bootstrap",
                 "Bootstrap a new cluster unless a --retry-join peer already has one; set it on one server only. If false, only join"),
@@ -104,9 +104,10 @@ internal static class ServerOptions
                 "Key prefix in etcd; servers that share a prefix form one cluster (default /konsul/DATACENTER/)"),
             OptionSpec.Duration("etcd-compact-after",
                 "Delay between trimming the log and compacting etcd's revision history, which affects all etcd keys; 0s: never", "5m"),
-            OptionSpec.Flag("acl-enabled", "Enable ACLs for all requests except health probes"),
+            OptionSpec.Flag("acl-enabled", "Enable ACLs on all servers of the datacenter, for all requests except health probes"),
+            Exposure.Option,
             OptionSpec.Secret("initial-management-token",
-                "Secret ID of the initial management token (default: create one with /v1/acl/bootstrap)"),
+                "Secret ID of a management token, which is created once (default: create one with /v1/acl/bootstrap)"),
             OptionSpec.Choice("acl-default-policy", "Default ACL policy when no rule of a token matches", "deny", "allow", "deny"),
             OptionSpec.Choice("default-intention-policy",
                 "Default action when no intention matches (default deny, with --dev allow)", null, "allow", "deny"),

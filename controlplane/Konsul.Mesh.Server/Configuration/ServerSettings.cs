@@ -111,7 +111,19 @@ internal sealed record ServerSettings
     /// <summary>Whether access is allowed when no rule matches.</summary>
     public bool AclAllowsByDefault { get; init; }
 
-    public IntentionAction DefaultIntention { get; init; } = IntentionAction.Deny;
+    /// <summary>What the options ask for. The cluster's settings may be stricter.</summary>
+    public AclMode Acl => (AclEnabled, AclAllowsByDefault) switch
+    {
+        (false, _) => AclMode.Off,
+        (true, true) => AclMode.Allow,
+        (true, false) => AclMode.Deny,
+    };
+
+    /// <summary>The operator accepts that other hosts use the API without a token.</summary>
+    public bool IsInsecure { get; init; }
+
+    /// <summary>Null if the options do not say.</summary>
+    public IntentionAction? DefaultIntention { get; init; }
 
     /// <summary>Defaults, which the cluster's CA configuration overrides.</summary>
     public CaSettings Ca { get; init; } = new();
@@ -148,7 +160,7 @@ internal sealed record ServerSettings
         PlatformRules.Check(values);
         var allowsMeshTls12 = PlatformRules.AllowsMeshTls12(values);
         var dev = values.Flag("dev");
-        var host = dev ? "127.0.0.1" : "0.0.0.0";
+        var host = Exposure.DefaultApiHost(values);
         var datacenter = Named(values.Text("datacenter"), "datacenter");
         var primary = values.TextOrNull("primary-datacenter") is { } named ? Named(named, "primary-datacenter") : datacenter;
         var node = Named(values.TextOrNull("node-id") ?? Names.OfHost(Environment.MachineName), "node-id");
@@ -187,6 +199,7 @@ internal sealed record ServerSettings
         if (etcd is not null && values.IsSet("raft-election-timeout"))
             throw Usage("--raft-election-timeout cannot be used with --log etcd");
 
+        Exposure.Check(values);
         var backup = BackupSettings.From(values);
         var kekCommand = KekCommandSettings.From(values);
 
@@ -220,7 +233,7 @@ internal sealed record ServerSettings
             Audit = AuditSettings.From(values),
             Wan = values.HostPortOrNull("wan-addr"),
             Metrics = values.HostPortOrNull("metrics-addr"),
-            Raft = values.HostPortOrNull("raft-addr") ?? new HostPort(host, 7000),
+            Raft = values.HostPortOrNull("raft-addr") ?? new HostPort(Exposure.DefaultRaftHost(values), 7000),
             AllowRaftPortFallback = dev && values.HostPortOrNull("raft-addr") is null,
             ElectionTimeout = electionTimeout,
             ManagementToken = token,
@@ -228,7 +241,13 @@ internal sealed record ServerSettings
             OwnTokens = [.. Token(values, "default"), .. Token(values, "dns")],
             AclEnabled = values.Flag("acl-enabled"),
             AclAllowsByDefault = values.Text("acl-default-policy") == "allow",
-            DefaultIntention = (values.TextOrNull("default-intention-policy") ?? (dev ? "allow" : "deny")) == "allow" ? IntentionAction.Allow : IntentionAction.Deny,
+            IsInsecure = values.Flag(Exposure.InsecureOption),
+            DefaultIntention = values.TextOrNull("default-intention-policy") switch
+            {
+                "allow" => IntentionAction.Allow,
+                "deny" => IntentionAction.Deny,
+                _ => dev ? IntentionAction.Allow : null,
+            },
             Ca = ca,
             Advertise = AdvertiseAddress(values),
             NodeMeta = Meta(values),

@@ -20,8 +20,9 @@ internal static class AgentCommand
           Accepts the flags of `consul agent`: -dev, -server, -bootstrap, -bootstrap-expect, -node, -datacenter, -bind, -advertise,
           -client, -data-dir, -http-port, -https-port, -dns-port, -grpc-tls-port, -server-port, -retry-join, -config-file, -config-dir,
           -hcl, -log-level, -log-file, -pid-file, -node-meta, -enable-script-checks and others, and its JSON or HCL configuration files.
-          -join-token sets the secret that servers share to join each other. Harmless settings without an effect are listed at startup;
-          any other unsupported setting is an error. For the native options, run konsul-server --help.
+          -join-token sets the secret that servers share to join each other. -insecure-no-acl serves other hosts although ACLs do not
+          deny by default. Harmless settings without an effect are listed at startup; any other unsupported setting is an error. For
+          the native options, run konsul-server --help.
 
         """;
 

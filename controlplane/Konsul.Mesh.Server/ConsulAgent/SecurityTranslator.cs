@@ -30,6 +30,7 @@ internal sealed class SecurityTranslator(AgentConfig config, Action<string, stri
         set("default-token", config.NonEmpty("acl.tokens.default"));
         set("dns-token", config.NonEmpty("acl.tokens.dns"));
         set("default-intention-policy", config.NonEmpty("default_intention_policy") ?? (isOn ? policy : "allow"));
+        enable(Exposure.InsecureOption, config.Flag("insecure_no_acl") ?? false);
         set("join-token", config.Text("join_token"));
         return isOn && policy == "deny";
     }

@@ -30,8 +30,8 @@ internal sealed class EtcdListener : IAsyncDisposable
     public int Port { get; private init; }
 
     public static async Task<EtcdListener> StartAsync(
-        HostPort address, ServerParts parts, EtcdApi api, EtcdCaller caller, ProtectionOptions limits, ProtectionMetrics protection,
-        AuditLog? audit, CancellationToken cancellationToken)
+        HostPort address, ServerParts parts, EtcdApi api, EtcdCaller caller, AclTransitionGuard transition, ProtectionOptions limits,
+        ProtectionMetrics protection, AuditLog? audit, CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
         builder.Services.AddSingleton(parts.Time);
@@ -45,6 +45,7 @@ internal sealed class EtcdListener : IAsyncDisposable
             kestrel.Listen(address.ToEndPoint(), listen => listen.Protocols = HttpProtocols.Http2);
         });
         var app = builder.Build();
+        app.Use(transition.InvokeAsync);
         app.UseRouting();
         app.MapGrpcService(KV.BindService(new EtcdKvService(api, caller)));
         app.MapGrpcService(Lease.BindService(new EtcdLeaseService(api, caller, parts.Drain.Draining)));

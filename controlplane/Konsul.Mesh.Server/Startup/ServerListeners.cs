@@ -56,7 +56,7 @@ internal sealed class ServerListeners : IAsyncDisposable
 
     public static async Task<ServerListeners> StartAsync(
         ServerSettings settings, ServerParts parts, ServerCertificate certificate, HttpsCredentials? credentials,
-        ProtectionMetrics protection, RequestGate gate, LoadShedder shedder, ApiMiddleware api,
+        ProtectionMetrics protection, RequestGate gate, AclTransitionGuard transition, LoadShedder shedder, ApiMiddleware api,
         Wire.V1.Certificates.CertificatesBase certificates, Wire.V1.Discovery.DiscoveryBase discovery, Wire.V1.Traffic.TrafficBase traffic,
         Wire.PeeringV1.PeerStream.PeerStreamBase peering, ConnectionDrain clients,
         MisdirectedClients misdirected, AuditLog? audit, CancellationToken cancellationToken)
@@ -142,6 +142,7 @@ internal sealed class ServerListeners : IAsyncDisposable
         app.Use(MetricsPortGuard.InvokeAsync);
         app.UseRouting();
         app.Use((http, next) => StaleReadGuard.InvokeAsync(http, next, certificate, secure?.IPEndPoint?.Port));
+        app.Use(transition.InvokeAsync);
         app.Use((http, next) => http.GetEndpoint() is null || !http.Request.IsHttps ? gate.InvokeAsync(http, api.InvokeAsync) : next(http));
         app.MapGrpcService(Wire.V1.Certificates.BindService(certificates));
         app.MapGrpcService(Wire.V1.Discovery.BindService(discovery));

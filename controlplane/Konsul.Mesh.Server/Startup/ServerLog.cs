@@ -8,6 +8,7 @@ using Konsul.Mesh.Raft.Host.Cluster;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Raft.Host.Storage;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Cluster;
@@ -25,12 +26,13 @@ internal sealed class ServerLog : IAsyncDisposable
     private readonly ServerSettings _settings;
     private readonly ServerParts _parts;
     private readonly ClusterHost _host;
+    private readonly ClusterSecurity _security;
     private readonly PeerMetrics _peerMetrics;
     private readonly RaftMetrics _raftMetrics;
 
-    public ServerLog(ServerSettings settings, ServerParts parts, ClusterHost host)
+    public ServerLog(ServerSettings settings, ServerParts parts, ClusterHost host, ClusterSecurity security)
     {
-        (_settings, _parts, _host) = (settings, parts, host);
+        (_settings, _parts, _host, _security) = (settings, parts, host, security);
         SlowSyncs = new SlowSyncs(parts.Time);
 
         // Subscribe first, so that metrics are exported as 0 before their first event.
@@ -67,7 +69,14 @@ internal sealed class ServerLog : IAsyncDisposable
                 // The same on every server, so that any leader takes what another server has accepted. Base64 adds a third to a value.
                 MaxProposalBytes = KvSizes.HighestLimit * 3 / 2,
             }),
-            Transport = new PeerTransportOptions { Listen = _settings.Raft.ToEndPoint(), Token = _settings.JoinToken },
+            Transport = new PeerTransportOptions
+            {
+                Listen = _settings.Raft.ToEndPoint(),
+                Token = _settings.JoinToken,
+
+                // Any local user can connect over loopback, and a member receives every token.
+                TrustsLoopback = () => !_security.HasAcls,
+            },
             Addresses = addresses,
             BootstrapExpect = _settings.BootstrapExpect,
             Join = _settings.RetryJoin,

@@ -38,6 +38,7 @@ using Konsul.Mesh.Server.Features.Queries;
 using Konsul.Mesh.Server.Features.Rehearsal;
 using Konsul.Mesh.Server.Features.Rollouts;
 using Konsul.Mesh.Server.Features.Secrets;
+using Konsul.Mesh.Server.Features.Security;
 using Konsul.Mesh.Server.Features.Sessions;
 using Konsul.Mesh.Server.Features.Snapshots;
 using Konsul.Mesh.Server.Features.Storage;
@@ -100,7 +101,7 @@ internal sealed class ServerModules
 
         // The modules below write to the log. They are owned after it, so they stop before it closes.
         var host = new ClusterHost(state, Keys.Keyring, Sessions.Deadlines, server.PeerCalls);
-        Log = server.Own(new ServerLog(settings, parts, host));
+        Log = server.Own(new ServerLog(settings, parts, host, server.Security));
         Declared = server.Own(
             new DeclaredRegistration(state, parts.Declared, settings.DataDirectory, server.Logger<DeclaredRegistration>()));
         Checks = new HealthChecksModule(server);
@@ -147,13 +148,14 @@ internal sealed class ServerModules
             new CoordinateEndpoints(state, queries, Cluster.Members, api),
             new TxnEndpoints(state, queries, api, server.Settings.ValueLimits),
             new EtcdJsonEndpoints(_etcd, parts.Drain.Draining),
-            new IntentionEndpoints(state, queries, settings.DefaultIntention, time),
-            new RehearsalEndpoints(state, queries, Traffic.Store, api, settings.DefaultIntention),
+            new IntentionEndpoints(state, queries, server.Security, time),
+            new RehearsalEndpoints(state, queries, Traffic.Store, api, server.Security),
             new ConfigEndpoints(state, queries, time),
             new ConfigSetEndpoints(state, time),
             new HistoryEndpoints(state, queries, api, new(_discovery.Options), time),
             new ReleaseEndpoints(state, new(_discovery.Options), time),
             new DiscoveryChainEndpoints(queries, api),
+            new SecurityEndpoints(server.Security, queries),
             new WebUiEndpoints(settings.UiEnabled, settings.UiDirectory));
         Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>());
         _diagnostics.WatchRefusals(Api, _callers);
@@ -194,16 +196,17 @@ internal sealed class ServerModules
         var protection = new ProtectionMetrics(parts.Metrics);
         bool IsLeader() => _server.State.Log.Status.Role == LogRole.Leader;
         var gate = new RequestGate(settings.Protection, IsLeader, _server.Shedder, protection, parts.Time, _server.Logger<RequestGate>());
+        var transition = new AclTransitionGuard(_server.Security, _entered.Task, parts.Time);
         Listeners = _server.Own(await ServerListeners.StartAsync(
-            settings, parts, _ca.Certificate, _https, protection, gate, _server.Shedder, Api,
+            settings, parts, _ca.Certificate, _https, protection, gate, transition, _server.Shedder, Api,
             new CertificatesService(_ca.Issuer, _callers, _ca.Certificate),
-            _server.Acl.Enabled ? new AuthorizedDiscovery(_discovery, _callers) : _discovery, Traffic.Reports, _peering.Acceptor,
+            new AuthorizedDiscovery(_discovery, _callers, _server.Acl), Traffic.Reports, _peering.Acceptor,
             _server.Clients,
             _diagnostics.Misdirected, _audit, cancellation));
         if (settings.EtcdAddress is { } address)
         {
             EtcdListener = _server.Own(await EtcdListener.StartAsync(
-                address, parts, _etcd, new EtcdCaller(_server.Acl), settings.Protection, protection, _audit, cancellation));
+                address, parts, _etcd, new EtcdCaller(_server.Acl), transition, settings.Protection, protection, _audit, cancellation));
         }
 
         Queries.Listen();
@@ -257,8 +260,9 @@ internal sealed class ServerModules
     private async Task JoinAsync(Membership membership, CancellationToken cancellation)
     {
         var bootstrap = _roots.CreateBootstrap(membership.IsAlone, membership.FetchKeysAsync);
-        var token = new InitialToken(_server.State, _server.AclSettings, _server.Time, _server.Logger<InitialToken>());
-        var joining = membership.EnterAsync(_server.Identity, token, Declared, cancellation);
+        var secret = _server.Identity.PrimaryDatacenter == _server.Datacenter ? _server.Settings.ManagementToken : null;
+        var token = new InitialToken(_server.State, secret, _server.Time, _server.Logger<InitialToken>());
+        var joining = membership.EnterAsync(_server.Identity, _server.Security, token, Declared, cancellation);
 
         // A server that restarts without a leader opens the CA from its saved state, so that it can serve stale reads while it waits.
         Api.HasSavedState = await bootstrap.TryOpenWithoutLeaderAsync(_ca.Authority, joining, cancellation);

@@ -11,6 +11,8 @@ metadata:
     app.kubernetes.io/managed-by: kustomize
 data:
   konsul-server.yaml: |
+    acl_default_policy: deny
+    acl_enabled: true
     data_dir: /var/lib/konsul
     datacenter: dc1
     default_intention_policy: deny

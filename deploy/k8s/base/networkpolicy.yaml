@@ -23,12 +23,8 @@ spec:
         - port: http
         - port: grpc
         - port: raft
-    # Without ACLs, whoever reaches this port controls the mesh.
-    - from:
-        - namespaceSelector:
-            matchLabels:
-              konsul.io/mesh-enabled: "true"
-      ports:
+    # For pods of any namespace, VMs and other datacenters.
+    - ports:
         - port: grpc
     - ports:
         - port: dns-udp

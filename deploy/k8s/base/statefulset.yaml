@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/managed-by: kustomize
   annotations:
     # Create these before the first start and keep them out of version control.
-    konsul.io/expects-secrets: konsul-join,konsul-kek
+    konsul.io/expects-secrets: konsul-join,konsul-kek,konsul-management-token
 spec:
   replicas: 3
   serviceName: konsul-server-peers
@@ -72,6 +72,17 @@ spec:
               valueFrom:
                 secretKeyRef:
                   name: konsul-join
+                  key: token
+            - name: KONSUL_INITIAL_MANAGEMENT_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: konsul-management-token
+                  key: token
+            # For konsulctl under kubectl exec. The server would warn about KONSUL_TOKEN.
+            - name: CONSUL_HTTP_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: konsul-management-token
                   key: token
             # The address in the cluster's primary IP family.
             - name: KONSUL_ADVERTISE_ADDR

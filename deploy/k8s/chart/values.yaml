@@ -120,7 +120,8 @@ joinToken:
   existingSecret: ""
 
 acl:
-  # If false, anyone who can reach a server can change the mesh and obtain any service's certificate.
+  # If false, anyone who can reach a server can change the mesh and obtain any service's certificate. Servers that have had
+  # ACLs keep them until you run "konsulctl security set --acl off".
   enabled: true
   # The management token: a UUID (key: token).
   existingSecret: ""

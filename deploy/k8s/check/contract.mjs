@@ -6,7 +6,7 @@ export const options = {
   'konsul-server': [
     ...common, 'dev', 'node-id', 'data-dir', 'datacenter', 'primary-datacenter', 'http-addr', 'grpc-addr', 'dns-addr', 'raft-addr', 'bootstrap-expect', 'join-token',
     'advertise-addr', 'retry-join', 'log', 'etcd-endpoints', 'etcd-user', 'etcd-password-file', 'etcd-ca-cert', 'etcd-cert', 'etcd-key', 'etcd-prefix',
-    'acl-enabled', 'initial-management-token', 'default-intention-policy', 'ca-kek-file',
+    'acl-enabled', 'acl-default-policy', 'insecure-no-acl', 'initial-management-token', 'default-intention-policy', 'ca-kek-file',
     'leaf-ttl', 'ca-root-ttl', 'ca-publish-wait', 'ca-skew', 'csr-max-per-second', 'drain-timeout',
     'dns-enabled', 'dns-domain', 'dns-token', 'dns-node-ttl', 'dns-service-ttl', 'dns-only-passing', 'dns-enable-truncate', 'dns-node-meta-txt',
     'dns-udp-answer-limit', 'dns-a-record-limit', 'dns-udp-max-size', 'dns-recursors', 'dns-recursor-timeout', 'dns-recursor-strategy', 'dns-recursor-cache',

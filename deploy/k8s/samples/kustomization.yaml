@@ -1,4 +1,4 @@
-# web -> api through their sidecars. The base must run; allow the call with: konsulctl intention create --allow web api
+# web -> api through their sidecars. The base must run. ../README.md creates their Secrets, and allows the call.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: mesh-sample

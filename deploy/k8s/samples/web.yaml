@@ -51,6 +51,9 @@ metadata:
     app.kubernetes.io/part-of: mesh-sample
     app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: kustomize
+  annotations:
+    # The README has the commands that create them.
+    konsul.io/expects-secrets: konsul-ca-roots,web-token
 spec:
   replicas: 1
   strategy:
@@ -94,11 +97,10 @@ spec:
             - --protocol=http
             - --upstream=api:9001
             - --server=konsul-server.konsul-system.svc:8503
+            - --ca-cert=/var/run/konsul/roots/ca.pem
             - --service-address=$(POD_IP)
             - --inbound-addr=[::]:21000
             - --admin-addr=[::]:9090
-            # Probes and scrapes come from outside the pod; the preStop hook and kubectl port-forward use loopback.
-            - --admin-allow-write-from=127.0.0.0/8
             - --agent-addr=127.0.0.1:8502
             - --cache-dir=/var/lib/konsul
             - --drain-timeout=30s
@@ -108,6 +110,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.podIP
+            - name: KONSUL_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: web-token
+                  key: token
           ports:
             - name: mesh-inbound
               containerPort: 21000
@@ -151,6 +158,9 @@ spec:
               mountPath: /var/lib/konsul
             - name: mesh-tmp
               mountPath: /tmp
+            - name: mesh-roots
+              mountPath: /var/run/konsul/roots
+              readOnly: true
       containers:
         - name: app
           image: nginxinc/nginx-unprivileged:1.27.3-alpine
@@ -207,6 +217,9 @@ spec:
         - name: app-tmp
           emptyDir:
             sizeLimit: 16Mi
+        - name: mesh-roots
+          secret:
+            secretName: konsul-ca-roots
         # In memory: certificates and the last configuration never reach a disk.
         - name: mesh-state
           emptyDir:

@@ -51,7 +51,7 @@ def other_mesh_accepts() -> None:
 
 def peering() -> None:
     """A PeeringAcceptor and a PeeringDialer each make a peering that is active on both sides, and that ends with the resource."""
-    server = node.Program(*node.DEV_SERVER, "--http-addr", OTHER_MESH, "--grpc-addr", f"{node.ADDRESS}:27503")
+    server = node.Program(*node.DEV_SERVER, "--insecure-no-acl", "--http-addr", OTHER_MESH, "--grpc-addr", f"{node.ADDRESS}:27503")
     other_mesh_dials()
     other_mesh_accepts()
     server.stop()

@@ -17,9 +17,8 @@ using Konsul.Mesh.State.Sessions;
 namespace Konsul.Mesh.Api.Features.Kv;
 
 /// <summary><c>/v1/kv/:key</c>. A key is any text; it may end in a slash and hold encoded ones.</summary>
-/// <param name="listPolicy">Whether listing keys requires <c>key:list</c>; otherwise lists are filtered only.</param>
 /// <param name="references">Resolves values for <c>?resolve</c>; null on an agent, which has no secrets.</param>
-public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, bool listPolicy, IValueResolver? references = null)
+public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, IValueResolver? references = null)
     : IEndpoints
 {
     /// <summary>Mutually exclusive PUT parameters.</summary>
@@ -28,6 +27,9 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
     private static readonly TimeSpan MaxTtl = TimeSpan.FromDays(3650);
 
     public ValueLimits Limits { get; init; } = new();
+
+    /// <summary>Whether listing keys requires <c>key:list</c>; otherwise lists are filtered only.</summary>
+    public Func<bool> HasListPolicy { get; init; } = static () => false;
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -38,7 +40,7 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
     private Task GetAsync(ApiContext context)
     {
         var (key, query) = (KeyOf(context), context.Query);
-        if ((query.Has("keys") || query.Has("recurse")) && listPolicy)
+        if ((query.Has("keys") || query.Has("recurse")) && HasListPolicy())
             context.Access.Require(AclResource.Key, AclAccess.List, key);
         if (query.Has("resolve") && Array.Find(["keys", "versions", "version"], query.Has) is { } other)
             throw ApiException.BadRequest($"Conflicting flags: resolve and {other}");

@@ -139,7 +139,8 @@ internal sealed class HelloExchange(
             return PeerProof.Token;
         }
 
-        if (!IPAddress.IsLoopback(connection.LocalEndPoint.Address) || !IPAddress.IsLoopback(connection.RemoteEndPoint.Address))
+        var isLocal = IPAddress.IsLoopback(connection.LocalEndPoint.Address) && IPAddress.IsLoopback(connection.RemoteEndPoint.Address);
+        if (!isLocal || !owner.Options.TrustsLoopback())
         {
             throw new PeerRefusedException(PeerRefusal.TokenRequired, byPeer: false);
         }

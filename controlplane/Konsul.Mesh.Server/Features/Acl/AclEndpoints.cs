@@ -1,8 +1,10 @@
 using System.Globalization;
+using System.Net;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
@@ -11,7 +13,7 @@ namespace Konsul.Mesh.Server.Features.Acl;
 
 /// <summary><c>/v1/acl/bootstrap</c>, <c>/v1/acl/replication</c>, and <c>/v1/internal/acl/authorize</c>.</summary>
 internal sealed class AclEndpoints(
-    AclApi api, ReplicatedState state, ApiSettings settings, PrimaryReplicator replicator, string dataDirectory, TimeProvider time)
+    AclApi api, ReplicatedState state, ApiSettings settings, PrimaryReplicator replicator, ServerSettings server, TimeProvider time)
     : IEndpoints
 {
     /// <summary>
@@ -30,6 +32,7 @@ internal sealed class AclEndpoints(
     private async Task BootstrapAsync(ApiContext context)
     {
         api.RequireEnabled();
+        RequireLocalForFirstToken(context);
         var body = await context.BodyAsync();
         var chosen = body.IsEmpty ? "" : BootstrapRequest.Shape.Decode(body.Span).BootstrapSecret;
         var token = InitialToken.Management(SecretIds.New(), AclApi.IdOrNew(chosen, "BootstrapSecret"), "Bootstrap Token (Global Management)", time.GetUtcNow());
@@ -42,10 +45,24 @@ internal sealed class AclEndpoints(
         await context.JsonAsync(w => AclResponse.WriteToken(w, acl.Token(token.Id) ?? token, acl, secret: true, more => more.WriteString("ID", token.SecretId)));
     }
 
+    /// <summary>The first caller gets the management token, so it must not be whichever host is fastest.</summary>
+    private void RequireLocalForFirstToken(ApiContext context)
+    {
+        // A Unix socket has no address.
+        var isLocal = context.Http.Connection.RemoteIpAddress is not { } address || IPAddress.IsLoopback(address);
+        if (state.View.Acl.BootstrapIndex == 0 && !isLocal && !server.IsInsecure)
+        {
+            throw new ApiException(
+                403,
+                "Permission denied: only a client on a server's own host may create the first token. Run \"konsulctl acl bootstrap\" "
+                + "there, or start the servers with --initial-management-token");
+        }
+    }
+
     /// <summary>0 without a file. The file is single-use: if kept, it would allow another bootstrap after a restore.</summary>
     private ulong TakeResetIndex()
     {
-        var path = Path.Combine(dataDirectory, ResetFile);
+        var path = Path.Combine(server.DataDirectory, ResetFile);
         if (state.View.Acl.BootstrapIndex == 0 || !File.Exists(path))
             return 0;
         try

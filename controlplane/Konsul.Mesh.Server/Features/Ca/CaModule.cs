@@ -38,6 +38,6 @@ internal sealed class CaModule
         var leaves = _server.Own(new LeafStore(
             Issuer, _server.Timers, () => state.View.Index, _server.Parts.Random, _server.Time, _server.Clients.Closing));
         state.Changed += leaves.Follow;
-        _server.Map(new ConnectEndpoints(state, _server.Queries, leaves, _server.Settings.DefaultIntention));
+        _server.Map(new ConnectEndpoints(state, _server.Queries, leaves, _server.Security));
     }
 }

@@ -12,6 +12,7 @@ using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
 
@@ -19,7 +20,7 @@ namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>Serves CA roots and leaf certificates, and authorizes client certificates.</summary>
 internal sealed class ConnectEndpoints(
-    ReplicatedState state, BlockingQueries queries, LeafStore leaves, IntentionAction defaultAction) : IEndpoints
+    ReplicatedState state, BlockingQueries queries, LeafStore leaves, ClusterSecurity security) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -84,6 +85,7 @@ internal sealed class ConnectEndpoints(
         var view = state.View;
         if (view.Ca is not { } ca || id.TrustDomain != TrustDomain.ForCluster(ca.ClusterId))
             return (false, $"Identity from an external trust domain: {id.TrustDomain}");
+        var defaultAction = security.Current.DefaultIntention;
         var decision = IntentionPolicy.Compile(target, view.Intentions.ForDestination(target), defaultAction).Decide(id.QualifiedService!);
         return view.Intentions.ById(decision.IntentionId) is { } intention
             ? (decision.Allowed, $"Matched intention: {intention.SourceName} => {intention.DestinationName} (ID: {intention.Id}, Precedence: {intention.Precedence})")

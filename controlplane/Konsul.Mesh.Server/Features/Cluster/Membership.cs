@@ -8,6 +8,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Acl;
 using Konsul.Mesh.Server.Features.Autopilot;
@@ -61,11 +62,13 @@ internal sealed class Membership : IAsyncDisposable
     public bool IsAlone() => _node is null || !_node.Consensus.Members.Any(m => m.Id != _node.NodeId);
 
     /// <summary>
-    /// Registers this server, its node, the initial token and the configured definitions. Returns once they are committed, which requires a
-    /// leader.
+    /// Registers this server, its node, its security options, the initial token and the configured definitions. Returns once they are
+    /// committed, which requires a leader.
     /// </summary>
     /// <exception cref="StartupException">A configured definition is invalid (64).</exception>
-    public async Task EnterAsync(ServerIdentity identity, InitialToken token, DeclaredRegistration declared, CancellationToken cancellationToken)
+    public async Task EnterAsync(
+        ServerIdentity identity, ClusterSecurity security, InitialToken token, DeclaredRegistration declared,
+        CancellationToken cancellationToken)
     {
         var isLogged = false;
         while (true)
@@ -80,6 +83,8 @@ internal sealed class Membership : IAsyncDisposable
                 }
 
                 _identity = identity;
+                await token.MigrateAsync(cancellationToken);
+                await security.RegisterAsync(cancellationToken);
                 await token.EnsureAsync(cancellationToken);
                 await declared.EnsureAsync(cancellationToken);
                 return;

@@ -7,13 +7,14 @@ using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Diagnosis;
 using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Contracts.Routes;
-using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Database;
@@ -29,8 +30,8 @@ namespace Konsul.Mesh.Server.Features.Diagnostics;
 
 /// <summary><c>/v1/mesh/check</c> and <c>/v1/mesh/explain</c>. Both work from this server's state when there is no leader.</summary>
 internal sealed class DiagnosticsEndpoints(
-    ReplicatedState state, StatusCollector statuses, TrafficStore traffic, DatacenterLinks links, DiscoveryOptions options, CaSettings ca,
-    Func<CancellationToken, Task<ClusterHealth>> health, ProviderHealth providers, DatabaseProbe databases,
+    ReplicatedState state, StatusCollector statuses, TrafficStore traffic, DatacenterLinks links, DiscoveryService discovery, CaSettings ca,
+    ClusterSecurity security, Func<CancellationToken, Task<ClusterHealth>> health, ProviderHealth providers, DatabaseProbe databases,
     Func<Rollout, RequestAccess, RolloutReport> reportOf, TimeProvider time) : IEndpoints
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
@@ -71,6 +72,8 @@ internal sealed class DiagnosticsEndpoints(
             new("cluster", "server-load", "No server sheds load", Operator(cluster.Load)),
             new("cluster", "server-versions", "The servers run one version", Operator(cluster.Versions)),
             new("cluster", "server-clocks", "The servers' clocks agree", Operator(cluster.Clocks)),
+            new("cluster", "security", "No server is open to other hosts, or has weaker options than the cluster",
+                Operator(() => SecurityFindings.Of(facts.View, security.Current))),
             new("cluster", "ca", "The CA and the servers have valid certificates", Operator(() => cluster.Authority(ca))),
             new("cluster", "datacenters", "Other datacenters respond", Operator(() => cluster.Datacenters(links))),
             new("cluster", "peerings", "Peerings are active", Run(
@@ -246,7 +249,7 @@ internal sealed class DiagnosticsEndpoints(
         if (blame is { ExplainsAll: true })
             return explained;
 
-        var changes = new ChangeFindings(facts, access, lastHour, options.DefaultAllow, links.PrimaryName is null);
+        var changes = new ChangeFindings(facts, access, lastHour, security.AllowsCallsByDefault, links.PrimaryName is null);
         return explained with { Details = [.. explained.Details, .. changes.Preceding(source, reached, request)] };
     }
 
@@ -270,9 +273,9 @@ internal sealed class DiagnosticsEndpoints(
     {
         var servers = await statuses.CollectAsync(destination, context.Aborted);
         var view = state.View;
-        return new MeshFacts(view, new UpstreamResolver(view, options), servers, traffic.Proxies, context.Sees)
+        return new MeshFacts(view, new UpstreamResolver(view, discovery.Options), servers, traffic.Proxies, context.Sees)
         {
-            Datacenter = options.Datacenter,
+            Datacenter = discovery.Options.Datacenter,
             Now = time.GetUtcNow(),
             ReportOfRollout = rollout => reportOf(rollout, context.Access),
             RecentTraffic = new(() => traffic.Snapshot(RecentWindow)),

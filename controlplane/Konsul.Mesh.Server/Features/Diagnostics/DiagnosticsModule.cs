@@ -50,7 +50,7 @@ internal sealed class DiagnosticsModule(
             Conditions = () => [.. own.Lasting.Select(condition => AgentConditions.ToWire(condition, agent: "")), .. Agents.Recent],
         };
         server.Map(new DiagnosticsEndpoints(
-            state, statuses, traffic, links, discovery.Options, server.Settings.Ca, health, providers, databases, reportOf, time));
+            state, statuses, traffic, links, discovery, server.Settings.Ca, server.Security, health, providers, databases, reportOf, time));
         server.Map(new PlatformReportEndpoints(state, time));
         server.PeerCalls.Add(PeerCallKind.GetStatus, statuses.OnCall);
     }

@@ -2,6 +2,7 @@ using System.Globalization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Scheduling;
@@ -36,8 +37,8 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
     private readonly List<PeriodicTask> _tasks;
 
     public DatacenterLinks(
-        ServerSettings settings, ReplicatedState state, ServerCertificate certificate, AgentTokens tokens, DatacenterMetrics metrics,
-        TimeProvider time, ILogger<DatacenterLinks> log, CancellationToken closing)
+        ServerSettings settings, ReplicatedState state, ClusterSecurity security, ServerCertificate certificate, AgentTokens tokens,
+        DatacenterMetrics metrics, TimeProvider time, ILogger<DatacenterLinks> log, CancellationToken closing)
     {
         (_settings, _state, _certificate) = (settings, state, certificate);
         Directory = new DatacenterDirectory(settings.Datacenter, time);
@@ -46,14 +47,14 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
         _forwarder = new RequestForwarder(Directory, Client, tokens, time, closing);
         _span = new DatacenterSpan(Directory, _forwarder, time);
         Services = new RemoteServices(Directory, Client, state.Store, time, log);
-        Proof = new TrustProof(settings.JoinToken, settings.AclEnabled);
+        Proof = new TrustProof(settings.JoinToken, () => security.HasAcls);
         _signed = new SignedClient(settings.Datacenter, Proof, time);
         Role = new PrimaryRole(state, settings.Datacenter, settings.PrimaryDatacenter);
         Prober = new DatacenterProber(state, Directory, Client, settings.RetryJoinWan, settings.Wan is not null, time, log);
         Statuses = new StatusClient(state, Directory, _signed, Role, Prober.Write);
         state.Features.Secondaries = Features = new DatacenterFeatures(state, Directory, Statuses, Role);
         _store = new DirectoryStore(state, Directory, Services, Statuses);
-        Replication = new ReplicationControl(state, Directory, Client, Role, time, log);
+        Replication = new ReplicationControl(state, security, Directory, Client, Role, time, log);
         _every = (what, round, pause) => new PeriodicTask($"Failed to {what}", round, pause, time, log);
         _tasks =
         [

@@ -9,8 +9,8 @@ namespace Konsul.Mesh.Server.Features.Federation;
 internal sealed class FederationModule(ServerContext server, CaModule ca, AgentTokens tokens)
 {
     public DatacenterLinks Links { get; } = server.Own(new DatacenterLinks(
-        server.Settings, server.State, ca.Certificate, tokens, server.Parts.Mesh.Datacenters, server.Time, server.Logger<DatacenterLinks>(),
-        server.Clients.Closing));
+        server.Settings, server.State, server.Security, ca.Certificate, tokens, server.Parts.Mesh.Datacenters, server.Time,
+        server.Logger<DatacenterLinks>(), server.Clients.Closing));
 
     public void Map(BundlePropagation propagation, Func<IEnumerable<WanMember>> members, Func<DnsServer?> dns)
     {
@@ -18,7 +18,7 @@ internal sealed class FederationModule(ServerContext server, CaModule ca, AgentT
         server.Map(
             new FederationEndpoints(state, server.Queries, Links.Prober, dns, server.Datacenter),
             new TrustEndpoints(state, Links, ca.Authority, propagation, members, server.Time, log),
-            new OperatorEndpoints(state, Links, new Promotion(state, Links, server.Acl.Enabled, server.Time), log),
+            new OperatorEndpoints(state, Links, new Promotion(state, Links, server.Security, server.Time), log),
             new FeatureEndpoints(state, Links.Features));
     }
 }

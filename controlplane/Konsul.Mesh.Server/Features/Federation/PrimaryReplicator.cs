@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
@@ -11,7 +14,8 @@ using Konsul.Mesh.State.Federation;
 namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>Copies config entries, intentions and ACLs from the primary. One call of <see cref="ReplicateAsync"/> at a time.</summary>
-internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient client, PrimaryRole role, TimeProvider time) : IReplicator
+internal sealed class PrimaryReplicator(
+    ReplicatedState state, ClusterSecurity security, DatacenterClient client, PrimaryRole role, TimeProvider time) : IReplicator
 {
     public const string Path = "/v1/internal/federation/records";
 
@@ -33,6 +37,11 @@ internal sealed class PrimaryReplicator(ReplicatedState state, DatacenterClient 
         if (role.Latest.Name != primary)
             return;
         lag.Received();
+
+        // The records hold the primary's tokens, which a secondary without ACLs would show to anyone.
+        if (!security.HasAcls && answer.Headers.TryGetValues(ApiMiddleware.DefaultPolicyHeader, out var policy) && policy.Contains("deny"))
+            await security.TightenAsync(settings => settings with { Acl = AclMode.Deny }, cancellation);
+
         var changes = ReplicatedRecords.Difference(state.View, there, time.GetUtcNow());
         while (changes.Count > 0)
         {

@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
@@ -11,7 +12,7 @@ using Konsul.Mesh.State.Kv;
 namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>Makes this secondary datacenter the primary, if that is safe. <see cref="RootRole"/> then gives it a primary's root.</summary>
-internal sealed class Promotion(ReplicatedState state, DatacenterLinks links, bool aclEnabled, TimeProvider time)
+internal sealed class Promotion(ReplicatedState state, DatacenterLinks links, ClusterSecurity security, TimeProvider time)
 {
     /// <returns>Objections that an operator may override.</returns>
     /// <exception cref="ApiException">409 for an objection that cannot be overridden.</exception>
@@ -79,7 +80,7 @@ internal sealed class Promotion(ReplicatedState state, DatacenterLinks links, bo
     /// </summary>
     private Command[] CloseBootstrap(StateView view)
     {
-        if (!aclEnabled || view.Acl.BootstrapIndex > 0)
+        if (!security.HasAcls || view.Acl.BootstrapIndex > 0)
             return [];
         var token = new AclToken { Id = $"{Guid.NewGuid()}", SecretId = $"{Guid.NewGuid()}", CreateTime = time.GetUtcNow() };
         return [new BootstrapAcl { Token = token }, new DeleteAcl { Kind = AclKind.Token, Id = token.Id }];

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Log;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Scheduling;
 using Microsoft.Extensions.Logging;
 
@@ -29,10 +30,11 @@ internal sealed class ReplicationControl
     private bool _isOverLimit;
 
     public ReplicationControl(
-        ReplicatedState state, DatacenterDirectory directory, DatacenterClient client, PrimaryRole role, TimeProvider time, ILogger log)
+        ReplicatedState state, ClusterSecurity security, DatacenterDirectory directory, DatacenterClient client, PrimaryRole role,
+        TimeProvider time, ILogger log)
     {
         (_state, _directory, _role, _time, _log) = (state, directory, role, time, log);
-        Records = new PrimaryReplicator(state, client, role, time);
+        Records = new PrimaryReplicator(state, security, client, role, time);
         _records = new Stream(Records, new ReplicationLag(time, Overdue));
         _keys = new Stream(new KeyReplicator(state, client, role, time), new ReplicationLag(time, Overdue));
     }

@@ -12,7 +12,7 @@ namespace Konsul.Mesh.Server.Features.Federation;
 /// </summary>
 /// <param name="token">Null: first contact over loopback only, as between the servers of one datacenter.</param>
 /// <param name="isGuarded">ACLs are on, so loopback is not sufficient: a trusted datacenter receives all tokens.</param>
-internal sealed class TrustProof(JoinToken? token, bool isGuarded = false)
+internal sealed class TrustProof(JoinToken? token, Func<bool> isGuarded)
 {
     public const string Header = "X-Konsul-Proof";
     private const string RequestLabel = "secondary datacenter asks";
@@ -33,7 +33,7 @@ internal sealed class TrustProof(JoinToken? token, bool isGuarded = false)
 
     /// <summary>Authenticates a request.</summary>
     public bool Holds(HttpContext http, ReadOnlySpan<byte> request) => token is null
-        ? !isGuarded && IsLoopback(http.Connection.RemoteIpAddress) && IsLoopback(http.Connection.LocalIpAddress)
+        ? !isGuarded() && IsLoopback(http.Connection.RemoteIpAddress) && IsLoopback(http.Connection.LocalIpAddress)
         : AreSame(http.Request.Headers[Header].ToString(), OfRequest(request));
 
     private static bool IsLoopback(IPAddress? address) => address is not null && IPAddress.IsLoopback(address);

@@ -11,6 +11,7 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
@@ -20,7 +21,8 @@ using Konsul.Mesh.State.Events;
 namespace Konsul.Mesh.Server.Features.Intentions;
 
 /// <summary><c>/v1/connect/intentions*</c>.</summary>
-internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries queries, IntentionAction defaultAction, TimeProvider time) : IEndpoints
+internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries queries, ClusterSecurity security, TimeProvider time)
+    : IEndpoints
 {
     private const string NotFound = "Intention not found";
 
@@ -164,6 +166,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
 
         // The response gives no reason, so service:read is enough.
         context.Access.Require(AclResource.Service, AclAccess.Read, destination);
+        var defaultAction = security.Current.DefaultIntention;
         var decision = IntentionPolicy.Compile(destination, state.View.Intentions.ForDestination(destination), defaultAction).Decide(source);
         return context.JsonAsync(w =>
         {

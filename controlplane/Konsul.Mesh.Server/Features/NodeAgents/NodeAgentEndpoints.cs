@@ -6,6 +6,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Events;
@@ -28,7 +29,9 @@ internal sealed class NodeAgentEndpoints(
 
     private async Task ClusterAsync(ApiContext context)
     {
-        await queries.ReadAsync(context, [Topic.Servers], _ => new BlockingResult<bool>(1, true));
+        var security = StoredSecurity.Store;
+        await queries.ReadAsync(
+            context, [Topic.KvKey(security.KeyOf(""))], view => new BlockingResult<bool>(Math.Max(security.IndexOf(view), 1), true));
         var info = new ClusterInfo(settings.Datacenter, settings.Primary ?? settings.Datacenter, acl.Enabled, acl.AllowsByDefault);
         await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(info, AgentProtocol.Default.ClusterInfo));
     }

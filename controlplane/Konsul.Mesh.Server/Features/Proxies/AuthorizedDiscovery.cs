@@ -9,14 +9,21 @@ using Konsul.Mesh.Wire.V1;
 namespace Konsul.Mesh.Server.Features.Proxies;
 
 /// <summary>
-/// Authorizes the discovery stream in the same way as signing; used only with ACLs on. A proxy receives only the instances that its token
-/// may read, and the stream ends when the token is no longer valid.
+/// Authorizes the discovery stream in the same way as signing. With ACLs on, a proxy receives only the instances that its token may
+/// read, and the stream ends when the token is no longer valid.
 /// </summary>
-internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity callers) : Wire.V1.Discovery.DiscoveryBase
+internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity callers, IAclResolver acl)
+    : Wire.V1.Discovery.DiscoveryBase
 {
     public override async Task StreamDeltas(
         IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context)
     {
+        if (!acl.Enabled)
+        {
+            await inner.StreamDeltas(requestStream, responseStream, context);
+            return;
+        }
+
         if (!await requestStream.MoveNext(context.CancellationToken))
             return;
         var first = requestStream.Current;

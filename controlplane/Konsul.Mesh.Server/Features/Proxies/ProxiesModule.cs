@@ -18,7 +18,7 @@ internal static class ProxiesModule
         {
             Datacenter = server.Datacenter,
             NodeName = server.Identity.NodeName,
-            DefaultAllow = server.Settings.DefaultIntention == IntentionAction.Allow,
+            DefaultAllow = server.Security.AllowsCallsByDefault,
             AllowsTls12 = server.Settings.AllowsMeshTls12,
             HasLeader = hasLeader,
         };
@@ -26,6 +26,8 @@ internal static class ProxiesModule
         {
             Gate = gate,
         };
+        server.Security.Changed += (_, now) =>
+            discovery.Restart(options with { DefaultAllow = now.DefaultIntention == IntentionAction.Allow });
         server.Parts.Metrics.IncludeMeters(DiscoveryMeter.Name);
         server.Map(new MeshEndpoints(server.State, discovery, (id, c) => server.CallPeersAsync(PeerCallKind.ListProxies, id, c)));
         server.PeerCalls.Add(

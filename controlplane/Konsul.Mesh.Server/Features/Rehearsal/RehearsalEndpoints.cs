@@ -14,6 +14,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
 
@@ -21,7 +22,7 @@ namespace Konsul.Mesh.Server.Features.Rehearsal;
 
 /// <summary><c>/v1/mesh/intentions/*</c>: rehearses and suggests intentions from observed traffic. Writes nothing.</summary>
 internal sealed class RehearsalEndpoints(
-    ReplicatedState state, BlockingQueries queries, TrafficStore traffic, ApiSettings settings, IntentionAction defaultAction) : IEndpoints
+    ReplicatedState state, BlockingQueries queries, TrafficStore traffic, ApiSettings settings, ClusterSecurity security) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -39,7 +40,7 @@ internal sealed class RehearsalEndpoints(
             await state.Features.RequireAsync(ServerFeatures.Namespaces, context.Aborted);
         var view = await queries.ViewAsync(context);
         var notes = new List<string>();
-        var before = new MeshPolicy(view, defaultAction == IntentionAction.Allow);
+        var before = new MeshPolicy(view, security.AllowsCallsByDefault);
         var after = new MeshPolicy(proposal.ApplyTo(view, notes), proposal.DefaultAllow ?? before.DefaultAllow);
 
         var (window, calls) = traffic.Calls(asked);
@@ -81,7 +82,7 @@ internal sealed class RehearsalEndpoints(
         var (window, calls) = traffic.Calls(TrafficQuery.Window(context));
         var observed = new Observation([.. calls.Select(Suggestion.AsAttempted)], view, context.Access);
         var identities = only is null ? [] : new ServiceAliases(view).Behind(only, context.Sees);
-        var policy = new MeshPolicy(view, defaultAction == IntentionAction.Allow);
+        var policy = new MeshPolicy(view, security.AllowsCallsByDefault);
         var suggestion = new Suggestion(policy, observed);
         foreach (var destination in observed.Calls.Keys.Where(IsRequested))
             suggestion.Add(destination, l7);

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Discovery.Configuration;
+using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Federation;
@@ -14,7 +14,7 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>Gathers the forecast of a change from every datacenter, since each has its own peers, instances and clients.</summary>
 internal sealed class ForecastCollector(
-    ServerContext server, TrafficStore traffic, DialedServices dialed, DiscoveryOptions options, DatacenterLinks links) : IEndpoints
+    ServerContext server, TrafficStore traffic, DialedServices dialed, DiscoveryService discovery, DatacenterLinks links) : IEndpoints
 {
     private const string Path = "/v1/internal/federation/rollout-forecast";
 
@@ -57,7 +57,7 @@ internal sealed class ForecastCollector(
     {
         var (clients, isComplete) = await dialed.CollectAsync(before, cancellation);
         var calls = before.Peerings.All.Any() ? traffic.Calls(window: null).Calls : [];
-        var forecast = Forecast.Of(before, after, options, calls, clients);
+        var forecast = Forecast.Of(before, after, discovery.Options, calls, clients);
         var gap = $"The proxyless clients of a server in {server.Datacenter} were not checked: it is unreachable or runs an older version.";
         return isComplete ? forecast : forecast with { Notes = [.. forecast.Notes, gap] };
     }

@@ -19,7 +19,7 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 internal sealed class RolloutPlanner(
     ServerContext server, SampleCollector samples, ForecastCollector forecasts, EmptySubsets emptySubsets)
 {
-    private bool DefaultAllow => server.Settings.DefaultIntention == IntentionAction.Allow;
+    private bool DefaultAllow => server.Security.AllowsCallsByDefault;
 
     /// <param name="rollout">With the user's settings.</param>
     /// <param name="entries">Authorized; at least one.</param>

@@ -19,7 +19,7 @@ internal sealed class RolloutsModule
     {
         var samples = new SampleCollector(server, traffic, discovery, links);
         var dialed = new DialedServices(server, discovery);
-        var forecasts = new ForecastCollector(server, traffic, dialed, discovery.Options, links);
+        var forecasts = new ForecastCollector(server, traffic, dialed, discovery, links);
         var emptySubsets = new EmptySubsets(discovery.Options);
         var planner = new RolloutPlanner(server, samples, forecasts, emptySubsets);
         var judge = Judge = new RolloutJudge(server, traffic, samples, new HiddenEffects(server, traffic, emptySubsets));

@@ -105,7 +105,7 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
 
         var snapshot = traffic.Snapshot(TimeSpan.FromMilliseconds(request.AgeMs) + BaselinePeriod);
         var peers = await Task.WhenAll(view.Cluster.Servers.Where(s => s.Name != server.State.NodeName).Select(NacksAsync));
-        var policy = new MeshPolicy(view, server.Settings.DefaultIntention == IntentionAction.Allow);
+        var policy = new MeshPolicy(view, server.Security.AllowsCallsByDefault);
 
         // Before the change, the proxies reported at their usual pace. Each sample keeps them in focus from then on.
         var isBaseline = request.ChangeAgeMs == 0;

@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Server.Features.Secrets;
 
 /// <summary>The checks that come before every use of a secret.</summary>
 /// <param name="isAvailable">ACLs are on, or the server runs in development mode.</param>
-internal sealed class SecretGuard(bool isAvailable)
+internal sealed class SecretGuard(Func<bool> isAvailable)
 {
     private const int MaxPathLength = 512;
 
@@ -28,7 +28,7 @@ internal sealed class SecretGuard(bool isAvailable)
 
     public void RequireAvailable()
     {
-        if (!isAvailable)
+        if (!isAvailable())
             throw new ApiException(403, "Secrets require ACLs: start the servers with --acl-enabled");
     }
 

@@ -10,11 +10,12 @@ internal static class SecretsModule
 {
     public static SecretGuard Map(ServerContext server, IDataCipher cipher, ServerCertificate certificate)
     {
-        var guard = new SecretGuard(server.Settings.AclEnabled || server.Settings.IsDev);
+        var guard = new SecretGuard(() => server.Security.HasAcls || server.Settings.IsDev);
         var secrets = new SecretStore(server.State, cipher, server.Time);
         server.Map(
-            new KvEndpoints(server.State, server.Queries, server.Settings.KeyListPolicy, new SecretReferences(secrets, guard))
+            new KvEndpoints(server.State, server.Queries, new SecretReferences(secrets, guard))
             {
+                HasListPolicy = () => server.Security.Current.KeyListPolicy,
                 Limits = server.Settings.ValueLimits,
             },
             new SecretEndpoints(secrets, server.Queries, guard),

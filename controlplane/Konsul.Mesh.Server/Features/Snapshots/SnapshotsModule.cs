@@ -10,7 +10,8 @@ internal static class SnapshotsModule
     {
         var keys = new SnapshotKeys(server.State, keyring);
         var roots = new SnapshotRoots(server.State, keyring, server.Time);
-        var restore = new SnapshotRestore(server.State, async (snapshot, c) => roots.Prepare(await keys.PrepareAsync(snapshot, c)));
+        var restore = new SnapshotRestore(server.State, async (snapshot, cancellation) =>
+            server.Security.KeepThroughRestore(roots.Prepare(await keys.PrepareAsync(snapshot, cancellation))));
         server.Map(new SnapshotEndpoints(server.State, restore, server.Identity.Version, server.Settings.DataDirectory));
     }
 

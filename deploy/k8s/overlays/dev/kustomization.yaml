@@ -10,7 +10,7 @@ patches:
     patch: |-
       - op: replace
         path: /metadata/annotations/konsul.io~1expects-secrets
-        value: konsul-kek
+        value: konsul-kek,konsul-management-token
       - op: replace
         path: /spec/replicas
         value: 1

@@ -89,7 +89,8 @@ public sealed partial class TransparentTests
 
     private static ProgramProcess Server(Site control, TemporaryFolder folder) => control.Start(
         "konsul-server", Programs.Server,
-        ["--dev", "--data-dir", folder.File("data"), "--http-addr", "[::]:8500", "--grpc-addr", "0.0.0.0:8503", "--dns-addr", "0.0.0.0:53"]);
+        ["--dev", "--data-dir", folder.File("data"), "--http-addr", "[::]:8500", "--grpc-addr", "0.0.0.0:8503", "--dns-addr", "0.0.0.0:53",
+            "--insecure-no-acl"]);
 
     private static Task ReadyAsync(ProgramProcess server, HttpClient http) => Eventually.HoldsAsync("the server is ready", async () =>
     {

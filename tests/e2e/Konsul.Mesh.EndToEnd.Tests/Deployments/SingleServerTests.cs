@@ -10,7 +10,7 @@ namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
 /// <summary>Unprivileged programs under the conditions of ordinary machines.</summary>
 public sealed class SingleServerTests
 {
-    private const string Server = "konsul-server --data-dir ~/data --default-intention-policy allow";
+    private const string Server = "konsul-server --data-dir ~/data --insecure-no-acl --default-intention-policy allow";
     private const string Sidecar = "konsul-proxy sidecar --server control.test:8503 --admin-addr 0.0.0.0:9090";
 
     [Fact]
@@ -73,7 +73,8 @@ public sealed class SingleServerTests
     public async Task Listeners_FloodedBeyondTheDescriptorLimit_RejectTheExcessAndRecover()
     {
         await using var hosts = await TestHosts.CreateAsync("control", "web");
-        var server = hosts.Start("control", $"prlimit --nofile=1024 {Server} --etcd-addr 0.0.0.0:2379 --http-max-conns-per-client 0");
+        var server = hosts.Start("control", $"prlimit --nofile=1024 {Server} --etcd-addr 0.0.0.0:2379 --http-max-conns-per-client 0 "
+            + "--raft-addr 0.0.0.0:7000");
         await UntilAsync(hosts, "control", 8500, "/health/ready", "ready");
         foreach (var port in new[] { 8503, 8600, 7000, 2379 })
             await FloodAsync(hosts["control"], port, () => UntilAsync(hosts, "control", 8500, "/v1/catalog/nodes", "control"));

@@ -14,7 +14,7 @@ internal sealed class SoakPeer(Deployment deployment)
     {
         const string Common = "--server east.test:8503 --agent-addr 127.0.0.1:0 --admin-addr 127.0.0.1:0";
         deployment.Start(Server, Host, "konsul-server --data-dir ~/east --ca-kek-file ~/kek --bootstrap-expect 1 --drain-timeout 3s "
-            + "--advertise-addr east.test --wan-addr 0.0.0.0:8302 --join-token fedcba9876543210");
+            + "--advertise-addr east.test --wan-addr 0.0.0.0:8302 --join-token fedcba9876543210 --insecure-no-acl");
         deployment.Hosts.StartApp(Host, $"return 200 {Host}");
         var exports = new[] { new { Name = "*", Consumers = new[] { new { Peer = "west" } } } };
         var callers = new[] { new { Name = "web", Peer = "west", Action = "allow" } };

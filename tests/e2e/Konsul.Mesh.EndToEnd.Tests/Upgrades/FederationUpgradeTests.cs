@@ -21,7 +21,10 @@ public sealed class FederationUpgradeTests
         await using var hosts = await TestHosts.CreateAsync("s1", "s2", "gateway1", "gateway2", "api", "web");
         (var current, hosts.Dist) = (hosts.Dist, previous);
         await File.WriteAllTextAsync(hosts.PathOf("kek"), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
-        string Server(string host) => $"konsul-server --data-dir ~/{host} --ca-kek-file ~/kek --join-token 0123456789abcdef "
+
+        // As the upgrade guide says, the variable is set beforehand. An older release would refuse the flag.
+        string Server(string host) => $"env KONSUL_INSECURE_NO_ACL=true konsul-server --data-dir ~/{host} "
+            + "--ca-kek-file ~/kek --join-token 0123456789abcdef "
             + $"--advertise-addr {hosts[host].Address} --primary-datacenter dc1 --default-intention-policy allow --drain-timeout 1s";
         string Proxy(string host, string server) =>
             $"--server {hosts[server].At(8503)} --service-address {hosts[host].Address} --admin-addr 0.0.0.0:9090 --drain-timeout 1s";

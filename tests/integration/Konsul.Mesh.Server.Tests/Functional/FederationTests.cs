@@ -172,7 +172,7 @@ public sealed class FederationTests(TwoDatacenters datacenters) : IClassFixture<
         })
         {
             var question = Encoding.UTF8.GetBytes($$"""{"Datacenter":"dc2","AskedAt":{{askedAt}}}""");
-            var proof = new TrustProof(token is null ? null : JoinToken.Create(token)).OfRequest(question);
+            var proof = new TrustProof(token is null ? null : JoinToken.Create(token), () => false).OfRequest(question);
             using var request = new HttpRequestMessage(HttpMethod.Post, $"https://127.0.0.1:{one.Server.GrpcPort}{PrimaryCaClient.Path}") { Content = new ByteArrayContent(question) };
             request.Headers.Add(TrustProof.Header, proof);
             using var answer = await client.SendAsync(request);

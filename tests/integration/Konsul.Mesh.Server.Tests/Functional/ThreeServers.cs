@@ -4,6 +4,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Startup;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Network;
 
@@ -34,15 +35,16 @@ internal sealed class ThreeServers : IAsyncDisposable
 
     public async ValueTask StartAsync() => await Task.WhenAll(Enumerable.Range(0, 3).Select(i => StartAsync(i)));
 
-    public async Task<TestServer> StartAsync(int i, Func<ServerSettings, ServerSettings>? change = null)
+    public async Task<TestServer> StartAsync(int i, Func<ServerSettings, ServerSettings>? change = null, Action<KonsulServer>? bound = null)
     {
-        var server = await TestServer.StartAsync(directory: _directories[i], change: s =>
+        var server = await TestServer.StartAsync(directory: _directories[i], bound: bound, change: s =>
         {
             var settings = s with
             {
                 NodeName = $"node-{i}",
                 Raft = new HostPort(_sites[i].Address, RaftPort),
                 BootstrapExpect = 3,
+                JoinToken = JoinToken.Create("a-join-token-for-these-tests"),
                 RetryJoin = [.. _sites.Select(s => new PeerAddress(s.Address, RaftPort))],
                 TuneLog = log => WaitsForLeader ? log with { Timing = LongTimeouts } : log,
             };
@@ -53,12 +55,12 @@ internal sealed class ThreeServers : IAsyncDisposable
 
     /// <summary>Starts a server that was not there when the cluster was founded.</summary>
     /// <returns>Its number.</returns>
-    public async Task<int> AddAsync(Func<ServerSettings, ServerSettings>? change = null)
+    public async Task<int> AddAsync(Func<ServerSettings, ServerSettings>? change = null, Action<KonsulServer>? bound = null)
     {
         _sites.AddRange(Site.OnLoopback(1));
         _directories.Add(TestServer.NewDirectory());
         _servers.Add(null);
-        await StartAsync(_servers.Count - 1, change);
+        await StartAsync(_servers.Count - 1, change, bound);
         return _servers.Count - 1;
     }
 

@@ -165,7 +165,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
 
     /// <summary><c>konsul-server recover</c> on the data of a server, with the server's options.</summary>
     public ProgramProcess Recover(int server, params string[] flags) =>
-        _sites[server].Start($"recover {server}", Program, ["recover", .. OptionsOf(server, _sites[server], DataDirectory(server)), .. flags], _plan.Environment(server));
+        _sites[server].Start($"recover {server}", Program, ["recover", .. OptionsOf(server, _sites[server], DataDirectory(server)), .. flags], EnvironmentOf(server));
 
     /// <summary>From its next start on the server listens at another address.</summary>
     public void Move(int server, Site site) => _sites[server] = site;
@@ -201,7 +201,11 @@ public sealed class ClusterProcesses : IAsyncDisposable
     }
 
     private ProgramProcess Launch(int server, Site site, string data) =>
-        site.Start($"konsul-server {server}", Program, OptionsOf(server, site, data), _plan.Environment(server));
+        site.Start($"konsul-server {server}", Program, OptionsOf(server, site, data), EnvironmentOf(server));
+
+    /// <summary>A site may be another host. Older releases would refuse the flag, but only warn of the variable.</summary>
+    private Dictionary<string, string> EnvironmentOf(int server) =>
+        new(_plan.Environment(server) ?? new Dictionary<string, string>()) { ["KONSUL_INSECURE_NO_ACL"] = "true" };
 
     private string[] OptionsOf(int server, Site site, string data) =>
     [

@@ -141,6 +141,21 @@ public sealed class ServerScalerTests : IDisposable
             overridden.PatchTo(_set, "1")!["spec"]!["template"]!["spec"]!["containers"]![0]!["env"]!.ToJsonString());
     }
 
+    [Theory]
+    [InlineData("""{"mesh": {"intentions": false}}""", true, true)]
+    [InlineData("""{"mesh": {"intentions": false}}""", false, false)]
+    [InlineData("{}", true, false)]
+    public async Task ApplyDefaultAllow_OpensTheClusterOnlyOnceAllServersAskForIt(string spec, bool isRolledOut, bool opens)
+    {
+        Run(3);
+        await ConvergeAsync(spec);
+        var scaler = new ServerScaler(_client, _pods, (_, _) => Task.CompletedTask);
+
+        Assert.Null(await scaler.ApplyDefaultAllowAsync(_set with { IsRolledOut = isRolledOut }, TestContext.Current.CancellationToken));
+
+        Assert.Equal(opens ? ["/v1/mesh/security?default-intention-policy=allow"] : [], _events);
+    }
+
     public void Dispose()
     {
         _client.Dispose();
@@ -191,7 +206,11 @@ public sealed class ServerScalerTests : IDisposable
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var body = "";
-            if (request.Method == HttpMethod.Get)
+            if (request.Method == HttpMethod.Put)
+            {
+                events.Add(request.RequestUri!.PathAndQuery);
+            }
+            else if (request.Method == HttpMethod.Get)
             {
                 var (raft, autopilot) = (new JsonArray(), new JsonObject());
                 foreach (var id in Members)

@@ -16,6 +16,8 @@
 {{- end }}
 {{- if $v.acl.enabled }}
   {{- $config = merge $config (dict "acl_enabled" true "acl_default_policy" "deny") }}
+{{- else }}
+  {{- $_ := set $config "insecure_no_acl" true }}
 {{- end }}
 {{- if $v.audit.enabled }}{{ $_ := set $config "audit_file" $v.audit.file }}{{ end }}
 {{- if $v.global.federation.enabled }}

@@ -1,0 +1,30 @@
+using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Diagnostics.Findings;
+using Konsul.Mesh.State;
+
+namespace Konsul.Mesh.Server.Features.Diagnostics;
+
+/// <summary>Finds the servers that are open to other hosts, or whose options the cluster's security settings override.</summary>
+internal static class SecurityFindings
+{
+    public static IEnumerable<Finding> Of(StateView view, SecuritySettings cluster)
+    {
+        foreach (var (server, options) in ClusterSecurity.OptionsOfMembers(view))
+        {
+            if (options.ServesOtherHosts && cluster.Acl != AclMode.Deny)
+            {
+                var cause = cluster.Acl == AclMode.Off ? "ACLs are off" : "ACLs allow by default";
+                yield return Finding.Warning(
+                    $"{cause}, so any host that reaches the server can change the mesh and take any service's identity.",
+                    "Give each client a token, and replace `--insecure-no-acl` with `--acl-enabled --acl-default-policy deny`.").About(server);
+            }
+
+            foreach (var overridden in options.OverriddenBy(cluster))
+            {
+                yield return Finding.Warning(
+                    overridden, "Restart it with options that match `konsulctl security show`, or run `konsulctl security set`.").About(server);
+            }
+        }
+    }
+}
