@@ -48,8 +48,9 @@ internal sealed class AclEndpoints(
     /// <summary>The first caller gets the management token, so it must not be whichever host is fastest.</summary>
     private void RequireLocalForFirstToken(ApiContext context)
     {
-        // A Unix socket has no address.
-        var isLocal = context.Http.Connection.RemoteIpAddress is not { } address || IPAddress.IsLoopback(address);
+        // A Unix socket has no address. A node agent on this host may be relaying for any other.
+        var isOnLoopback = context.Http.Connection.RemoteIpAddress is not { } address || IPAddress.IsLoopback(address);
+        var isLocal = isOnLoopback && !context.Http.Request.Headers.ContainsKey(ApiContext.AgentHeader);
         if (state.View.Acl.BootstrapIndex == 0 && !isLocal && !server.IsInsecure)
         {
             throw new ApiException(

@@ -95,6 +95,19 @@ public sealed class ClusterSecurityTests : IDisposable
     }
 
     [Fact]
+    public async Task Restart_OneServerWithAclsThatAllow_KeepsClientsWithoutTokensWorkingAtTheOthers()
+    {
+        await using var cluster = new ThreeServers();
+        await cluster.StartAsync();
+
+        await cluster.StopAsync(2);
+        await cluster.StartAsync(2, s => s with { ManagementToken = AclServer.Root, AclAllowsByDefault = true });
+
+        await cluster[0].UntilAsync(Security, reply => reply.Json.GetProperty("Acl").GetString() == "allow");
+        await cluster.WriteAsync(0, "/v1/kv/x");
+    }
+
+    [Fact]
     public async Task Restart_WithWeakerOptions_ChangesNothing_UntilTheCommand()
     {
         await using (var closed = await StartAsync(Closed))

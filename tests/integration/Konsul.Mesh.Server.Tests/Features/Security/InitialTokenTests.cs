@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.Server.Tests.Functional;
@@ -45,6 +46,37 @@ public sealed class InitialTokenTests : IDisposable
         await using var restarted = await StartAsync(AclServer.Root);
 
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(restarted, AclServer.Root));
+    }
+
+    [Fact]
+    public async Task Restart_AfterRestoringAnotherClustersSnapshot_CreatesItsOwnTokenAgain()
+    {
+        await using var lost = await StartAsync(AclServer.Root);
+        var snapshot = (await lost.SendAsync("GET", "/v1/snapshot", null, ("X-Consul-Token", AclServer.Root))).Body;
+        Task<TestServer> StartNewAsync() => TestServer.StartAsync(
+            directory: $"{_directory}-new", change: s => s with { ManagementToken = Other, KekFile = $"{_directory}.kek" });
+        await using (var rebuilt = await StartNewAsync())
+        {
+            using var restored = await rebuilt.Client.PutAsync(
+                $"/v1/snapshot?token={Other}", new ByteArrayContent(snapshot), TestContext.Current.CancellationToken);
+            Assert.Equal(HttpStatusCode.OK, restored.StatusCode);
+        }
+
+        await using var restarted = await StartNewAsync();
+
+        Assert.Equal(HttpStatusCode.OK, await StatusAsync(restarted, Other));
+        Assert.Equal(HttpStatusCode.OK, await StatusAsync(restarted, AclServer.Root));
+    }
+
+    [Fact]
+    public async Task Bootstrap_RelayedByANodeAgent_IsRefused()
+    {
+        await using var server = await TestServer.StartAsync(directory: _directory, change: s => s with { AclEnabled = true });
+
+        var relayed = await server.SendAsync("PUT", "/v1/acl/bootstrap", null, (ApiContext.AgentHeader, "host"));
+
+        Assert.Equal(HttpStatusCode.Forbidden, relayed.Status);
+        await server.MustPutAsync("/v1/acl/bootstrap");
     }
 
     /// <summary>A token cannot delete itself, so a second one does it.</summary>
