@@ -2,7 +2,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
-using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Control.AgentApi;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Edge;
@@ -16,7 +15,7 @@ namespace Konsul.Mesh.Proxy.NodeAgent;
 /// <param name="local">The agent's own routes.</param>
 /// <param name="offline">Null unless writes are queued.</param>
 internal sealed class AgentRouter(
-    ProgramContext context, AgentTokens tokens, RequestDelegate local,
+    ProgramContext context, AgentTokens tokens, TokenLending lending, RemoteCallers remote, RequestDelegate local,
     CachedReads reads, WatchCache cache, OfflineKv? offline, AgentRelay relay)
 {
     private readonly MetricsHandler _metrics = new(context.Metrics);
@@ -26,7 +25,9 @@ internal sealed class AgentRouter(
     {
         try
         {
-            var request = ClientRequest.Of(http, tokens.Default);
+            var request = tokens.LendDefault(http, lending);
+            if (request.Path is not ("/metrics" or "/ready" or "/health/ready" or "/health/live"))
+                remote.Require(http.Connection.RemoteIpAddress);
             await (request.Path.Split('/') switch
             {
                 ["", "metrics"] => _metrics.HandleAsync(http),
@@ -80,8 +81,6 @@ internal sealed class AgentRouter(
             return;
         }
 
-        if (request.Token is not null && PresentedToken.Of(http.Request, request.Query) is null)
-            http.Request.Headers[AclCredential.Header] = request.Token;
         if (request.Path == "/v1/snapshot")
             http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
         await relay.HandleAsync(http);

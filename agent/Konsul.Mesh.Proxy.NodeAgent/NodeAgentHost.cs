@@ -42,6 +42,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     private readonly WatchCache _cache;
     private readonly CacheFile _cacheFile;
     private readonly TokenCache _tokens;
+    private readonly RemoteCallers _remote;
     private readonly LocalCatalog _local;
     private readonly LocalApi _api;
     private readonly LocalNode _node;
@@ -58,8 +59,10 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         var time = context.Time;
         _log = context.Logging.Factory.CreateLogger<NodeAgentHost>();
         _metrics = new AgentMetrics(context.Metrics);
-        _local = new LocalCatalog(directory, options.Node, _log);
         _trust = new ServerTrust(options.ServerRoots, directory, time, _log);
+        if (_trust.Pinned is null && options is { IssuerRoots: null, TrustsFirstServer: false })
+            FirstContact.RequireLoopback(options.Servers, context.Values.Spelling);
+        _local = new LocalCatalog(directory, options.Node, _log);
         _pool = new ServerPool([.. options.Servers.OrderBy(_ => SystemRandom.Instance.NextDouble())], _trust, options.Token, time, _log)
         {
             IssuerRoots = options.IssuerRoots,
@@ -73,6 +76,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         _cacheFile = new CacheFile(directory, _cache, _servers, time, _log);
         _cacheFile.Load();
         _tokens = new TokenCache(_cache, _servers, time);
+        _remote = new RemoteCallers(options, _tokens);
         _api = new LocalApi(context, options.Node, _tokens, _ownTokens);
         _node = new LocalNode(context, options, directory, _local, _api);
         var heartbeats = new HeartbeatSender(_pool, _servers, time);
@@ -103,7 +107,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         using var signals = _context.WatchSignals(DrainTimeout, Reload);
         using var file = _context.WatchFile(Reload);
         using var token = _options.TokenFile is { } path ? new FileWatcher(path, () => _context.Reload(Reload), _context.Time) : null;
-        using var grpc = _options.Grpc is { } listen ? new GrpcForwarder(listen, _pool, _context.Time) : null;
+        using var grpc = _options.Grpc is { } listen ? new GrpcForwarder(listen, _pool, _trust, _remote.Admits, _context.Time) : null;
         await using var http = new AgentEndpoint(_options.Http, CreateFrontend().HandleAsync, _context.Logging) { MaxConnections = 16_384 };
         await http.StartAsync(new InheritableListener());
         _context.Ports.Add("agent", http.Port);
@@ -156,7 +160,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         loops.AddRange(SyncAsync(stop), RootsWatch.RunAsync(_cache, _trust, stop), _cacheFile.RunAsync(_options.SyncInterval, stop));
         loops.AddRange(new[] { grpc?.RunAsync(stop), _login?.RunAsync(stop) }.OfType<Task>());
         loops.AddRange(_local.FlushPeriodicallyAsync(time, stop), _trust.RetrySavesAsync(stop));
-        while (_tokens.ClusterChanged is var changed && _tokens.Cluster is null)
+        while (_tokens.ClusterChanged is var changed && (_tokens.Cluster is null || !_remote.AllowStart()))
         {
             ready.NotMet(_sync.Problem ?? "reading the cluster's settings");
             await Signal.WaitAsync([changed], TimeSpan.FromSeconds(1), time, stop);
@@ -190,7 +194,11 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         if (_options.Mqtt is { } mqtt)
         {
             // Messages are applied one at a time, so a wait for the catalog would cost each a round trip on the site's link.
-            var devices = new DeviceRegistry(http => ServeLocalAsync(http, Acknowledgment.Disk));
+            var devices = new DeviceRegistry(http =>
+            {
+                _ownTokens.LendDefault(http, TokenLending.Basic);
+                return ServeLocalAsync(http, Acknowledgment.Disk);
+            });
             loops.Add(new MqttBridge(mqtt, _options.Node, devices, _metrics, time, _log).RunAsync(stop));
         }
 
@@ -222,12 +230,13 @@ internal sealed class NodeAgentHost : IAsyncDisposable
         {
             PrefersOffline = request => _offline?.Intercepts(request, isWrite: false) == true,
         };
-        var relay = new AgentRelay(_pool, new ResumableReads(_pool, () => _servers.Lease, _context.Time), lendsToken: false, _log)
+        var relay = new AgentRelay(_pool, new ResumableReads(_pool, () => _servers.Lease, _context.Time), TokenLending.None, _log)
         {
+            HoldsToken = () => _ownTokens.Default is not null,
             NodeHeaders = [(ApiContext.AgentHeader, _options.Node)],
         };
         RequestDelegate local = http => ServeLocalAsync(http, _options.Acknowledgment);
-        var router = new AgentRouter(_context, _ownTokens, local, reads, _cache, _offline, relay);
+        var router = new AgentRouter(_context, _ownTokens, _options.Lending, _remote, local, reads, _cache, _offline, relay);
         var browsers = new BrowserGuard(_options.AllowedHosts);
         return new AgentFrontend(_pool, IsConnected, browsers, router.HandleAsync) { OffersAllRoutes = true };
 
@@ -247,7 +256,7 @@ internal sealed class NodeAgentHost : IAsyncDisposable
     {
         if (_process is null)
             return PlainResponse.WriteAsync(http, 503, $"The agent has not joined a cluster yet: {_sync.Problem}");
-        var token = ClientRequest.Of(http, _ownTokens.Default).Token ?? "";
+        var token = ClientRequest.Of(http).Token ?? "";
         return _api.Handler(_api.StateOf(_local.Store, ApplyAsync), Endpoints)(http);
 
         async Task<ApplyResult> ApplyAsync(Command command)

@@ -72,7 +72,7 @@ public sealed class KonsulMeshOptions
         set => Settings[nameof(TokenFile)] = value;
     }
 
-    /// <summary>A file with the roots that verify the servers. By default the first server's roots are trusted.</summary>
+    /// <summary>A file with the roots that verify the servers. Only a server on loopback can do without.</summary>
     public string? CaCert
     {
         get => Get(nameof(CaCert));

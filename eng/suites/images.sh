@@ -105,8 +105,10 @@ runs_on_defaults() {
 
   run konsul-server -d --name server --hostname server -v data:/var/lib/konsul "$@" --
   eventually responds green "$(address server):8500/v1/kv/color?raw"
-  run konsul-proxy -d --name web -v cache:/var/lib/konsul "$@" -- \
-    sidecar --server server:8503 --service web --service-port 8080 --health-addr 0.0.0.0:9091
+  podman exec server konsulctl ca roots --pem >"$work/roots.pem"
+  chmod a+r "$work/roots.pem"
+  run konsul-proxy -d --name web -v cache:/var/lib/konsul -v "$work/roots.pem:/roots.pem:ro" "$@" -- \
+    sidecar --server server:8503 --ca-cert /roots.pem --service web --service-port 8080 --health-addr 0.0.0.0:9091
   eventually responds ' 200 ' "$(address web):9091/ready"
   eventually compgen -G "$(podman volume inspect --format '{{.Mountpoint}}' cache)/*"
 }
@@ -138,8 +140,9 @@ ctl() {
 
 # NAME OPTION...: a sidecar, and the Compose file's app of that name in its network namespace.
 start_service() {
-  run konsul-proxy -d --name "$1" --hostname "$1" -v "$1:/var/lib/konsul" -e "KONSUL_TOKEN=$token" -- \
-    sidecar --server s1:8503,s2:8503,s3:8503 --service "$1" --service-port 8080 --protocol http --inbound-addr 0.0.0.0:21000 "${@:2}"
+  run konsul-proxy -d --name "$1" --hostname "$1" -v "$1:/var/lib/konsul" -v "$work/roots.pem:/roots.pem:ro" -e "KONSUL_TOKEN=$token" -- \
+    sidecar --server s1:8503,s2:8503,s3:8503 --ca-cert /roots.pem --service "$1" --service-port 8080 --protocol http \
+    --inbound-addr 0.0.0.0:21000 "${@:2}"
   podman run -d --network "container:$1" -v "$PWD/deploy/compose/$1.conf:/etc/nginx/conf.d/default.conf:ro" "$nginx_image"
 }
 
@@ -154,6 +157,9 @@ mesh_by_host_names() {
     start_server $name --bootstrap-expect 3 --retry-join s1:7000,s2:7000,s3:7000 --join-token a-join-token-for-tests
   done
   eventually has_three_voters
+  eventually ctl ca roots --pem
+  ctl ca roots --pem >"$work/roots.pem"
+  chmod a+r "$work/roots.pem"
   start_service api
   start_service web --upstream api:9191
   eventually responds ' 403 ' "$(address web):8080"

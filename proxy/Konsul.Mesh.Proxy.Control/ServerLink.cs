@@ -52,8 +52,7 @@ internal sealed class ServerLink : IDisposable
         var handler = GrpcHttpHandler.Create();
         var outer = new PlaintextPortHandler(handler, () => Spelling["server"]);
         handler.ConnectTimeout = connectTimeout ?? ConnectTimeout;
-        handler.ConnectCallback = (context, cancellation) =>
-            SocketPath is null ? ConnectAsync(context.DnsEndPoint, time, cancellation) : ConnectAsync(SocketPath, cancellation);
+        handler.ConnectCallback = (context, cancellation) => ConnectAsync(context.DnsEndPoint, SocketPath, time, cancellation);
         handler.KeepAlivePingTimeout = PingTimeout;
         handler.InitialHttp2StreamWindowSize = StreamWindow;
         handler.PlaintextStreamFilter = (context, _) => ValueTask.FromResult(Activity.Track(context.PlaintextStream));
@@ -97,6 +96,12 @@ internal sealed class ServerLink : IDisposable
     public long LastServerError { get; set; }
 
     public LinkActivity Activity { get; }
+
+    /// <summary>Opens a connection without TLS.</summary>
+    /// <param name="socketPath">If set, it is dialed instead of <paramref name="server"/>.</param>
+    public static ValueTask<Stream> ConnectAsync(
+        DnsEndPoint server, string? socketPath, TimeProvider time, CancellationToken cancellation) =>
+        socketPath is null ? ConnectAsync(server, time, cancellation) : ConnectAsync(socketPath, cancellation);
 
     /// <param name="request">Its address is replaced by this server's and <paramref name="rawTarget"/>.</param>
     /// <param name="rawTarget">The exact path and query; '%2F' is preserved.</param>

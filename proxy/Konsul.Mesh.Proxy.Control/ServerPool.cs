@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -179,8 +180,8 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     }
 
     /// <summary>
-    /// Establishes trust on first use if no roots are pinned. The first server's certificate must chain to the roots that it returns, and
-    /// to any <see cref="IssuerRoots"/>. All later servers are verified against the returned roots.
+    /// Pins roots if there are none yet. They are those of the node agent that leads to the first server, or else that server's own. Its
+    /// certificate must chain to them, and to any <see cref="IssuerRoots"/>. <see cref="FirstContact"/> says when that is safe.
     /// </summary>
     /// <returns>Null on success, otherwise the reason.</returns>
     public async Task<string?> EnsureTrustAsync(CancellationToken cancellation) =>
@@ -202,7 +203,7 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
 
                 reason = $"{address}: {refusal}";
             }
-            catch (InvalidDataException e)
+            catch (Exception e) when (e is InvalidDataException or IOException or SocketException)
             {
                 reason = $"{address}: {e.Message}";
             }
@@ -284,10 +285,12 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
     private async Task<string?> PinRootsOfAsync(string address, CancellationToken cancellation)
     {
         var offered = await UnverifiedRoots.FetchAsync(address, SocketPath, Spelling, TransportTime, cancellation);
-        var domain = offered.Bundle.TrustDomain;
+        var ofAgent = IssuerRoots is null ? await AskNodeAgentAsync(address, cancellation) : null;
+        var bundle = ofAgent ?? offered.Bundle;
+        var domain = bundle.TrustDomain;
         using var chain = new X509Chain();
         chain.ChainPolicy.ExtraStore.AddRange(offered.Presented);
-        var refusal = trust.Refusal(offered.Leaf, chain, offered.Bundle)
+        var refusal = trust.Refusal(offered.Leaf, chain, bundle)
             ?? IssuerRoots?.Refusal(offered.LeafForIssuer, offered.IssuerChain, domain, time.GetUtcNow());
         if (refusal is not null)
         {
@@ -299,12 +302,12 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
             return $"The server is in trust domain {domain}, not {pinned.TrustDomain}.";
         }
 
-        trust.Pin(offered.Bundle);
-        if (IssuerRoots is not null)
+        trust.Pin(bundle);
+        if (IssuerRoots is not null || ofAgent is not null)
         {
+            var verifier = ofAgent is null ? Spelling["issuer-root"] : "the node agent";
             log.LogInformation(
-                "Trusting the CA roots of {Server} (trust domain {Domain}), verified by {Option}.",
-                address, domain, Spelling["issuer-root"]);
+                "Trusting the CA roots of {Server} (trust domain {Domain}), verified by {Option}.", address, domain, verifier);
             return null;
         }
 
@@ -313,6 +316,28 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
             level, "Trusting the CA roots of {Server} (trust domain {Domain}) on first use; set {Option} to verify them.",
             address, domain, Spelling["ca-cert"]);
         return null;
+    }
+
+    /// <returns>Null unless the address is that of a node agent on this machine.</returns>
+    private async Task<TrustBundle?> AskNodeAgentAsync(string address, CancellationToken cancellation)
+    {
+        if (!HostPort.TryParse(address, out var local) || !local.IsLoopback)
+        {
+            return null;
+        }
+
+        using var timeout = new CancellationTokenSource(ServerLink.ConnectTimeout, TransportTime);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        try
+        {
+            var endPoint = new DnsEndPoint(local.Host, local.Port);
+            await using var connection = await ServerLink.ConnectAsync(endPoint, SocketPath, TransportTime, either.Token);
+            return await NodeAgentRoots.AskAsync(connection, either.Token);
+        }
+        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
+        {
+            throw new IOException("It did not say in time whether it is a node agent.", e);
+        }
     }
 
     private static bool IsLoopback(string address) => HostPort.TryParse(address, out var parsed) && parsed.IsLoopback;

@@ -104,7 +104,6 @@ public sealed class ProxyEngine : IAsyncDisposable
         ? _parts.Model.Listeners.SelectMany(l => l.Model.Ingress?.Served(l.Model.Name, own.Identity.Handshake) ?? [])
         : [];
 
-    /// <summary>For tests that wait for the event loops.</summary>
     internal SocketTransport Sockets => _parts.Sockets;
 
     /// <inheritdoc cref="ClusterModule.HasUnannouncedRenewals"/>

@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Model.Catalog;
@@ -7,6 +8,7 @@ using Konsul.Mesh.Proxy.Sidecar.Health;
 using Konsul.Mesh.Proxy.Sidecar.Joining;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Restart;
+using Konsul.Mesh.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Sidecar;
@@ -23,12 +25,13 @@ internal sealed class LocalEndpoints : IAsyncDisposable
         _options = options;
         var browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host, options.AgentAddress.Host]);
         var host = context.Admin(options.AdminAddress, options.DrainTimeout);
-        Admin = new AdminEndpoint(host with { WriteFrom = options.AdminWriteFrom, Browsers = browsers });
+        Admin = new AdminEndpoint(host with { Access = options.AdminAccess, Browsers = browsers });
         Admin.MapGet("/healthz", state.WriteLivenessAsync);
         Admin.MapGet("/health", state.WriteLivenessAsync);
         var reads = new ResumableReads(servers, lease: null, context.Time);
-        var relay = new AgentRelay(servers, reads, lendsToken: options.Login is null, log)
+        var relay = new AgentRelay(servers, reads, options.Lending, log)
         {
+            HoldsToken = () => servers.Credential.Secret is not null,
             NodeHeaders =
             [
                 (RegistrationVersion.NodeHeader, options.PodAppNode ?? options.HostNode),
@@ -41,6 +44,10 @@ internal sealed class LocalEndpoints : IAsyncDisposable
     }
 
     public AdminEndpoint Admin { get; }
+
+    /// <summary>The ports must be bound or inherited by now.</summary>
+    public static ControlPorts ControlPortsOf(HotRestart ports) =>
+        new([(IPEndPoint)ports.AdminPort.EndPoint, (IPEndPoint)ports.AgentPort.EndPoint], LocalCallers.ForwardedSource);
 
     public async Task StartAsync(HotRestart ports, CancellationToken cancellation)
     {

@@ -131,6 +131,7 @@ internal sealed class SidecarHost : IAsyncDisposable
         var engine = plane.Engine;
         _engine = engine;
         _reload.Engine = engine;
+        engine.Sockets.ControlPorts = LocalEndpoints.ControlPortsOf(_hotRestart);
         _hotRestart.TransferListeners(engine);
         await plane.StartAsync();
         _context.Ports.Write();

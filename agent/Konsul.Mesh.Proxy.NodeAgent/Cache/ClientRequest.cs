@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Cache;
 internal sealed record ClientRequest(string Path, string Target, QueryParameters Query, string? Token)
 {
     /// <exception cref="Api.Errors.ApiException">400: the target is malformed.</exception>
-    public static ClientRequest Of(HttpContext http, string? defaultToken)
+    public static ClientRequest Of(HttpContext http)
     {
         var target = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         var query = QueryParameters.Parse(target.Query);
@@ -19,7 +19,7 @@ internal sealed record ClientRequest(string Path, string Target, QueryParameters
         if (query.Value("ns").Length == 0 && http.Request.Headers["X-Consul-Namespace"].ToString() is { Length: > 0 } ns)
             kept.Insert(0, $"ns={Uri.EscapeDataString(ns)}");
         var canonical = kept.Count == 0 ? target.Path : $"{target.Path}?{string.Join('&', kept)}";
-        return new ClientRequest(target.Path, canonical, query, PresentedToken.Of(http.Request, query) ?? defaultToken);
+        return new ClientRequest(target.Path, canonical, query, PresentedToken.Of(http.Request, query));
     }
 
     public bool IsKv => IsUnder("/v1/kv/");

@@ -21,6 +21,9 @@ internal sealed class TokenCache(WatchCache cache, ServerClient servers, TimePro
         ? _clusters.GetValue(response, static r => JsonSerializer.Deserialize(r.Body.ToArray(), AgentProtocol.Default.ClusterInfo)!)
         : null;
 
+    /// <summary>False while <see cref="Cluster"/> is only what the agent remembers.</summary>
+    public bool IsClusterCurrent => cache.IsCurrent(_cluster);
+
     public Task ClusterChanged => _cluster.Changed.Next;
 
     /// <exception cref="ApiException">503: the token cannot be resolved now.</exception>

@@ -9,6 +9,7 @@ using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Control.AgentApi;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Configuration;
@@ -76,6 +77,9 @@ internal sealed class AgentOptions
         Login = CredentialOptions.ReadLogin(values);
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path, values.Spelling) : null;
         IssuerRoots = IssuerRoots.From(values);
+        TrustsFirstServer = FirstContact.Read(values);
+        Lending = LentRoutes.Read(values) ?? TokenLending.Basic;
+        IsOpenWithoutAcls = values.Flag("insecure-no-acl");
 
         Directory = keys.NonEmpty("data_dir") is { } data && !values.IsSet("cache-dir")
             ? Path.Combine(data, "konsul-agent")
@@ -145,6 +149,14 @@ internal sealed class AgentOptions
     public TrustBundle? ServerRoots { get; }
 
     public IssuerRoots? IssuerRoots { get; }
+
+    /// <inheritdoc cref="FirstContact.Read"/>
+    public bool TrustsFirstServer { get; }
+
+    /// <summary>Of the default token. The agent's own is never lent.</summary>
+    public TokenLending Lending { get; }
+
+    public bool IsOpenWithoutAcls { get; }
 
     /// <summary>Null: nothing outlasts the process.</summary>
     public string? Directory { get; }

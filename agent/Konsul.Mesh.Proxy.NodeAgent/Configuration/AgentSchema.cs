@@ -1,5 +1,6 @@
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Control.AgentApi;
 
 namespace Konsul.Mesh.Proxy.NodeAgent.Configuration;
 
@@ -41,11 +42,11 @@ internal static class AgentSchema
             OptionSpec.Text("login-method", "ACL auth method to log in with, instead of --token") with { Placeholder = "NAME" },
             OptionSpec.Text("login-bearer-token-file", "File containing the bearer token for --login-method") with { Placeholder = "FILE" },
             OptionSpec.Secret("default-token", "ACL token for requests and MQTT devices that present none"),
-            OptionSpec.Text("ca-cert", "CA certificates that verify the servers; default: trust on first use") with
-            {
-                Placeholder = "FILE",
-            },
+            LentRoutes.Option("--default-token", "basic"),
+            FirstContact.RootsOption,
             IssuerRoots.Option,
+            FirstContact.InsecureOption,
+            OptionSpec.Flag("insecure-no-acl", "Serve other hosts even if the cluster has no ACLs, so that they control the mesh"),
             OptionSpec.Text("cache-dir", "Keep registrations, the cache and the write queue here across restarts") with
             {
                 Placeholder = "DIR",
@@ -87,5 +88,5 @@ internal static class AgentSchema
             OptionSpec.Integer("mqtt-qos", "Edge: QoS of the subscription", 1, 0, 2),
             OptionSpec.Text("mqtt-username", "Edge: user name for the broker"),
             OptionSpec.Secret("mqtt-password", "Edge: password for the broker"))
-        .RequireValue("ca-cert", "issuer-root");
+        .RequireValue("ca-cert", "issuer-root", LentRoutes.OptionName);
 }

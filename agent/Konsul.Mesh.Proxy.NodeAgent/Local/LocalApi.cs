@@ -38,7 +38,7 @@ internal sealed class LocalApi(ProgramContext context, string node, TokenCache t
     {
         // BlockingQueries keeps a registration on its token, so each request gets its own.
         using var closing = CancellationTokenSource.CreateLinkedTokenSource(context.Drain.Draining);
-        var request = ClientRequest.Of(http, own.Default);
+        var request = ClientRequest.Of(http);
         IAclResolver acl;
         try
         {

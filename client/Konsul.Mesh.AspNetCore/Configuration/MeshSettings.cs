@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Konsul.Mesh.AspNetCore.Runtime;
+using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
@@ -21,7 +22,7 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
     private const string HealthCheckTagsOption = "health-check-tags";
     private const string UnframedGrpcOption = "unframed-grpc";
 
-    private static readonly string[] OfAdminPort = ["admin-allow-write-from", "allowed-hosts"];
+    private static readonly string[] OfAdminPort = [AdminAccess.ReadOption, AdminAccess.WriteOption, "allowed-hosts"];
 
     /// <summary>The settings that a sidecar lacks.</summary>
     private static readonly OptionSpec[] OfLibrary =

@@ -20,7 +20,7 @@ internal static class SettingNames
         "log-level" or "log-format" => "the mesh logs through the app's ILogger, under the category Konsul",
         "service-port" or "app-probe-host" or "app-source-addr" => "calls reach the app in memory",
         "check-http" => "the app's own health checks are used",
-        "agent-addr" => "the library has no agent API",
+        "agent-addr" or "lend-token" => "the library has no agent API",
         "hot-restart" or "ports-file" or "max-memory-mib" or "pin-event-loops" => "it concerns the whole process, which is the app's",
         "spiffe-socket" or "file-mode" => "the library has no Workload API",
         "max-early-resets" or "max-useless-frames" => "it is for ingress gateways",

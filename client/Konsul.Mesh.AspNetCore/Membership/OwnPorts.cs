@@ -26,7 +26,7 @@ internal sealed class OwnPorts : IAsyncDisposable
         var logs = new OwnServerLogs(loggers);
         var host = new AdminOptions(options.AdminAddress, metrics.Registry, readiness, drain, options.DrainTimeout, logs)
         {
-            WriteFrom = options.AdminWriteFrom,
+            Access = options.AdminAccess,
             Browsers = new BrowserGuard([.. options.AllowedHosts, options.AdminAddress.Host]) { Spelling = options.Spelling },
             Spelling = options.Spelling,
         };

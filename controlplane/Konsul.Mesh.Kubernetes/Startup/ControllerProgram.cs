@@ -1,4 +1,3 @@
-using System.Net;
 using k8s;
 using k8s.Models;
 using Konsul.Mesh.Hosting;
@@ -67,8 +66,7 @@ internal static class ControllerProgram
         await using var webhooks = new WebhookHost(
             context, settings, kubernetes, cache, injectorConfig, validator, new GateInjector(cache, versions));
         await webhooks.StartAsync(stopping);
-        await using var health = new AdminEndpoint(
-            context.Admin(settings.HealthAddress, DrainTimeout) with { WriteFrom = [IPNetwork.Parse("127.0.0.0/8")] });
+        await using var health = new AdminEndpoint(context.Admin(settings.HealthAddress, DrainTimeout));
         await health.StartAsync(stopping);
         context.Ports.Add("health", health.Port);
         context.Ports.Write();

@@ -1,4 +1,3 @@
-using System.Net;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
@@ -22,8 +21,7 @@ internal static class SecretsProgram
         using var signals = context.WatchSignals(DrainTimeout);
         using var kubernetes = KubernetesConnection.Open(context, settings.Kubeconfig);
         var filled = context.Readiness.Add("secrets", "reading the Secrets");
-        await using var health = new AdminEndpoint(
-            context.Admin(settings.HealthAddress, DrainTimeout) with { WriteFrom = [IPNetwork.Parse("127.0.0.0/8")] });
+        await using var health = new AdminEndpoint(context.Admin(settings.HealthAddress, DrainTimeout));
         await health.StartAsync(context.Drain.Draining);
         context.Ports.Add("health", health.Port);
         context.Ports.Write();

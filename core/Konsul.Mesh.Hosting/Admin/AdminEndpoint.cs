@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Net;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Telemetry.Logging;
 using Microsoft.AspNetCore.Builder;
@@ -13,7 +14,7 @@ namespace Konsul.Mesh.Hosting.Admin;
 
 /// <summary>
 /// <c>/metrics</c>, <c>/healthz</c>, <c>/ready</c>, <c>POST /drain</c>, <c>POST /log-level</c>, and what the program adds. It has no
-/// authentication; <see cref="AdminOptions.WriteFrom"/> restricts the POST routes. It keeps serving until the end of a drain.
+/// authentication; <see cref="AdminAccess"/> restricts its callers by address. It keeps serving until the end of a drain.
 /// </summary>
 public sealed class AdminEndpoint : IAsyncDisposable
 {
@@ -23,6 +24,7 @@ public sealed class AdminEndpoint : IAsyncDisposable
     private readonly AdminOptions _options;
     private readonly ILogger _log;
     private WebApplication? _app;
+    private IPAddress _bound = IPAddress.Loopback;
 
     public AdminEndpoint(AdminOptions options)
     {
@@ -88,7 +90,9 @@ public sealed class AdminEndpoint : IAsyncDisposable
         kestrel.Limits.MaxRequestHeaderCount = 50;
         kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(5);
         kestrel.Limits.KeepAliveTimeout = TimeSpan.FromSeconds(90);
-        kestrel.Listen(_options.Address.ToEndPoint(), _connections.Configure);
+        var endPoint = _options.Address.ToEndPoint();
+        _bound = endPoint.Address;
+        kestrel.Listen(endPoint, _connections.Configure);
     }
 
     private async Task HandleAsync(HttpContext context)
@@ -136,9 +140,16 @@ public sealed class AdminEndpoint : IAsyncDisposable
         }
 
         var client = context.Connection.RemoteIpAddress;
-        return isGet || _options.WriteFrom.IsEmpty || (client is not null && _options.WriteFrom.Any(network => network.Contains(client)))
-            ? _options.Browsers.Refusal(context)
-            : $"POST {path} is not allowed from {client}; see the proxy's {_options.Spelling["admin-allow-write-from"]}";
+        if (_options.Access.Allows(client, _bound, isWrite: !isGet))
+        {
+            return _options.Browsers.Refusal(context);
+        }
+
+        var request = $"{context.Request.Method} {path}";
+        var option = _options.Spelling[isGet ? AdminAccess.ReadOption : AdminAccess.WriteOption];
+        return LocalCallers.IsForwarded(client)
+            ? $"{request} is not allowed through the mesh"
+            : $"{request} is not allowed from {client}; send it from this machine, or see a proxy's {option}";
     }
 
     private static async Task SetLogLevelAsync(HttpContext context, LoggingSetup logging)

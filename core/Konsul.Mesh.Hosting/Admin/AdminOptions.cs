@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using System.Net;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Text;
@@ -16,8 +14,7 @@ namespace Konsul.Mesh.Hosting.Admin;
 public sealed record AdminOptions(
     HostPort Address, MetricRegistry Metrics, Readiness Readiness, Drain Drain, TimeSpan DrainTimeout, ILoggerProvider Logging)
 {
-    /// <summary>The networks that may use the POST routes; empty for any.</summary>
-    public ImmutableArray<IPNetwork> WriteFrom { get; init; } = [];
+    public AdminAccess Access { get; init; } = new();
 
     public BrowserGuard Browsers { get; init; } = new([]);
 

@@ -79,7 +79,6 @@ function checkOptions(container) {
     ...variables(container).filter((v) => !known.some((option) => environmentName(option) === v)).map((v) => `${program} reads no ${v}`),
     ...paths.filter((path) => !probes[program].includes(path)).map((path) => `${program} has no probe endpoint ${path}`),
     ...portProblems(container),
-    ...adminProblems(container),
   ];
 }
 
@@ -106,13 +105,6 @@ function portProblems(container) {
     const port = Number(address?.split(':').at(-1));
     return address === undefined || address.startsWith('127.') || declared.includes(port) ? [] : [`--${option} listens on ${port}, which is not among its ports`];
   });
-}
-
-// The admin port has no authentication, so whoever can scrape it must not be able to drain the proxy.
-function adminProblems(container) {
-  const address = argument(container, 'admin-addr');
-  return address === undefined || address.startsWith('127.') || argument(container, 'admin-allow-write-from')
-    ? [] : [`--admin-addr ${address} needs --admin-allow-write-from`];
 }
 
 // The keys of a --config file must be options, its ports declared.

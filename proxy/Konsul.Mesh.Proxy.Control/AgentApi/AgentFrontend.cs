@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Proxy.Control.AgentApi;
 /// <param name="next">Gets the request, rewritten to a <c>/v1</c> route.</param>
 internal sealed class AgentFrontend(ServerPool servers, Func<bool> isConnected, BrowserGuard browsers, RequestDelegate next)
 {
-    /// <summary>True on a node agent, which lends no token and therefore offers every route of the servers, the UI included.</summary>
+    /// <summary>True on a node agent, which has no certificate and therefore offers every route of the servers, the UI included.</summary>
     public bool OffersAllRoutes { get; init; }
 
     public async Task HandleAsync(HttpContext context)
@@ -20,6 +20,11 @@ internal sealed class AgentFrontend(ServerPool servers, Func<bool> isConnected, 
         if (request.RawTarget == "/health" && HttpMethods.IsGet(request.Method))
         {
             await WriteHealthAsync(context);
+        }
+        else if (!OffersAllRoutes && LocalCallers.IsForwarded(context.Connection.RemoteIpAddress))
+        {
+            await RefuseAsync(
+                context, StatusCodes.Status403Forbidden, ApiErrorCode.PermissionDenied, "The agent API is not served through the mesh.");
         }
         else if ((!OffersAllRoutes || browsers.IsCrossSite(context)) && browsers.Refusal(context) is { } refusal)
         {

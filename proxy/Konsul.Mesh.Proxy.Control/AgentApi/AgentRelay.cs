@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Transport.Streams;
@@ -10,9 +11,12 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Konsul.Mesh.Proxy.Control.AgentApi;
 
 /// <summary>Relays the workload's requests to a server, streaming in both directions. Blocking queries have no timeout.</summary>
-/// <param name="lendsToken">False for a login token: in a pod, a Service can expose loopback ports to the mesh.</param>
-internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool lendsToken, ILogger log) : HttpTransformer
+/// <param name="lending">Of the token of <paramref name="servers"/>.</param>
+internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, TokenLending lending, ILogger log) : HttpTransformer
 {
+    private const string NotLent =
+        $"The request had no token, and the agent API lends none for it. Send your own, or see --{LentRoutes.OptionName}.";
+
     private static readonly HttpRequestOptionsKey<(AgentRelay Relay, HttpContext Context)> Caller = new("caller");
     private static readonly ForwarderRequestConfig Config = new() { ActivityTimeout = Timeout.InfiniteTimeSpan };
     private static readonly HttpMessageInvoker Invoker = new(new PoolHandler());
@@ -29,6 +33,9 @@ internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool 
 
     /// <summary>Headers that tell the server which node the request comes from, unless the caller sent them.</summary>
     public (string Name, string Value)[] NodeHeaders { get; init; } = [];
+
+    /// <summary>Whether there is a token that callers might expect to borrow.</summary>
+    public required Func<bool> HoldsToken { get; init; }
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -54,9 +61,7 @@ internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool 
         foreach (var (name, value) in NodeHeaders.Where(header => !request.Headers.Contains(header.Name)))
             request.Headers.Add(name, value);
 
-        // A caller with a token of its own, in any place that servers read, acts for itself.
-        if (!lendsToken || context.Request.Query.ContainsKey("token") || context.Request.Headers.Authorization.Count > 0
-            || context.Request.Headers.ContainsKey("X-Vault-Token"))
+        if (HasToken(context.Request) || !lending.Covers(context))
         {
             request.Options.Set(ServerPool.OwnToken, true);
         }
@@ -81,14 +86,32 @@ internal sealed class AgentRelay(ServerPool servers, ResumableReads reads, bool 
     public override async ValueTask TransformResponseTrailersAsync(
         HttpContext context, HttpResponseMessage response, CancellationToken cancellationToken) => await context.Response.CompleteAsync();
 
+    /// <summary>A caller with a token of its own, in any place that servers read, acts for itself.</summary>
+    private static bool HasToken(HttpRequest request) => request.Query.ContainsKey("token") || request.Headers.Authorization.Count > 0
+        || request.Headers.ContainsKey("X-Vault-Token") || request.Headers.ContainsKey(AclCredential.Header);
+
+    private static async Task<LocalReply> ExplainAsync(HttpResponseMessage denial, CancellationToken cancellation)
+    {
+        using (denial)
+        {
+            var text = await denial.Content.ReadAsStringAsync(cancellation);
+            var code = denial.Headers.TryGetValues(ApiErrorHeaders.Code, out var codes) ? codes.First() : ApiErrorCode.PermissionDenied;
+            return new LocalReply(StatusCodes.Status403Forbidden, code, $"{text.TrimEnd().TrimEnd('.')}. {NotLent}");
+        }
+    }
+
     private async Task<HttpResponseMessage> SendAsync(HttpContext context, HttpRequestMessage request, CancellationToken cancellation)
     {
         var rawTarget = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         try
         {
-            return await (ResumableReads.Covers(request, context.Request.Query)
+            var response = await (ResumableReads.Covers(request, context.Request.Query)
                 ? reads.SendAsync(request, rawTarget, context.Request.Query, cancellation)
                 : servers.SendAsync(request, rawTarget, cancellation));
+            var isPlainDenial = response.StatusCode == HttpStatusCode.Forbidden && response.Content.Headers.ContentEncoding.Count == 0
+                && response.Content.Headers.ContentType?.MediaType is null or "text/plain";
+            var wasWithheld = isPlainDenial && HoldsToken() && !HasToken(context.Request) && !lending.Covers(context);
+            return wasWithheld ? await ExplainAsync(response, cancellation) : response;
         }
         catch (HttpRequestException e) when (e.GetBaseException() is BadHttpRequestException bad)
         {

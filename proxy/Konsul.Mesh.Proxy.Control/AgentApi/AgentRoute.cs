@@ -48,6 +48,6 @@ internal readonly record struct AgentRoute(string Method, string RawTarget, bool
     }
 
     /// <summary>A '.' or '..' segment, also escaped: it could lead out of the offered paths at the server.</summary>
-    private static bool HasDotSegment(string path) => path.Split('/').Any(segment =>
+    public static bool HasDotSegment(string path) => path.Split('/').Any(segment =>
         segment.Replace("%2e", ".", StringComparison.OrdinalIgnoreCase) is "." or "..");
 }

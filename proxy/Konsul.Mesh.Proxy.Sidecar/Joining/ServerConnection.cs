@@ -16,12 +16,18 @@ internal sealed class ServerConnection : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
 
+    /// <exception cref="Hosting.Lifecycle.StartupException">Nothing could verify a remote server.</exception>
     public ServerConnection(SidecarOptions options, TimeProvider time, ILogger log)
     {
         _options = options;
         _time = time;
         _log = log;
         Trust = new ServerTrust(options.ServerRoots, options.CacheDirectory, time, log);
+        if (Trust.Pinned is null && options is { IssuerRoots: null, TrustsFirstServer: false })
+        {
+            FirstContact.RequireLoopback(options.Servers, options.Spelling);
+        }
+
         Pool = new ServerPool(options.Servers, Trust, options.Token, time, log)
         {
             Node = options.RegistrationNode,

@@ -1,8 +1,10 @@
+using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Control.AgentApi;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Options;
 
@@ -30,21 +32,13 @@ internal static class ProxySchema
             },
             OptionSpec.Text(
                 "node", "Catalog node name; default: the host name, or with --sidecar-for the server's node that has the service"),
-            OptionSpec.Text("ca-cert", "CA certificates that verify the servers; default: trust the first server's roots on first use") with
-            {
-                Placeholder = "FILE",
-            },
+            FirstContact.RootsOption,
             IssuerRoots.Option,
+            FirstContact.InsecureOption,
             OptionSpec.Listen("admin-addr",
                 "Admin API address: metrics, readiness and config dump; a free port if the default is in use", "127.0.0.1:9090"),
-            OptionSpec.List("admin-allow-write-from",
-                "CIDR ranges allowed to use the admin API's POST routes, such as 127.0.0.0/8; default: any") with
-            {
-                Placeholder = "CIDR,…",
-                Check = text => System.Net.IPNetwork.TryParse(text, out _)
-                    ? null
-                    : $"must be a CIDR range such as 10.0.0.0/8, not \"{text}\"",
-            },
+            Networks(AdminAccess.ReadOption, "CIDR ranges that may read all of the admin API; others get only probes and metrics"),
+            Networks(AdminAccess.WriteOption, "CIDR ranges that may use all of the admin API, such as POST /drain; default: this machine"),
             OptionSpec.List("allowed-hosts",
                 "Host names that the admin and agent APIs accept besides IP addresses, localhost and the machine's name") with
             {
@@ -58,6 +52,7 @@ internal static class ProxySchema
             {
                 Check = CheckLoopback,
             },
+            LentRoutes.Option("the proxy's token", defaultText: null),
             OptionSpec.Text("cache-dir",
                 "Cache the last configuration and certificate here, so the proxy can start without the control plane") with
             {
@@ -179,7 +174,8 @@ internal static class ProxySchema
             OptionSpec.Listen("health-addr", "The proxy's --health-addr; if it has none, give its --admin-addr", "127.0.0.1:20200"),
             OptionSpec.Duration("timeout", "Maximum time to wait", "2m"))
         .RequireValue(
-            "ca-cert", "issuer-root", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", "admin-allow-write-from");
+            "ca-cert", "issuer-root", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", AdminAccess.WriteOption,
+            LentRoutes.OptionName);
 
     public const string DefaultOutbound = "127.0.0.1:15001";
 
@@ -216,6 +212,12 @@ internal static class ProxySchema
         OptionSpec.Listen("health-addr", "Address that serves only probes and metrics; 0.0.0.0 includes IPv6");
 
     private static OptionSpec TrustedHops(string help) => OptionSpec.Integer("trusted-hops", help, 0, 0, 100);
+
+    private static OptionSpec Networks(string name, string help) => OptionSpec.List(name, help) with
+    {
+        Placeholder = "CIDR,…",
+        Check = text => System.Net.IPNetwork.TryParse(text, out _) ? null : $"must be a CIDR range such as 10.0.0.0/8, not \"{text}\"",
+    };
 
     private static string? CheckServer(string text) =>
         HostPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 }

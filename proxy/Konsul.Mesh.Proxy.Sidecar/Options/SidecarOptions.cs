@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
@@ -8,6 +9,7 @@ using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Control;
+using Konsul.Mesh.Proxy.Control.AgentApi;
 using Konsul.Mesh.Proxy.Core.Configuration;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Options;
@@ -83,18 +85,23 @@ internal sealed record SidecarOptions
     /// <summary>What holds back the app until the capture is verified, as in <see cref="CaptureCheck"/>; null to verify nothing.</summary>
     public string? CaptureHolder { get; private init; }
 
-    /// <summary>From --ca-cert; null: trust on first use.</summary>
+    /// <summary>From --ca-cert.</summary>
     public TrustBundle? ServerRoots { get; private init; }
 
     public IssuerRoots? IssuerRoots { get; private init; }
+
+    /// <inheritdoc cref="FirstContact.Read"/>
+    public bool TrustsFirstServer { get; private init; }
 
     public required HostPort AdminAddress { get; init; }
 
     /// <summary>False for an explicit address. The default one gives way to another program that has its port.</summary>
     public bool AdminMayMove { get; private init; }
 
-    /// <summary>The networks that may use the admin API's POST routes; empty for any.</summary>
-    public ImmutableArray<IPNetwork> AdminWriteFrom { get; private init; } = [];
+    public AdminAccess AdminAccess { get; private init; } = new();
+
+    /// <summary>Of the proxy's token, to the callers of the agent API.</summary>
+    public TokenLending Lending { get; private init; }
 
     /// <summary>Additional Host header values for the admin and agent APIs.</summary>
     public ImmutableArray<string> AllowedHosts { get; private init; } = [];
@@ -246,9 +253,15 @@ internal sealed record SidecarOptions
         Node = values.Text("node"),
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path, values.Spelling) : null,
         IssuerRoots = IssuerRoots.From(values),
+        TrustsFirstServer = FirstContact.Read(values),
         AdminAddress = values.HostPort("admin-addr"),
         AdminMayMove = !values.IsSet("admin-addr"),
-        AdminWriteFrom = [.. values.List("admin-allow-write-from").Select(text => IPNetwork.Parse(text))],
+        AdminAccess = new AdminAccess
+        {
+            ReadFrom = [.. values.List(AdminAccess.ReadOption).Select(text => IPNetwork.Parse(text))],
+            WriteFrom = [.. values.List(AdminAccess.WriteOption).Select(text => IPNetwork.Parse(text))],
+        },
+        Lending = LentRoutes.Read(values) ?? DefaultLending(values),
         AllowedHosts = [.. values.List("allowed-hosts")],
         AgentAddress = values.HostPort("agent-addr"),
         AgentMayMove = !values.IsSet("agent-addr"),
@@ -267,6 +280,10 @@ internal sealed record SidecarOptions
         FastestLane = values.Text("fastest-lane") == "fast" ? Lane.Fast : Lane.Pipeline,
         PinEventLoops = values.Flag("pin-event-loops"),
     };
+
+    /// <summary>A gateway has no app, and an app beside a proxy that logs in can log in too.</summary>
+    private static TokenLending DefaultLending(OptionValues values) =>
+        values.Verb == "gateway" || values.TextOrNull("login-method") is not null ? TokenLending.None : TokenLending.Basic;
 
     private static string? ReadServerSocket(OptionValues values)
     {

@@ -14,10 +14,6 @@ internal sealed class LoopTransport(EventLoopOptions options, BufferBudget budge
 {
     private readonly EventLoops _loops = new(options, log);
 
-    public override ValueTask<SocketStream> ConnectAsync(EndPoint to, CancellationToken cancellation) => to is DnsEndPoint name
-        ? ConnectAsync(_loops.Next(), name, cancellation)
-        : LoopStream.ConnectAsync(_loops.Next(), to, Budget, cancellation);
-
     public override LoopSwitch SwitchToLoop(int index) => new(_loops.All[index % _loops.All.Count]);
 
     /// <remarks>On the first loop, the one that is in use under any load.</remarks>
@@ -26,6 +22,10 @@ internal sealed class LoopTransport(EventLoopOptions options, BufferBudget budge
     public override ValueTask DisposeAsync() => _loops.DisposeAsync();
 
     private protected override EventLoop NextLoop() => _loops.Next();
+
+    private protected override ValueTask<SocketStream> OpenAsync(EndPoint to, CancellationToken cancellation) => to is DnsEndPoint name
+        ? ConnectAsync(_loops.Next(), name, cancellation)
+        : LoopStream.ConnectAsync(_loops.Next(), to, Budget, cancellation);
 
     private async ValueTask<SocketStream> ConnectAsync(EventLoop loop, DnsEndPoint name, CancellationToken cancellation)
     {

@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// <summary>Connections on the runtime's socket engine, with continuations on the thread pool.</summary>
 internal sealed class RuntimeTransport(BufferBudget budget) : SocketTransport(budget)
 {
-    public override async ValueTask<SocketStream> ConnectAsync(EndPoint to, CancellationToken cancellation)
+    private protected override async ValueTask<SocketStream> OpenAsync(EndPoint to, CancellationToken cancellation)
     {
         if (to is DnsEndPoint name)
         {

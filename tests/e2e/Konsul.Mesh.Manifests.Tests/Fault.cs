@@ -33,7 +33,6 @@ internal sealed record Fault(string File, string Sound, string Faulty, string Ex
         new("base/statefulset.yaml", "terminationGracePeriodSeconds: 45", "terminationGracePeriodSeconds: 14", "14 is less than delay 5 + drain 10 + 5"),
         new("samples/web.yaml", "          restartPolicy: Always\n", "", "must be an init container with restartPolicy Always"),
         new("samples/web.yaml", "konsul.io/mtls-mode", "konsul.io/mtls", "konsul.io/mtls is not a known label or annotation"),
-        new("samples/api.yaml", "            - --admin-allow-write-from=127.0.0.0/8\n", "", "needs --admin-allow-write-from"),
         new("samples/api.yaml", "path: /ready", "path: /metrics", "has no probe endpoint /metrics"),
         new("samples/api.yaml", "[::]:21000", "[::]:21001", "--inbound-addr listens on 21001"),
         new("samples/api.yaml", "      app.kubernetes.io/component: app\n  template", "      app.kubernetes.io/component: apps\n  template", "its selector does not match its own pods"),

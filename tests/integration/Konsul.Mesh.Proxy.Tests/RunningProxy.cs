@@ -36,7 +36,8 @@ internal sealed class RunningProxy : IAsyncDisposable
 
     public static async Task<RunningProxy> StartVerbAsync(string verb, params string[] arguments)
     {
-        var proxy = new RunningProxy([verb, "--admin-addr", "127.0.0.1:0", "--agent-addr", "127.0.0.1:0", .. arguments]);
+        string[] addresses = ["--admin-addr", "--agent-addr"];
+        var proxy = new RunningProxy([verb, .. addresses.Except(arguments).Select(option => $"{option}=127.0.0.1:0"), .. arguments]);
         await Eventually.TrueAsync(() => proxy.Exit.IsCompleted || File.Exists(proxy._portsFile), () => proxy.Log);
         return proxy;
     }

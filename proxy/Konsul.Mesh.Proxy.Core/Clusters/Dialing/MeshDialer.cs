@@ -124,7 +124,7 @@ internal sealed class MeshDialer(
         try
         {
             var connecting = target.Outside is { IsRemoteOnly: true } ? ConnectRemoteAsync(target, either.Token)
-                : sendsFirst && target.Address is IPEndPoint && EventLoop.Current is { } loop
+                : sendsFirst && target.Address is IPEndPoint to && !sockets.ControlPorts.WouldTrust(to) && EventLoop.Current is { } loop
                 ? LoopStream.ConnectAsync(loop, target.Address, sockets.Budget, either.Token, sendsFirst)
                 : sockets.ConnectAsync(target.Address, either.Token);
             plain = await connecting;

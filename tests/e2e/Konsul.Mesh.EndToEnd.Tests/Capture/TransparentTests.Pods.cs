@@ -65,7 +65,7 @@ public sealed partial class TransparentTests
         ProgramProcess StartSidecar(Site site, string node, string identity) => site.Start(
             $"sidecar-{node}", Programs.Proxy,
             [
-                "sidecar", "--sidecar-for", $"prod/{identity}", "--node", node, "--server", control.At(8503),
+                "sidecar", "--sidecar-for", $"prod/{identity}", "--node", node, "--server", control.At(8503), TrustFirstServer,
                 "--admin-addr", "127.0.0.1:19000",
             ]);
 

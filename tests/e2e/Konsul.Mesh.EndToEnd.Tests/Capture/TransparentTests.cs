@@ -8,6 +8,8 @@ namespace Konsul.Mesh.EndToEnd.Tests.Capture;
 /// <summary>An unmodified app calls a service by name, through nftables and its sidecar. Three network namespaces act as hosts.</summary>
 public sealed partial class TransparentTests
 {
+    private const string TrustFirstServer = "--insecure-trust-first-server";
+
     private const string Nobody = "65534";
 
     [Fact]
@@ -72,7 +74,8 @@ public sealed partial class TransparentTests
         using var registered = await http.PutAsJsonAsync(
             "/v1/agent/service/register", new { Name = "web", Port = 8080, web.Address, Connect = new { SidecarService = new { Proxy = capture } } });
         Assert.True(registered.IsSuccessStatusCode, await registered.Content.ReadAsStringAsync());
-        await using var sidecar = web.Start("sidecar-web", Programs.Proxy, ["sidecar", "--sidecar-for", "web", "--server", control.At(8503)]);
+        await using var sidecar = web.Start(
+            "sidecar-web", Programs.Proxy, ["sidecar", "--sidecar-for", "web", "--server", control.At(8503), TrustFirstServer]);
 
         // The proxy runs as root, but the rules exempt another UID.
         await RedirectAsync(web, control, "web", "-proxy-uid", "1337", "-exclude-outbound-port", "8503");
@@ -100,7 +103,8 @@ public sealed partial class TransparentTests
     private static ProgramProcess Sidecar(Site site, Site control, string service, params string[] options) => site.Start(
         $"sidecar-{service}", Programs.Proxy,
         [
-            "sidecar", "--service", service, "--service-id", service, "--service-port", "8080", "--service-address", site.Address, "--server", control.At(8503), .. options,
+            "sidecar", "--service", service, "--service-id", service, "--service-port", "8080", "--service-address", site.Address,
+            "--server", control.At(8503), TrustFirstServer, .. options,
         ]);
 
     /// <summary>The sidecars run as root here, the apps do not.</summary>

@@ -36,8 +36,12 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
     /// <summary>A sidecar's admin port, or the HTTP API of a server or an agent.</summary>
     public static int PortOf(string unit) => Workloads.Contains(unit) ? 9090 : 8500;
 
-    public static async Task<Deployment> CreateAsync(params string[] otherHosts) =>
-        new(await TestHosts.CreateAsync([.. Servers, .. Workloads, .. otherHosts]));
+    public static async Task<Deployment> CreateAsync(params string[] otherHosts)
+    {
+        var machines = await TestHosts.CreateAsync([.. Servers, .. Workloads, .. otherHosts]);
+        machines.OpensProxies = true;
+        return new Deployment(machines);
+    }
 
     /// <param name="engine">raft or etcd.</param>
     /// <param name="leafTtl">Of workload certificates.</param>

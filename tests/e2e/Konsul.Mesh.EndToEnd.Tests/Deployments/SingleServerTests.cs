@@ -11,7 +11,8 @@ namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
 public sealed class SingleServerTests
 {
     private const string Server = "konsul-server --data-dir ~/data --default-intention-policy allow";
-    private const string Sidecar = "konsul-proxy sidecar --server control.test:8503 --admin-addr 0.0.0.0:9090";
+    private const string Sidecar = "konsul-proxy sidecar --server control.test:8503 --insecure-trust-first-server "
+        + "--admin-addr 0.0.0.0:9090 --admin-allow-read-from 0.0.0.0/0";
 
     [Fact]
     public async Task Names_LateChangingAndWithDeadRecords_AreFollowed_AndTheFirstRequestSucceeds()

@@ -49,6 +49,7 @@ internal sealed class ReplacedMesh : IAsyncDisposable
     {
         Assert.SkipWhen(Programs.Find("haproxy") is null, "haproxy is not installed");
         var hosts = await TestHosts.CreateAsync([.. Enumerable.Range(0, HostCount).Select(i => $"h{i}")]);
+        hosts.OpensProxies = true;
         hosts.Log = null;
         var calls = new CountingApp();
         var app = await FakeApp.StartAsync(calls.HandleAsync, HttpProtocols.Http2, address: hosts.Network.BridgeAddress);

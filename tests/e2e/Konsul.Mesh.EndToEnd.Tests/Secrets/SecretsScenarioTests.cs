@@ -87,7 +87,9 @@ public sealed class SecretsScenarioTests : IAsyncLifetime
     {
         var token = await _mesh.TokenAsync("""database "orders" { policy = "read" }""");
         _hosts.StartApp("web", "return 200");
+        await File.WriteAllTextAsync(_hosts.PathOf("roots.pem"), await _mesh.CtlAsync("ca roots --pem"));
         _mesh.Start("web", $"konsul-proxy sidecar --service web --service-port 8080 --server servers.test:8503 --token {token} "
+            + "--ca-cert ~/roots.pem --admin-allow-read-from 0.0.0.0/0 "
             + "--admin-addr 0.0.0.0:9090 --cache-dir ~/scanned-cache --log-level debug --secrets-dir ~/files --secrets-database orders");
         await Deployment.UntilAsync("the sidecar is ready", () => _mesh.GetAsync("web", 9090, "/ready"));
         Assert.Equal(value, Delivered($"{Secret}/key"));

@@ -20,6 +20,7 @@ public sealed class FederationUpgradeTests
         var previous = new PreviousRelease(commit).Folder;
         await using var hosts = await TestHosts.CreateAsync("s1", "s2", "gateway1", "gateway2", "api", "web");
         (var current, hosts.Dist) = (hosts.Dist, previous);
+        hosts.OpensProxies = true;
         await File.WriteAllTextAsync(hosts.PathOf("kek"), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         string Server(string host) => $"konsul-server --data-dir ~/{host} --ca-kek-file ~/kek --join-token 0123456789abcdef "
             + $"--advertise-addr {hosts[host].Address} --primary-datacenter dc1 --default-intention-policy allow --drain-timeout 1s";

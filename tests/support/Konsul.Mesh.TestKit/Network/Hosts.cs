@@ -26,6 +26,12 @@ public sealed class Hosts : IAsyncDisposable
     /// <summary>Where programs started from now on come from.</summary>
     public string Dist { get; set; } = Path.GetDirectoryName(Programs.Server)!;
 
+    /// <summary>
+    /// Whether a proxy of the current build lets other hosts read its admin port, and trusts its first server unless it is given roots.
+    /// This is for scenarios that start proxies before there is a CA, rotate its roots, or run one command on several releases.
+    /// </summary>
+    public bool OpensProxies { get; set; }
+
     /// <summary>Each is known as NAME.test.</summary>
     public static async Task<Hosts> CreateAsync(params string[] names)
     {
@@ -58,7 +64,8 @@ public sealed class Hosts : IAsyncDisposable
     /// <param name="asRoot">For a program that users must run as root too.</param>
     public ProgramProcess Start(string host, string command, string? name = null, string? setup = null, bool asRoot = false)
     {
-        var words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(w => w.Replace("~", _folder.Path, StringComparison.Ordinal));
+        var given = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var words = given.Concat(OpeningOptions(given)).Select(w => w.Replace("~", _folder.Path, StringComparison.Ordinal));
 
         // "ip netns exec" mounts a new /sys, which has no cgroups.
         var site = setup is null
@@ -100,6 +107,17 @@ public sealed class Hosts : IAsyncDisposable
 
         await Network.DisposeAsync();
         _folder.Dispose();
+    }
+
+    private IEnumerable<string> OpeningOptions(string[] command)
+    {
+        var verb = command.SkipWhile(word => word != "konsul-proxy").ElementAtOrDefault(1);
+        if (!OpensProxies || Dist != Path.GetDirectoryName(Programs.Server) || verb is not ("sidecar" or "gateway" or "agent"))
+            yield break;
+        if (verb != "agent")
+            yield return "--admin-allow-read-from=0.0.0.0/0";
+        if (!command.Contains("--ca-cert") && !command.Contains("--issuer-root"))
+            yield return "--insecure-trust-first-server";
     }
 
     private string? LimitsOf(string[] command)

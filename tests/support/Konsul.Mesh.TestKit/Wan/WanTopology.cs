@@ -52,6 +52,7 @@ public abstract class WanTopology(Hosts hosts) : IAsyncDisposable
         try
         {
             (hosts.Log, hosts.Dist) = (log, programs ?? hosts.Dist);
+            hosts.OpensProxies = true;
             _network = await WideAreaNetwork.CreateAsync(hosts.Network, link => TimeSpan.FromMilliseconds(roundTrip(link)), 8443, 8444);
             hosts.SetRecords("servers.internal", "10.0.0.10", "10.0.0.11", "10.0.0.12");
             for (var server = 0; server < 3; server++)

@@ -25,7 +25,8 @@ internal sealed class TestAgent : IAsyncDisposable
         [
             "--node", node, "--advertise-addr", "127.0.0.1", "--agent-addr", _address,
             .. more.Contains("--server") ? Array.Empty<string>() : ["--server", $"127.0.0.1:{server.Server.GrpcPort}"],
-            "--dns-addr", "off", "--grpc-addr", "off", "--cache-dir", directory, .. more,
+            .. more.Contains("--grpc-addr") ? Array.Empty<string>() : ["--grpc-addr", "off"],
+            "--dns-addr", "off", "--cache-dir", directory, .. more,
         ];
         _server = server;
         _program = new InProcessProgram(AgentSchema.Create(), options, time ?? TimeProvider.System, async context =>
@@ -34,6 +35,8 @@ internal sealed class TestAgent : IAsyncDisposable
             return await host.RunAsync(ceiling);
         });
     }
+
+    public string Address => _address;
 
     public Task ReadyAsync() => UntilAsync("/health/ready", reply => reply.Status == HttpStatusCode.OK);
 
