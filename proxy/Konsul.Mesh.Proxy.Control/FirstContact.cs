@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Proxy.Control;
 internal static class FirstContact
 {
     public static OptionSpec RootsOption { get; } = OptionSpec.Text(
-        "ca-cert", "CA certificates that verify the servers, from \"konsulctl ca roots --pem\"; needed unless they are on loopback") with
+        "ca-cert", "CA certificates that verify the servers; needed unless they are on loopback") with
     {
         Placeholder = "FILE",
     };
