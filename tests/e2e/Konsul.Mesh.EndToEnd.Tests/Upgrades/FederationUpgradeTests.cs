@@ -20,6 +20,7 @@ public sealed class FederationUpgradeTests
         var previous = new PreviousRelease(commit).Folder;
         await using var hosts = await TestHosts.CreateAsync("s1", "s2", "gateway1", "gateway2", "api", "web");
         (var current, hosts.Dist) = (hosts.Dist, previous);
+        hosts.OpensProxies = true;
         await File.WriteAllTextAsync(hosts.PathOf("kek"), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
 
         // As the upgrade guide says, the variable is set beforehand. An older release would refuse the flag.
