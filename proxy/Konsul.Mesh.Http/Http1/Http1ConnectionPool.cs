@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Http.Http1;
 /// bodies flow concurrently. Timeouts come from the caller's token, which aborts the connection.
 /// </summary>
 /// <remarks>
-/// A request that fails on a reused connection before any response byte is retried once on a new one, if it is idempotent and has no body,
+/// A request that fails on a reused connection before any response byte is retried once on a new one, if it is safe and has no body,
 /// or if the app had already closed the connection (RFC 9110 section 9.2.2). If its content has already been read, an
 /// <see cref="UnprocessedException"/> tells the caller to retry instead.
 /// </remarks>
@@ -196,7 +196,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         }
 
         if (!fresh && pin is null
-            && _idle.TryTake(HttpSyntax.IsIdempotent(request.Method) ? _options.IdleTimeout : SafeReuseWindow, Home, out var connection))
+            && _idle.TryTake(HttpSyntax.IsSafe(request.Method.Method) ? _options.IdleTimeout : SafeReuseWindow, Home, out var connection))
         {
             return connection;
         }

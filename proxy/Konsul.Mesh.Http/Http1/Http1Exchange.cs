@@ -58,7 +58,7 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
     public ValueTask BeginAsync(HttpRequestMessage request, SendOptions options, TimeProvider time)
     {
         _registration = AbortAt(cancellation);
-        connection.BeginRequest(onlyOnce: request.Content is not null || !HttpSyntax.IsIdempotent(request.Method));
+        connection.BeginRequest(onlyOnce: request.Content is not null || !HttpSyntax.IsSafe(request.Method.Method));
         (_interim, _offersUpgrade) = (options.InformationalWriter, options.Upgrade is not null);
         var declaresLength = request.Content?.Headers.NonValidated.Contains("Content-Length") is true;
         var (length, lastChunk) = request.Content is null && options.Trailers is null ? default : FramingOf(request);
@@ -259,7 +259,7 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
 
     /// <summary>Whether a failed request met the close of a reused connection, and is safe to send on a new one.</summary>
     public bool CanResend(HttpMethod method) => connection.IsReused && !HasResponseStarted && !IsContentTouched
-        && (connection.IsUnprocessed || (HttpSyntax.IsIdempotent(method) && !connection.ReportsUnprocessed));
+        && (connection.IsUnprocessed || (HttpSyntax.IsSafe(method.Method) && !connection.ReportsUnprocessed));
 
     /// <summary>Trailers can only follow chunks.</summary>
     private static (long? Length, Func<byte[]>? LastChunk) FramingOf(HttpRequestMessage request) =>

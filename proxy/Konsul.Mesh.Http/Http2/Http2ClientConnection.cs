@@ -262,7 +262,7 @@ internal sealed class Http2ClientConnection : Http2Connection
         }
     }
 
-    /// <summary>An idempotent request that met the close of a reused connection can be repeated (RFC 9110 section 9.2.2).</summary>
+    /// <summary>A safe request that met the close of a reused connection can be repeated (RFC 9110 section 9.2.2).</summary>
     private protected override IOException Lost(Http2Stream stream, bool isUnsent) =>
         isUnsent || stream is Http2ClientStream { IsRepeatable: true, Id: > 1, HasHead: false }
             ? new UnprocessedException("The upstream closed the connection before receiving the request.")

@@ -15,7 +15,7 @@ public sealed class Http2ClientStream : Http2Stream
     internal Http2ClientStream(HttpMethod method, bool hasRequestBody)
     {
         IsHead = method == HttpMethod.Head;
-        IsRepeatable = !hasRequestBody && HttpSyntax.IsIdempotent(method);
+        IsRepeatable = !hasRequestBody && HttpSyntax.IsSafe(method.Method);
         HasRequestBody = hasRequestBody;
     }
 

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Http.Http2;
 /// Timeouts come from the caller's token, which resets the stream.
 /// </summary>
 /// <remarks>
-/// A request without a body is retried once if it was unprocessed or is idempotent. With a body, an <see cref="UnprocessedException"/>
+/// A request without a body is retried once if it was unprocessed or is safe. With a body, an <see cref="UnprocessedException"/>
 /// tells the caller to retry instead.
 /// </remarks>
 public sealed class Http2ConnectionPool : HttpMessageHandler
@@ -120,7 +120,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
         base.Dispose(disposing);
     }
 
-    /// <summary>A name longer than any standard one counts as POST, which is not idempotent either.</summary>
+    /// <summary>A name longer than any standard one counts as POST, which is not safe either.</summary>
     private static HttpMethod MethodOf(ReadOnlySpan<byte> headText)
     {
         Span<char> name = stackalloc char["OPTIONS".Length];

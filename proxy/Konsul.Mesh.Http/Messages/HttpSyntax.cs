@@ -55,9 +55,11 @@ public static class HttpSyntax
         _ => false,
     };
 
-    public static bool IsIdempotent(HttpMethod method) =>
-        method == HttpMethod.Get || method == HttpMethod.Head || method == HttpMethod.Options || method == HttpMethod.Put
-        || method == HttpMethod.Delete || method == HttpMethod.Trace;
+    /// <summary>
+    /// Whether a method only reads (RFC 9110 section 9.2.1). No other is sent again, without a route's consent, once the upstream may have
+    /// read it: a second DELETE gets 404, and a second PUT can undo another client's write.
+    /// </summary>
+    public static bool IsSafe(string method) => method is "GET" or "HEAD" or "OPTIONS" or "TRACE";
 
     /// <summary>Framing and routing fields, which are forbidden in trailers (RFC 9110 section 6.5.1).</summary>
     public static bool IsFraming(string name) =>

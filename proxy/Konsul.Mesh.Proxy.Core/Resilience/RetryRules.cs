@@ -47,7 +47,7 @@ internal sealed class RetryRules
 
     public static Idempotency Of(string method, IHeaderReader request, bool isGrpc) => method switch
     {
-        "GET" or "HEAD" or "OPTIONS" or "TRACE" => Idempotency.Safe,
+        _ when HttpSyntax.IsSafe(method) => Idempotency.Safe,
         "PUT" or "DELETE" => Idempotency.Idempotent,
         _ when request.Header(IdempotencyKey).Count > 0 => isGrpc ? Idempotency.IdempotentGrpc : Idempotency.Idempotent,
         _ => isGrpc ? Idempotency.Grpc : Idempotency.Never,

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Requests;
 
@@ -43,7 +44,7 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
     public bool NeedsLength => Method[0] == 'P';
 
     /// <summary>Whether it cannot simply be sent again when a reused connection turns out to be closed.</summary>
-    public bool IsOnlyOnce => HasBody || NeedsLength;
+    public bool IsOnlyOnce => HasBody || !HttpSyntax.IsSafe(Method);
 
     private static ReadOnlySpan<byte> Version => " HTTP/1.1\r\n"u8;
 
