@@ -13,8 +13,8 @@ public sealed partial class AppendStream : SequentialStream
     /// <summary>O_WRONLY, O_CREAT, O_APPEND and O_CLOEXEC.</summary>
     private const int OpenFlags = 0x1 | 0x40 | 0x400 | 0x80000;
 
-    /// <summary>0666, which the umask narrows.</summary>
-    private const int CreationMode = 0x1b6;
+    /// <summary>A log names users, addresses and paths.</summary>
+    private const UnixFileMode CreationMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private readonly SafeFileHandle _file;
     private readonly string _name;
@@ -31,7 +31,7 @@ public sealed partial class AppendStream : SequentialStream
 
     public override bool CanWrite => true;
 
-    /// <summary>Creates the file if it is missing.</summary>
+    /// <summary>Creates a missing file for its owner alone. An existing one keeps its mode, by which it can be shared.</summary>
     /// <exception cref="IOException">The file cannot be opened.</exception>
     public static AppendStream Open(string path)
     {
@@ -39,7 +39,7 @@ public sealed partial class AppendStream : SequentialStream
             throw new IOException("The path contains a null character.");
         if (!Platform.IsLinux)
             return OpenPortably(path);
-        var descriptor = Open(path, OpenFlags, CreationMode);
+        var descriptor = Open(path, OpenFlags, (int)CreationMode);
         return descriptor >= 0 ? new(new SafeFileHandle(descriptor, ownsHandle: true), path) : throw LastError(path);
     }
 
@@ -77,7 +77,20 @@ public sealed partial class AppendStream : SequentialStream
     {
         try
         {
-            var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+            var options = new FileStreamOptions
+            {
+                Mode = FileMode.OpenOrCreate,
+                Access = FileAccess.Write,
+                Share = FileShare.ReadWrite | FileShare.Delete,
+                BufferSize = 0,
+            };
+            if (!OperatingSystem.IsWindows())
+            {
+                options.UnixCreateMode = CreationMode;
+            }
+
+            // Only a stream can set the mode of a new file. Without a buffer it holds nothing but the handle.
+            var file = new FileStream(path, options).SafeFileHandle;
             return new AppendStream(file, path, seeksEnd: IsSeekable(file));
         }
         catch (Exception e) when (e is UnauthorizedAccessException or ArgumentException)

@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using System.Text;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
@@ -27,6 +28,21 @@ public sealed class AppendedFileTests : IDisposable
         })));
 
         Assert.Equal(proxies * linesEach, File.ReadLines(path).Distinct().Count());
+    }
+
+    [Fact]
+    [UnsupportedOSPlatform("windows")]
+    public void Write_ToANewOrRotatedFile_KeepsItFromOtherUsers()
+    {
+        const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        var (path, rotated) = (_folder.File("access.log"), _folder.File("access.log.1"));
+        using var file = new AppendedFile(path);
+
+        file.Write("first\n"u8);
+        File.Move(path, rotated);
+        file.Write("second\n"u8);
+
+        Assert.Equal((ownerOnly, ownerOnly), (File.GetUnixFileMode(rotated), File.GetUnixFileMode(path)));
     }
 
     [Fact]
