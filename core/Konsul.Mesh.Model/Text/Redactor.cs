@@ -11,7 +11,6 @@ namespace Konsul.Mesh.Model.Text;
 public static class Redactor
 {
     public const string Mask = "****";
-    private const int MaxNameLength = 48;
     private const string Alphanumeric = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
     private const string Breaks = " \t\r\n\"";
 
@@ -26,16 +25,6 @@ public static class Redactor
     private static readonly SearchValues<char> QueryValueEnd = SearchValues.Create(Breaks + "&");
     private static readonly SearchValues<char> SettingEnd = SearchValues.Create(Breaks + ",;");
     private static readonly SearchValues<char> LineEnd = SearchValues.Create("\r\n");
-
-    /// <summary>Lower case, without separators.</summary>
-    private static readonly string[] SecretSuffixes =
-    [
-        "token", "password", "passwd", "passphrase", "pwd", "secret", "secretid", "apikey", "accesskey", "secretkey", "privatekey",
-        "signature", "credential", "credentials", "assertion", "jwt", "authorization", "cookie", "session", "sessionid",
-    ];
-
-    /// <summary>Secret only as the whole name of a query parameter.</summary>
-    private static readonly string[] SecretParameters = ["key", "sig", "auth", "pass"];
 
     public static string Redact(string text)
     {
@@ -61,11 +50,14 @@ public static class Redactor
         }
     }
 
+    /// <summary>Whether <see cref="Redact(string)"/> would mask a part of the text.</summary>
+    public static bool HasCredential(string text) => !ReferenceEquals(Redact(text), text);
+
     /// <summary>Masks, in place, the strings of a dump and everything under a secret name, given as a key or a "name" member.</summary>
     public static void Redact(JsonNode? node) => Redact(node, isSecret: false);
 
     /// <summary>Whether the whole value of a header or setting with this name is a credential.</summary>
-    public static bool IsSecretName(ReadOnlySpan<char> name) => IsSecretName(name, isQuery: false);
+    public static bool IsSecretName(ReadOnlySpan<char> name) => CredentialNames.Contains(name, isQuery: false);
 
     private static void Redact(JsonNode? node, bool isSecret)
     {
@@ -111,7 +103,7 @@ public static class Redactor
     {
         var name = NameBefore(text, separator);
         var isQuery = text[separator] == '%' || text.AsSpan(0, separator - name.Length) is [.., '?' or '&'];
-        if (start == text.Length || !IsSecretName(name, isQuery))
+        if (start == text.Length || !CredentialNames.Contains(name, isQuery))
         {
             return default;
         }
@@ -129,8 +121,11 @@ public static class Redactor
     private static (int Start, int End) Header(string text, int colon)
     {
         var name = NameBefore(text, text.AsSpan(0, colon).EndsWith(' ') ? colon - 1 : colon);
-        var isHeader = name is "Authorization" or "Proxy-Authorization" or "Cookie" or "Set-Cookie"
-            || (name.StartsWith("x-", StringComparison.OrdinalIgnoreCase) && IsSecretName(name));
+        var isSpelledAsHeader = name is "Authorization" or "Cookie"
+            || (name is [>= 'A' and <= 'Z', ..] && name.Contains('-'))
+            || name.StartsWith("x-", StringComparison.OrdinalIgnoreCase)
+            || name.StartsWith("ocp-", StringComparison.OrdinalIgnoreCase);
+        var isHeader = isSpelledAsHeader && IsSecretName(name);
         return isHeader ? (text.AsSpan(colon).StartsWith(": ") ? colon + 2 : colon + 1, Find(text, colon, LineEnd)) : default;
     }
 
@@ -170,43 +165,9 @@ public static class Redactor
         return (token.Length >= 16 && token.Count('.') >= 2 ? start : start + token.Length, start + token.Length);
     }
 
-    private static bool IsSecretName(ReadOnlySpan<char> name, bool isQuery)
-    {
-        name = name[Math.Max(0, name.Length - MaxNameLength)..];
-        Span<char> buffer = stackalloc char[MaxNameLength];
-        Uri.TryUnescapeDataString(name, buffer, out var decoded);
-        var length = 0;
-        foreach (var c in buffer[..decoded])
-        {
-            if (char.IsAsciiLetterOrDigit(c))
-            {
-                buffer[length++] = char.ToLowerInvariant(c);
-            }
-        }
-
-        ReadOnlySpan<char> plain = buffer[..length];
-        foreach (var suffix in SecretSuffixes)
-        {
-            if (plain.EndsWith(suffix))
-            {
-                return true;
-            }
-        }
-
-        foreach (var parameter in isQuery ? SecretParameters : [])
-        {
-            if (plain.SequenceEqual(parameter))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     private static ReadOnlySpan<char> NameBefore(string text, int end)
     {
-        var before = text.AsSpan(Math.Max(0, end - MaxNameLength)..end);
+        var before = text.AsSpan(Math.Max(0, end - CredentialNames.MaxLength)..end);
         return before[(before.LastIndexOfAnyExcept(NameChars) + 1)..];
     }
 

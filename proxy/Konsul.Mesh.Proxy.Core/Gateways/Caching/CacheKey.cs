@@ -11,8 +11,16 @@ namespace Konsul.Mesh.Proxy.Core.Gateways.Caching;
 /// <summary>Cache keys are SHA-256 hashes, so that a client cannot choose their size.</summary>
 internal static class CacheKey
 {
-    /// <summary>Apps build links and redirects from these without naming them in Vary.</summary>
-    private static readonly string[] OriginHeaders = ["Host", ForwardedHeaders.Proto, "X-Forwarded-Host", "X-Forwarded-Port", "Forwarded"];
+    /// <summary>
+    /// Frameworks build links from these, or let them replace the path or the method, without naming them in Vary. Outside the key, they
+    /// would let one client choose the response that the others get.
+    /// </summary>
+    private static readonly string[] OriginHeaders =
+    [
+        "Host", ForwardedHeaders.Proto, ForwardedHeaders.Host, ForwardedHeaders.Port, "Forwarded", "X-Forwarded-Scheme", "X-Scheme",
+        "X-Forwarded-Ssl", "X-Forwarded-Prefix", "X-Forwarded-Server", "X-Host", "X-Original-URL", "X-Rewrite-URL",
+        "X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override",
+    ];
 
     /// <summary>The key that all variants share. Call after the route's edits.</summary>
     /// <param name="authority">The Host header as the client sent it.</param>

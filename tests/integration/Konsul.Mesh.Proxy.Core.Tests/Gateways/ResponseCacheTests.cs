@@ -20,6 +20,10 @@ public partial class ResponseCacheTests : IAsyncLifetime
     private const string Api = "api.default.dc1";
     private const string Shop = "shop.default.dc1";
     private const int CacheBytes = 1 << 20;
+
+    /// <summary>Keeps a header such as <c>re-set-cookie</c> from counting as a credential of the request.</summary>
+    private const string Disguise = "-to-send";
+
     private static readonly IngressHost AnyHost = new("*", Api);
 
     private readonly CertFactory _certs = new();
@@ -36,6 +40,7 @@ public partial class ResponseCacheTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         var options = Sidecar.LongTimeouts with { ResponseCacheBytes = CacheBytes, TrustedHops = 1, CertificateHops = 1 };
+        options = options with { TrustedHeaders = [.. options.TrustedHeaders, "Client-Cert", "ssl-client-subject-dn"] };
 
         // Moving the clock must not close the client's connection as idle while its next request is on the way.
         options = options with { ClientKeepAlive = TimeSpan.FromHours(1), RequestIdleTimeout = TimeSpan.FromHours(1) };
@@ -100,6 +105,7 @@ public partial class ResponseCacheTests : IAsyncLifetime
             "cache-control: max-age=60, Private", "cache-control: max-age=60, private=\"x\"", "cache-control: max-age=60, no-store",
             "cache-control: max-age=60, no-cache", "cache-control: max-age=60, s-maxage=0", "cache-control: public", "set-cookie: a=b",
             "x-konsul-session: data", "vary: a, *", "age: 600, 0", "age: 9999999999", "content-type: text/event-stream", "status: 500",
+            "x-auth-token: issued",
         ];
         foreach (var header in headers)
         {
@@ -112,13 +118,46 @@ public partial class ResponseCacheTests : IAsyncLifetime
     {
         await OpenAsync(AnyHost with { RequestHeaders = new() { Remove = ["authorization", "cookie"] } });
         string[] headers =
-            ["authorization: Basic YTpi", "cookie: a=b", "x-forwarded-client-cert: URI=a", "range: bytes=0-", "cache-control: no-store"];
+        [
+            "authorization: Basic YTpi", "cookie: a=b", "x-forwarded-client-cert: URI=a", "range: bytes=0-", "cache-control: no-store",
+            "x-api-key: a", "Ocp-Apim-Subscription-Key: a", "private-token: a", "x-identity: eyJhbGciOiJFUzI1NiJ9.e30.c2ln",
+            "client-cert: :YQ==:", "ssl-client-subject-dn: CN=a",
+        ];
         foreach (var (index, header) in headers.Index())
         {
             string[] bodies = [await GetAsync($"/{index}", header), await GetAsync($"/{index}"), await GetAsync($"/{index}", header)];
             Assert.Distinct(bodies);
             Assert.Equal(bodies[1], await GetAsync($"/{index}"));
         }
+    }
+
+    [Fact]
+    public async Task Request_WithACredentialInItsQuery_IsNotCached()
+    {
+        Assert.NotEqual(await GetAsync("/back?code=once"), await GetAsync("/back?code=once"));
+        Assert.NotEqual(await GetAsync("/?a=b&api_key=c"), await GetAsync("/?a=b&api_key=c"));
+    }
+
+    [Fact]
+    public async Task Request_ThatOnlySeemsToHaveCredentials_IsCached()
+    {
+        string[] headers = ["referer: https://shop.test/back?code=once", "re-access-control-allow-credentials: true"];
+        var first = await GetAsync("/?zipcode=1", headers);
+        await StoredAsync(1);
+
+        Assert.Equal(first, await GetAsync("/?zipcode=1", headers));
+    }
+
+    [Theory]
+    [InlineData("x-original-url: /other")]
+    [InlineData("x-forwarded-prefix: //other.test")]
+    [InlineData("x-http-method-override: HEAD")]
+    public async Task Response_ToARequestThatOverridesItsTarget_IsNotServedToOthers(string header)
+    {
+        var overridden = await GetAsync("/", header);
+        await StoredAsync(1);
+
+        Assert.NotEqual(overridden, await GetAsync("/"));
     }
 
     [Fact]
@@ -294,7 +333,7 @@ public partial class ResponseCacheTests : IAsyncLifetime
         response.Headers.Date = _time.GetUtcNow().ToString("r", CultureInfo.InvariantCulture);
         foreach (var (name, value) in request.Headers.Where(h => h.Key.StartsWith("re-", StringComparison.Ordinal)))
         {
-            response.Headers[name[3..]] = value;
+            response.Headers[name[3..].Replace(Disguise, "", StringComparison.Ordinal)] = value;
         }
 
         response.StatusCode = int.Parse(request.Headers["re-status"].FirstOrDefault() ?? "200", CultureInfo.InvariantCulture);
@@ -349,7 +388,9 @@ public partial class ResponseCacheTests : IAsyncLifetime
         (request.Version, request.VersionPolicy) = (Version, HttpVersionPolicy.RequestVersionExact);
         foreach (var header in headers.Select(h => h.Split(": ", 2)))
         {
-            Assert.True(request.Headers.TryAddWithoutValidation(header[0], header[1]));
+            var needsDisguise = header[0].StartsWith("re-", StringComparison.Ordinal) && header[0].Split('-')[^1] is
+                "cookie" or "session" or "token" or "credentials";
+            Assert.True(request.Headers.TryAddWithoutValidation(needsDisguise ? header[0] + Disguise : header[0], header[1]));
         }
 
         return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);

@@ -22,6 +22,11 @@ public sealed class RedactorTests
     [InlineData("sent Bearer s3cret and Basic dXNlcjpwYXNzd29yZA==", "sent Bearer **** and Basic ****")]
     [InlineData("Invalid header: 'X-Consul-Token : s3cret'\nat Parse", "Invalid header: 'X-Consul-Token : ****\nat Parse")]
     [InlineData("/?t=eyJhbGciOiJFUzI1NiJ9.e30.c2ln&b=1", "/?t=****&b=1")]
+    [InlineData("/back?code=s3cret&state=1&zipcode=2", "/back?code=****&state=1&zipcode=2")]
+    [InlineData("/?subscription-key=s3cret", "/?subscription-key=****")]
+    [InlineData("Ocp-Apim-Subscription-Key: s3cret", "Ocp-Apim-Subscription-Key: ****")]
+    [InlineData("ocp-apim-subscription-key: s3cret", "ocp-apim-subscription-key: ****")]
+    [InlineData("Private-Token: s3cret", "Private-Token: ****")]
     public void Redact_Credentials_AreMasked(string text, string expected)
     {
         Assert.Equal(expected, Redactor.Redact(text));
@@ -37,6 +42,8 @@ public sealed class RedactorTests
     [InlineData("Bearer realm=\"api\" key=a tokens=3")]
     [InlineData("peer \"n1@10.0.0.1:8300\" token=")]
     [InlineData("Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101")]
+    [InlineData("exited with code=1; option --redis-password: is empty")]
+    [InlineData("Access-Control-Allow-Credentials: true")]
     public void Redact_TextWithoutCredentials_IsReturnedAsItIs(string text) => Assert.Same(text, Redactor.Redact(text));
 
     [Fact]
