@@ -45,7 +45,7 @@ internal sealed record PodSettings(
     public required string? RequestIdleTimeout { get; init; }
 
     /// <summary>Null for the sidecar's default.</summary>
-    public required IPAddress? AppSourceAddress { get; init; }
+    public required string? AppSourceAddress { get; init; }
 
     public bool IsProxyless => Workload.HasXds;
 
@@ -100,14 +100,14 @@ internal sealed record PodSettings(
             : throw AnnotationValues.Invalid(Annotations.RequestIdleTimeout, text, "must be a duration between 1s and 24h");
     }
 
-    private static IPAddress? ReadAppSource(JsonObject pod)
+    private static string? ReadAppSource(JsonObject pod)
     {
         if (pod.Annotation(Annotations.AppSourceAddress) is not { } text)
             return null;
-        return IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork
-            && IPAddress.IsLoopback(address)
-            ? address
-            : throw AnnotationValues.Invalid(Annotations.AppSourceAddress, text, "must be an IPv4 loopback address such as 127.0.0.6");
+        var isLoopback = IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork
+            && IPAddress.IsLoopback(address);
+        const string Rule = "must be an IPv4 loopback address such as 127.0.0.6, or system";
+        return isLoopback || text == "system" ? text : throw AnnotationValues.Invalid(Annotations.AppSourceAddress, text, Rule);
     }
 
     /// <summary>Refuses the annotations without which the app would fail or be exposed, and warns of the other inert ones.</summary>

@@ -255,7 +255,8 @@ public sealed record ProxyEngineOptions
 
     public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
 
-    /// <summary>The source of connections to the app's addresses of the same family. Null, the default, lets the system choose.</summary>
+    /// <summary>The source of all connections to the app's addresses of the same family; 0.0.0.0 lets the system choose.</summary>
+    /// <remarks>With null, the default, HTTP comes from an address that does not look local, and the system chooses for the rest.</remarks>
     public IPAddress? AppSource { get; init; }
 
     /// <summary>Null, the default, for an app that listens on a socket.</summary>

@@ -4,22 +4,25 @@ using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Transport.Sockets;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
 /// <summary>Connections to the local app: HTTP/1.1, or HTTP/2 without TLS where that is what the app speaks.</summary>
-internal sealed class AppPool(ProxyEngineOptions options, SocketTransport sockets, TimeProvider time) : IDisposable
+internal sealed class AppPool(ProxyEngineOptions options, SocketTransport sockets, TimeProvider time, ILogger log) : IDisposable
 {
     /// <summary>Peers choose these ports, so their pools are bounded.</summary>
     private const int MaxUnlistedPorts = 64;
     private const int MaxConnectAttempts = 10;
 
     private readonly Lock _lock = new();
+    private readonly AppSources _sources = new(log);
     private volatile InboundListener[] _listed = [];
     private volatile InboundListener? _inbound;
     private volatile Pair[] _pairs = [];
@@ -50,8 +53,9 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     /// A burst of connections overflows the app's accept queue, and the kernel then drops the excess for a second. An app that has accepted
     /// other connections in the meantime is busy and not hung, so it gets another timeout.
     /// </summary>
+    /// <param name="isHttp">Whether it will carry requests. Other protocols keep the system's address, which databases trust.</param>
     /// <exception cref="DialException">The connection was refused or timed out.</exception>
-    public async ValueTask<SocketStream> ConnectAsync(string address, int port, CancellationToken cancellation)
+    public async ValueTask<SocketStream> ConnectAsync(string address, int port, bool isHttp, CancellationToken cancellation)
     {
         if (options.HostedApp is { } hosted)
         {
@@ -68,7 +72,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
             using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
             try
             {
-                var app = await ConnectEitherFamilyAsync(target, either.Token);
+                var app = await ConnectEitherFamilyAsync(target, isHttp, either.Token);
                 Interlocked.Increment(ref _connected);
                 SocketTuning.Apply(app);
                 Report(port, "");
@@ -104,7 +108,7 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
     private async ValueTask<Stream> ConnectForRequestsAsync(string address, int port, bool isHttp2, CancellationToken cancellation) =>
         options.HostedApp is { } hosted
             ? ConnectInMemory(hosted, port, isHttp2, IsForPeers)
-            : LoopAffinity.Stay(await ConnectAsync(address, port, cancellation));
+            : LoopAffinity.Stay(await ConnectAsync(address, port, isHttp: true, cancellation));
 
     private MemorySocket ConnectInMemory(IHostedApp hosted, int port, bool isHttp2, bool isFromPeers)
     {
@@ -116,23 +120,57 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         return isAccepted ? own : throw new DialException(NotServing, new SocketException((int)SocketError.ConnectionRefused));
     }
 
-    private async ValueTask<SocketStream> ConnectEitherFamilyAsync(EndPoint target, CancellationToken cancellation)
+    private async ValueTask<SocketStream> ConnectEitherFamilyAsync(EndPoint target, bool isHttp, CancellationToken cancellation)
     {
         try
         {
-            return await DialAsync(target, cancellation);
+            return await DialAsync(target, isHttp, cancellation);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused && target is IPEndPoint refused
             && IPAddress.TryParse(_inbound?.SecondaryAddress, out var secondary) && secondary.AddressFamily != refused.AddressFamily)
         {
-            return await DialAsync(new IPEndPoint(secondary, refused.Port), cancellation);
+            return await DialAsync(new IPEndPoint(secondary, refused.Port), isHttp, cancellation);
         }
     }
 
-    private ValueTask<SocketStream> DialAsync(EndPoint target, CancellationToken cancellation) =>
-        options.AppSource is { } source && target is IPEndPoint address && address.AddressFamily == source.AddressFamily
-            ? sockets.ConnectFromAsync(source, address, cancellation)
-            : sockets.ConnectAsync(target, cancellation);
+    private ValueTask<SocketStream> DialAsync(EndPoint target, bool isHttp, CancellationToken cancellation)
+    {
+        var given = options.AppSource;
+        return target switch
+        {
+            _ when IPAddress.Any.Equals(given) => sockets.ConnectAsync(target, cancellation),
+            IPEndPoint app when app.AddressFamily == given?.AddressFamily => sockets.ConnectFromAsync(given, app, cancellation),
+            IPEndPoint app when isHttp => DialForRequestsAsync(app, cancellation),
+            DnsEndPoint name when isHttp => DialForRequestsAsync(name, cancellation),
+            _ => sockets.ConnectAsync(target, cancellation),
+        };
+    }
+
+    /// <summary>An app at "localhost" is tried over IPv4 first, which has a spare loopback address.</summary>
+    private async ValueTask<SocketStream> DialForRequestsAsync(DnsEndPoint name, CancellationToken cancellation)
+    {
+        var resolved = await HappyEyeballs.ResolveAsync(name.Host, name.Port, cancellation);
+        IPEndPoint[] ordered = [.. resolved.OrderBy(app => app.Address.Equals(IPAddress.IPv6Loopback))];
+        return await HappyEyeballs.RaceAsync(
+            ordered, (app, lost) => DialAsync(app, isHttp: true, lost).AsTask(), options.TransportTime, cancellation);
+    }
+
+    private async ValueTask<SocketStream> DialForRequestsAsync(IPEndPoint app, CancellationToken cancellation)
+    {
+        try
+        {
+            return await DialFromChosenSourceAsync();
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressNotAvailable)
+        {
+            _sources.Forget(app.Address);
+            return await DialFromChosenSourceAsync();
+        }
+
+        ValueTask<SocketStream> DialFromChosenSourceAsync() => _sources.For(app.Address) is { } source
+            ? sockets.ConnectFromAsync(source, app, cancellation)
+            : sockets.ConnectAsync(app, cancellation);
+    }
 
     /// <summary>A closed port that no Service lists says nothing about the app's health.</summary>
     private void Report(int port, string error)

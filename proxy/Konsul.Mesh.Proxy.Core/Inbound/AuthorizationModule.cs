@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Authorization;
@@ -28,8 +29,8 @@ internal sealed class AuthorizationModule : IDisposable
     {
         var time = context.Time;
         _relays = relays;
-        var ofAuthorizers = context.Options with { MaxLocalConnections = int.MaxValue, HostedApp = null, AppSource = null };
-        _localAuthorizers = new AppPool(ofAuthorizers, sockets, time);
+        var ofAuthorizers = context.Options with { MaxLocalConnections = int.MaxValue, HostedApp = null, AppSource = IPAddress.Any };
+        _localAuthorizers = new AppPool(ofAuthorizers, sockets, time, context.Log);
         Intentions = new ConnectionAuthorizer(identity, time);
 
         var sender = new CheckSender(route, LocalAuthorizerOf, new RetryingSender(identity, time), time);

@@ -35,7 +35,7 @@ internal static class HealthCheckServer
 
         try
         {
-            using var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default);
+            using var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, isHttp: false, default);
             return true;
         }
         catch (DialException)

@@ -270,7 +270,7 @@ internal sealed class InboundHandler(
             }
 
             traffic.Flag = ResponseFlag.UF;
-            await using var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, default);
+            await using var local = await app.ConnectAsync(inbound.LocalAddress, inbound.LocalPort, isHttp: false, default);
             traffic.Flag = ResponseFlag.None;
             await ConnectReply.SendAsync(replyTo, ConnectReply.Connected);
             var pace = rateLimiter.PaceOf(state);

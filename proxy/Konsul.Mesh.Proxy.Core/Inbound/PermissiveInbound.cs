@@ -43,7 +43,7 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
         traffic.Flag = ResponseFlag.UF;
         try
         {
-            await using var local = await app.ConnectAsync(address, destination.Port, default);
+            await using var local = await app.ConnectAsync(address, destination.Port, IsHttp(inbound, destination.Port), default);
             traffic.Flag = ResponseFlag.None;
             await TcpRelay.BetweenAsync(peer, local, peer.Budget, traffic, default);
         }
@@ -51,6 +51,14 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
         {
             traffic.End();
         }
+    }
+
+    /// <summary>The bytes are not read, so only a declared protocol counts.</summary>
+    private static bool IsHttp(InboundListener inbound, int port)
+    {
+        var protocols = inbound.Ports.Where(listed => listed.LocalPort == port).Select(listed => listed.Protocol);
+        var declared = protocols.DefaultIfEmpty(port == inbound.LocalPort ? inbound.Protocol : ServiceProtocol.Auto);
+        return declared.Any(protocol => protocol is ServiceProtocol.Http or ServiceProtocol.Http2 or ServiceProtocol.Grpc);
     }
 
     private TrafficRecorders Recorders(string service) => new(

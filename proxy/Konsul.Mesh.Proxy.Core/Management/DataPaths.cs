@@ -47,8 +47,8 @@ internal sealed class DataPaths : IDisposable
         var hosts = parts.Clusters.DestinationHosts;
         var plaintext = parts.Clusters.Plaintext;
         var drain = new DrainState(options.Buffers);
-        App = new AppPool(options, parts.Sockets, time) { IsForPeers = true };
-        _exposedApps = new AppPool(options, parts.Sockets, time);
+        App = new AppPool(options, parts.Sockets, time, log) { IsForPeers = true };
+        _exposedApps = new AppPool(options, parts.Sockets, time, log);
 
         // Requests. The inbound pipeline of a terminating gateway and the ingress pipeline both end in the outbound one.
         var services = new ForwardingServices(options, parts.Tokens, parts.Tracer, reporter, metrics.Retries, drain, time, random);

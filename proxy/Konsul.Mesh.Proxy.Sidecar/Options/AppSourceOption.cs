@@ -5,23 +5,30 @@ using Konsul.Mesh.Hosting.Options;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Options;
 
-/// <summary>
-/// The address from which a sidecar connects to its app. By default that is 127.0.0.1 or the app's own, so every caller looks local. The
-/// default stays, because apps also trust that address for X-Forwarded headers and in database rules.
-/// </summary>
+/// <summary>The address from which a sidecar connects to its app.</summary>
 internal static class AppSourceOption
 {
     public const string Name = "app-source-addr";
+    private const string SystemChoice = "system";
 
     public static OptionSpec Option { get; } = OptionSpec.Text(
-        Name, "Local IPv4 address from which to connect to the app, so that it does not take its callers for local ones") with
+        Name,
+        $"Local IPv4 address from which to connect to the app, or {SystemChoice}, with which callers look local; "
+            + "by default HTTP comes from 127.0.0.6, and the system chooses for TCP") with
     {
         Placeholder = "IP",
-        Check = text => IsIpv4(text) ? null : $"must be an IPv4 address of this machine, not \"{text}\"",
+        Check = text => text == SystemChoice || IsIpv4(text)
+            ? null
+            : $"must be an IPv4 address of this machine or {SystemChoice}, not \"{text}\"",
     };
 
     /// <returns>Null if the option is not set.</returns>
-    public static IPAddress? Read(OptionValues values) => values.TextOrNull(Name) is { } text ? IPAddress.Parse(text) : null;
+    public static IPAddress? Read(OptionValues values) => values.TextOrNull(Name) switch
+    {
+        null => null,
+        SystemChoice => IPAddress.Any,
+        var text => IPAddress.Parse(text),
+    };
 
     /// <exception cref="StartupException">This machine lacks the address.</exception>
     public static void RequireBindable(IPAddress address)

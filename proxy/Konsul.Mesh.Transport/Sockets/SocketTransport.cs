@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 using Microsoft.Extensions.Logging;
@@ -9,6 +10,9 @@ namespace Konsul.Mesh.Transport.Sockets;
 /// <summary>The socket I/O backend: event loops, or the runtime's engine where they are unavailable.</summary>
 public abstract class SocketTransport(BufferBudget budget) : IAsyncDisposable
 {
+    private const int SolIp = 0;
+    private const int BindAddressNoPort = 24;
+
     /// <summary>The <see cref="SocketStream.Budget"/> of every connection.</summary>
     public BufferBudget Budget { get; } = budget;
 
@@ -31,6 +35,7 @@ public abstract class SocketTransport(BufferBudget budget) : IAsyncDisposable
         var socket = new Socket(source.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
+            DeferPortChoice(socket);
             socket.Bind(new IPEndPoint(source, 0));
             return await BoundSocket.ConnectAsync(socket, to, NextLoop(), Budget, cancellation);
         }
@@ -53,4 +58,20 @@ public abstract class SocketTransport(BufferBudget budget) : IAsyncDisposable
 
     /// <summary>The loop for a new connection; null without loops.</summary>
     private protected virtual EventLoop? NextLoop() => null;
+
+    /// <summary>A port that bind chooses is lost to other connections until its TIME_WAIT ends. One that connect chooses is not.</summary>
+    private static void DeferPortChoice(Socket socket)
+    {
+        try
+        {
+            if (Platform.IsLinux)
+            {
+                socket.SetRawSocketOption(SolIp, BindAddressNoPort, BitConverter.GetBytes(1));
+            }
+        }
+        catch (SocketException)
+        {
+            // Sandboxes that imitate Linux may lack the option.
+        }
+    }
 }

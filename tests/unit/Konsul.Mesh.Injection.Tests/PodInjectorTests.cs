@@ -311,6 +311,7 @@ public sealed class PodInjectorTests
 
     [Theory]
     [InlineData("app-source-addr", "127.0.0.6")]
+    [InlineData("app-source-addr", "system")]
     [InlineData("request-idle-timeout", "1h")]
     public void Inject_AnnotationOfAnOption_PassesItToTheSidecar(string option, string value)
     {

@@ -34,20 +34,36 @@ public sealed class CallerTests(InProcessFixture fixture)
             IPAddress.IsLoopback(connection.RemoteIpAddress!) || connection.RemoteIpAddress!.Equals(connection.LocalIpAddress);
     }
 
+    [Fact]
+    public async Task Delete_ThatTheAppReadBeforeItHungUp_ArrivesOnce()
+    {
+        var arrivals = 0;
+        await using var pair = await fixture.StartPairAsync(app => app.MapDelete("/order", (HttpContext context) =>
+        {
+            Interlocked.Increment(ref arrivals);
+            context.Abort();
+        }));
+
+        using var response = await pair.Http.DeleteAsync("/order");
+
+        Assert.Equal((HttpStatusCode.BadGateway, 1), (response.StatusCode, arrivals));
+    }
+
     [Theory]
-    [InlineData("0")]
-    [InlineData("1")]
-    public async Task Sidecar_WithAnAppSourceAddress_ConnectsFromIt(string eventLoops)
+    [InlineData("0", "127.0.0.9", "127.0.0.9")]
+    [InlineData("1", "127.0.0.9", "127.0.0.9")]
+    [InlineData("1", "system", "127.0.0.1")]
+    public async Task Sidecar_WithAnAppSourceAddress_ConnectsFromIt(string eventLoops, string source, string seen)
     {
         await using var behind = await FakeApp.StartAsync(context => context.Response.WriteAsync($"{context.Connection.RemoteIpAddress}"));
         var (web, api) = (fixture.NewName("web"), fixture.NewName("api"));
         await fixture.Mesh.Server.SetIntentionAsync(web, api, "allow");
-        await fixture.Mesh.AddSidecarAsync(api, api, behind.Port, "--app-source-addr", "127.0.0.6", "--event-loops", eventLoops);
+        await fixture.Mesh.AddSidecarAsync(api, api, behind.Port, "--app-source-addr", source, "--event-loops", eventLoops);
         await using var app = await fixture.StartAsync(web);
 
         await UntilStatusAsync(ClientOf(app, api), "/", HttpStatusCode.OK);
 
-        Assert.Equal("127.0.0.6", await ClientOf(app, api).GetStringAsync("/"));
+        Assert.Equal(seen, await ClientOf(app, api).GetStringAsync("/"));
     }
 
     [Theory]
