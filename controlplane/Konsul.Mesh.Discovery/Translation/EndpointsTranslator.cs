@@ -40,6 +40,10 @@ internal static class EndpointsTranslator
             isDialedDirectly || subset != new ServiceSubset() ? null : endpointCache);
     }
 
+    /// <summary>Whether an instance that has no app, such as a gateway, is not critical.</summary>
+    public static bool IsUp(CatalogView catalog, ServiceInstance instance) =>
+        Status(catalog, instance, destination: "", isSilent: false) != CheckStatus.Critical;
+
     /// <summary>Whether its terminating gateways have instances to call and none is healthy, so that callers must fail over.</summary>
     public static bool IsExternalServiceDown(StateView view, string service, ServiceSubset? subset = null) =>
         GatewayLink.TerminatingInstances(view, service).Any() && view.Catalog.Instances(service).Any()

@@ -67,7 +67,7 @@ internal static class IngressTranslator
             .. routes.Tables.Select(cache.RouteTable),
             .. routes.AuthorizerRoutes.Select(cache.Route),
             cache.Intentions(view, gateway.Name, options.DefaultAllow),
-            .. RateLimitsTranslator.Translate(view, gateway.Name, () => view.Catalog.Instances(gateway.Name).Count()),
+            .. RateLimitsTranslator.Translate(view, gateway.Name, () => IngressGateways.CountHealthy(view, gateway.Name)),
             new EncodedResource(ResourceType.Listener, ResourceNames.Gateway, GatewayMapping.ToWire(side, gateway.Name)),
         ];
         var checks = side.Checks.Concat(entry.Authorizers().Select(ExternalCheck.Of));

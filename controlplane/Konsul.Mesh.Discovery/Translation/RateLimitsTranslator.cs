@@ -32,6 +32,7 @@ internal static class RateLimitsTranslator
             Limits = shared,
             InstanceLimits = own,
             Instances = shared.IsEmpty ? 1 : Math.Max(1, holders()),
+            Gateways = IsByClient(shared) ? IngressGateways.Names(view) : [],
             Routes = isByRoute && view.Config.Find(ServiceRouter.KindWord, service) is ServiceRouter router ? [.. router.Routes.Select(r => r.Match?.Http ?? new())] : [],
         }));
     }
@@ -45,7 +46,11 @@ internal static class RateLimitsTranslator
     [
         Topic.ConfigEntry(RateLimit.KindWord, service), Topic.ConfigEntry(ServiceDefaults.KindWord, service),
         .. view.Config.Find(RateLimit.KindWord, service) is null ? (IEnumerable<Topic>)[] : [Topic.Chain(service), .. EndpointsTranslator.Topics(service)],
+        .. view.Config.Find(RateLimit.KindWord, service) is RateLimit entry && IsByClient(entry.Limits) ? IngressGateways.Topics : [],
     ];
+
+    private static bool IsByClient(ImmutableArray<RateLimitRule> limits) =>
+        limits.Any(limit => limit.Key.Any(part => ClientIpKey.PrefixLengthOf(part) is not null));
 
     /// <summary>As in Consul, the first matching path's limit applies, otherwise the instance's.</summary>
     private static ImmutableArray<RateLimitRule> InstanceLimits(InstanceRateLimit? written)

@@ -64,7 +64,7 @@ internal static class TerminatingTranslator
             }
 
             resources.Add(cache.Intentions(view, link.Service, options.DefaultAllow));
-            resources.AddRange(RateLimitsTranslator.Translate(view, link.Service, () => view.Catalog.Instances(gateway.Name).Count()));
+            resources.AddRange(RateLimitsTranslator.Translate(view, link.Service, () => cache.Spread(view, link.Service).Count));
             topics.UnionWith(RateLimitsTranslator.Topics(view, link.Service));
             topics.UnionWith(Destinations.DeclaredFor(view, link.Service).Select(Topic.Connect));
             topics.UnionWith([Topic.Service(link.Service), .. IntentionsTranslator.Topics(link.Service), .. ClusterRules.Topics(gateway.Name, link.Service)]);

@@ -15,6 +15,9 @@ public sealed record RateLimitPolicy
     /// <summary>The number of instances that share the limits; at least 1.</summary>
     public int Instances { get; init; } = 1;
 
+    /// <summary>The qualified names of the ingress gateways, for limits keyed by the client's address.</summary>
+    public ImmutableHashSet<string> Gateways { get; init; } = [];
+
     /// <summary>The service's routes, for limits keyed by route. Unmatched requests have a separate budget.</summary>
     public ImmutableArray<ServiceRouteHttpMatch> Routes { get; init; } = [];
 }

@@ -16,6 +16,7 @@ public static class RateLimitsMapping
     {
         Entry = Entry(service, [.. policy.Limits.Select(limit => WithClientIp(limit, ClientIpKey.Name))]),
         ClientPrefixes = { PrefixesOf(policy.Limits) },
+        Gateways = { policy.Gateways.Order(StringComparer.Ordinal) },
         InstanceEntry = Entry(service, policy.InstanceLimits),
         Instances = (uint)policy.Instances,
         Routes = { policy.Routes.Select(r => RouteMatchMapping.ToWire(r)) },
@@ -34,6 +35,7 @@ public static class RateLimitsMapping
         var read = new RateLimitPolicy
         {
             Limits = [.. Limits(fields, "entry", wire.Entry).Select(limit => WithPrefix(fields, limit, wire))],
+            Gateways = [.. wire.Gateways],
             InstanceLimits = Limits(fields, "instance entry", wire.InstanceEntry),
             Instances = fields.Number("instances", wire.Instances, 1, MaxInstances),
             Routes = [.. wire.Routes.Select(r => RouteMatchMapping.Read(fields, "routes", r)!)],

@@ -296,7 +296,7 @@ terminatingGateway:
   affinity: {}
   priorityClassName: ""
 
-# Lets replicas share rate limits. Without Redis, each proxy counts alone.
+# Lets replicas share rate limits. Without Redis, each replica admits an equal share.
 redis:
   # Run one Redis, without persistence, in the release's namespace.
   enabled: false

@@ -52,6 +52,10 @@ internal static class ForwardedHeaders
         return entries.Length >= trustedHops && IPEndPoint.TryParse(entries[^trustedHops], out var caller) ? caller.Address : null;
     }
 
+    /// <summary>The address in the first entry; null if there is none.</summary>
+    public static IPAddress? FirstOf(StringValues forwardedFor) =>
+        Entries(forwardedFor) is [var first, ..] && IPEndPoint.TryParse(first, out var client) ? client.Address : null;
+
     /// <summary>The scheme that the outermost trusted proxy saw; null if the value names none.</summary>
     /// <remarks>A proxy either replaces the header or appends to it, so entries beyond their number are the client's.</remarks>
     public static string? SchemeOf(StringValues forwardedProto, int trustedHops) =>

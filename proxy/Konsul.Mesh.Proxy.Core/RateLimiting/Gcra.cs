@@ -11,22 +11,22 @@ internal struct Gcra
 
     public readonly bool IsFull(double now) => _fullAt <= now;
 
-    public void Refund(Budget budget, double units) => _fullAt -= Math.Min(units, budget.Burst) / budget.PerSecond;
+    public void Refund(Budget budget, double units) => _fullAt -= Math.Min(units, budget.MaxCost) / budget.PerSecond;
 
-    /// <summary>Caps the cost at the burst, or a larger request could never pass.</summary>
+    /// <summary>A request that is larger than the burst passes when the budget is full, or it never could.</summary>
     /// <returns>Zero if the units were taken, otherwise the seconds until they are available.</returns>
     public double Take(Budget budget, double units, double now)
     {
         var each = 1 / budget.PerSecond;
         var begin = Math.Max(_fullAt, now);
-        var fullAt = begin + (Math.Min(units, budget.Burst) * each);
-        var wait = fullAt - (budget.Burst * each) - now;
+        var needed = Math.Min(units, budget.Burst);
+        var wait = begin + (needed * each) - (budget.Burst * each) - now;
         if (wait > each * Rounding)
         {
             return wait;
         }
 
-        _fullAt = fullAt;
+        _fullAt = begin + (Math.Min(units, budget.MaxCost) * each);
         return 0;
     }
 }

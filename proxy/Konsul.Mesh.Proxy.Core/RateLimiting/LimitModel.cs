@@ -37,7 +37,7 @@ internal sealed class LimitModel
         OnStoreFailure = rule.OnBackendFailure switch { "open" => StoreFailure.Open, "closed" => StoreFailure.Closed, _ => StoreFailure.Local };
         MaxDelay = (rule.MaxDelay > TimeSpan.Zero ? rule.MaxDelay : DefaultMaxDelay).TotalSeconds;
         MaxKeys = rule.MaxKeys > 0 ? rule.MaxKeys : DefaultMaxKeys;
-        Key = new LimitKey(rule.Key, routes ?? new RouteIndex(policy.Routes), client);
+        Key = new LimitKey(rule.Key, routes ?? new RouteIndex(policy.Routes), client with { Gateways = policy.Gateways });
         Matcher = rule.Match is not { } match ? null : new RouteMatcher(match.AsRouteMatch());
     }
 
@@ -49,7 +49,7 @@ internal sealed class LimitModel
 
     public int Instances { get; }
 
-    /// <summary>This proxy's share of the budget while the store is unreachable.</summary>
+    /// <summary>This proxy's share of the budget while there is no store, or it is unreachable.</summary>
     public Budget Share { get; }
 
     public LimitMode Mode { get; }

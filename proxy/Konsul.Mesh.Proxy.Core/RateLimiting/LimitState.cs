@@ -51,7 +51,7 @@ internal sealed class LimitState
     /// <inheritdoc cref="KeyTable.IsShortOfMemory"/>
     public bool IsShortOfMemory => _keys.IsShortOfMemory;
 
-    /// <summary>Applies a new instance count and keeps the counters.</summary>
+    /// <summary>Applies a new instance count or list of gateways, and keeps the counters.</summary>
     public void Update(LimitModel model) => _model = model;
 
     /// <summary>Hands the requests and bytes that are waiting over to the edited limit.</summary>
@@ -135,8 +135,11 @@ internal sealed class LimitState
             .OrderByDescending(k => k.Budget.Refused)
             .Take(most)
             .Select(k => new LimitedKey(k.Key == KeyTable.Others ? ["(others)"] : k.Key.Split('\n'), k.Budget.Refused));
+        var isDivided = model.Mode != LimitMode.Local && model.Instances > 1;
+        var modeWithoutStore = isDivided ? "divided" : "local";
+        var mode = _store is null ? modeWithoutStore : ModeNames[(int)model.Mode];
         return new LimitDescription(
-            model.Service, model.Config.Name, _store is null ? "local" : ModeNames[(int)model.Mode], Math.Round(model.Budget.PerSecond, 6), model.Budget.Burst,
+            model.Service, model.Config.Name, mode, Math.Round(model.Budget.PerSecond, 6), model.Budget.Burst,
             model.Instances, Keys, (long)Series.Allowed.Value, (long)Series.Limited.Value, (long)Series.Delayed.Value, (long)Series.Over.Value, (long)Series.WithoutStore.Value, [.. top]);
     }
 

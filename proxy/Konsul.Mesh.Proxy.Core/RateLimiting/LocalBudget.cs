@@ -1,16 +1,17 @@
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
-/// <summary>A rate limit budget that this proxy enforces alone.</summary>
+/// <summary>A rate limit budget that this proxy enforces alone: all of a local limit, or its share of any other.</summary>
 internal sealed class LocalBudget(LimitState limit) : KeyBudget(limit)
 {
     public override ValueTask<RateLimitResult> TakeAsync(double units)
     {
-        if (Limit.Model.Mode != LimitMode.Local)
+        var model = Limit.Model;
+        if (model.Mode == LimitMode.Local)
         {
-            // The limit is configured as shared, but there is no store.
-            Limit.Series.WithoutStore.Inc();
+            return new(TakeOwn(model.Budget, units));
         }
 
-        return new ValueTask<RateLimitResult>(TakeOwn(Limit.Model.Budget, units));
+        Limit.Series.WithoutStore.Inc();
+        return new(TakeOwn(model.Share, units));
     }
 }

@@ -102,9 +102,11 @@ public sealed class RateLimitModule
         _ => [],
     };
 
+    /// <summary>The modes that promise an exact count, which divided limits cannot give.</summary>
     private IEnumerable<SettingError> FindUnsharedLimits() =>
         from limit in Limiter.Services.Values.SelectMany(s => s.All).Select(l => l.Model)
-        where limit.Mode != LimitMode.Local && limit.Instances > 1
+        where limit.Config.Mode is "exact" or "sliding-log" && limit.Instances > 1
         let setting = $"the shared rate limit {limit.Config.Name} of {limit.Service}"
-        select new SettingError(SettingError.Redis, setting, "Without Redis, each proxy admits all of it.") { Service = limit.Service };
+        let reason = $"Without Redis, the mode {limit.Config.Mode} has no effect, and each proxy admits an equal share."
+        select new SettingError(SettingError.Redis, setting, reason) { Service = limit.Service };
 }

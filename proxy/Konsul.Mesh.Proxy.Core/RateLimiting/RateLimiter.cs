@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
 /// <summary>Enforces the rate limits of the services that this proxy receives traffic for.</summary>
-/// <param name="store">Null makes each proxy enforce every budget locally, at its full size.</param>
+/// <param name="store">Null makes each proxy enforce its share of every limit alone.</param>
 /// <param name="trustedHops">The number of proxies in front whose X-Forwarded-For entries are trusted.</param>
 /// <param name="room">Bounds the keys of all limits together.</param>
 internal sealed class RateLimiter(
@@ -43,8 +43,8 @@ internal sealed class RateLimiter(
 
             foreach (var limit in store is null ? _services.Values.SelectMany(s => s.All).Where(l => l.Model.Mode != LimitMode.Local && before.Values.All(s => !s.All.Contains(l))) : [])
             {
-                log.LogWarning(
-                    "Rate limit {Limit} of {Service} is enforced separately by each of {Instances} proxies because {Option} is not set.",
+                log.LogInformation(
+                    "Rate limit {Limit} of {Service} is divided among its proxies, now {Instances}, because {Option} is not set.",
                     limit.Model.Config.Name, limit.Model.Service, limit.Model.Instances, Spelling["redis"]);
             }
         }

@@ -15,7 +15,7 @@ internal static class RedisOptionsReader
     public static OptionSpec[] Options =>
     [
         OptionSpec.List("redis", "Redis addresses or redis:// and rediss:// URLs for global rate limits and sessions; "
-            + "without Redis, limits apply per proxy") with
+            + "without Redis, the proxies divide each limit") with
         {
             Placeholder = "HOST:PORT,…",
             Check = RedisAddress.Check,

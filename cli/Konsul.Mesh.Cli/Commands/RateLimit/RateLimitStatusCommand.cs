@@ -27,7 +27,7 @@ internal static class RateLimitStatusCommand
 
     private static string[] Row(string proxy, JsonObject page, JsonNode? limit)
     {
-        var redis = page.Text("redis") switch { "none" => "none: limits are per proxy", "up" => $"up, {page.Text("redisMilliseconds")} ms", var other => other };
+        var redis = page.Text("redis") switch { "up" => $"up, {page.Text("redisMilliseconds")} ms", var other => other };
         return
         [
             proxy, redis, limit.Text("service"), limit.Text("limit"), limit.Text("mode"), limit.Text("perSecond"), limit.Text("burst"), limit.Text("instances"),

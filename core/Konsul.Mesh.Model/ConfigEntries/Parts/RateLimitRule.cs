@@ -41,8 +41,8 @@ public sealed record RateLimitRule
     public long Burst { get; init; }
 
     /// <summary>
-    /// Chooses how the proxies share the budget through Redis. With <c>local</c>, each proxy has a budget of its own. <c>sliding-log</c>
-    /// allows a <c>Limit</c> of at most 10,000, and cannot count bytes.
+    /// Chooses how the proxies share the budget through Redis. Without Redis they divide it equally. With <c>local</c>, each proxy has a
+    /// whole budget of its own. <c>sliding-log</c> allows a <c>Limit</c> of at most 10,000, and cannot count bytes.
     /// </summary>
     /// <field default="`leased`" values="leased exact sliding-log local"/>
     public string Mode { get; init => field = value ?? ""; } = "";

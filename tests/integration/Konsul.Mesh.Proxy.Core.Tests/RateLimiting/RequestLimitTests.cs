@@ -122,6 +122,57 @@ public sealed class RequestLimitTests : IAsyncLifetime
         Assert.Equal([429], await StatusesAsync(1, "/"));
     }
 
+    [Theory]
+    [InlineData("edge", 200)]
+    [InlineData("another", 429)]
+    public async Task Request_ByClientBehindATrustedBalancer_CountsTheClientIfTheCallerIsAGateway(string gateway, int secondClient)
+    {
+        var rule = new RateLimitRule { Name = "each", Limit = 1, Window = TimeSpan.FromHours(1), Key = ["client-ip"] };
+        await PolicyAsync(new RateLimitPolicy { Limits = [rule], Gateways = [gateway] });
+        var options = Sidecar.LongTimeouts with { TrustedProxies = [IPNetwork.Parse("127.0.0.0/8")] };
+        await using var edge = await Sidecar.StartAsync(_certs, "edge", options);
+        await edge.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", _api.InboundPort));
+        using var balancer = Sidecar.Client(await edge.AddIngressAsync(usesTls: false));
+
+        Assert.Equal((200, 429), (await FromAsync("192.0.2.1"), await FromAsync("192.0.2.1")));
+        Assert.Equal(429, await FromAsync("198.51.100.9, 192.0.2.1"));
+        Assert.Equal(secondClient, await FromAsync("192.0.2.7, 127.0.0.3"));
+
+        async Task<int> FromAsync(string forwardedFor)
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, "/") { Headers = { { "x-forwarded-for", forwardedFor } } };
+            using var response = await balancer.SendAsync(request);
+            return (int)response.StatusCode;
+        }
+    }
+
+    [Theory]
+    [InlineData("", 30, 3, 10)]
+    [InlineData("exact", 30, 3, 10)]
+    [InlineData("local", 30, 3, 30)]
+    [InlineData("", 5, 3, 2)]
+    [InlineData("", 1, 3, 1)]
+    public async Task Limit_WithoutRedis_IsDividedAmongTheInstances(string mode, int limit, int instances, int admitted)
+    {
+        var rule = new RateLimitRule { Name = "all", Limit = limit, Window = TimeSpan.FromHours(1), Mode = mode };
+        await PolicyAsync(new RateLimitPolicy { Limits = [rule], Instances = instances });
+
+        Assert.Equal(admitted, (await StatusesAsync(limit + 1, "/")).Count(status => status == 200));
+    }
+
+    [Fact]
+    public async Task Request_ThatWeighsMoreThanAnInstancesShare_IsChargedInFull()
+    {
+        var rule = new RateLimitRule { Name = "all", Limit = 30, Window = TimeSpan.FromSeconds(10), Weight = 30 };
+        await PolicyAsync(new RateLimitPolicy { Limits = [rule], Instances = 3 });
+
+        Assert.Equal([200, 429], await StatusesAsync(2, "/"));
+        _time.Advance(TimeSpan.FromSeconds(11));
+        Assert.Equal([429], await StatusesAsync(1, "/"));
+        _time.Advance(TimeSpan.FromSeconds(20));
+        Assert.Equal([200], await StatusesAsync(1, "/"));
+    }
+
     [Fact]
     public async Task Request_ByRoute_SharesTheBudgetOfItsRoute()
     {

@@ -45,11 +45,13 @@ public sealed class ResourceReaderTests
     {
         RateLimitRule[] rules = [new() { Name = "all", Limit = 10, Window = TimeSpan.FromSeconds(1), Key = ["client-ip"] }];
         var policy = new RateLimitPolicy { Limits = [.. rules], InstanceLimits = [rules[0] with { Mode = "local" }], Instances = 3, Routes = [new() { PathPrefix = "/a" }] };
+        policy = policy with { Gateways = ["edge"] };
 
         Assert.Null(ResourceReader.TryRead(ResourceType.RateLimits, "api", RateLimitsMapping.ToWire("api", policy).ToByteString(), out var model));
         var read = Assert.IsType<RateLimitPolicy>(model);
 
         Assert.Equal((3, "/a", "all", "local"), (read.Instances, read.Routes.Single().PathPrefix, read.Limits.Single().Name, read.InstanceLimits.Single().Mode));
+        Assert.Equal("edge", Assert.Single(read.Gateways));
     }
 
     [Theory]

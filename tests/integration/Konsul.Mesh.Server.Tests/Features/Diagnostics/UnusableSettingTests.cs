@@ -84,7 +84,7 @@ public sealed class UnusableSettingTests : IAsyncLifetime
         await WriteAsync(
             $$"""{'Kind':'service-defaults','Name':'web','Expose':{'Paths':[{'Path':'/','LocalPathPort':1,'ListenerPort':{{port}} }]} }""",
             "{'Kind':'terminating-gateway','Name':'egress','Services':[{'Name':'ext'}]}",
-            "{'Kind':'rate-limit','Name':'ext','Limits':[{'Name':'all','Limit':5,'Window':'1s'}]}",
+            "{'Kind':'rate-limit','Name':'ext','Limits':[{'Name':'all','Limit':5,'Window':'1s','Mode':'exact'}]}",
             $$"""
             {'Kind':'ingress-gateway','Name':'edge','TLS':{'Enabled':true,'CertFile':'{{_folder.Path}}/c','KeyFile':'{{_folder.Path}}/k'},
              'Listeners':[{'Port':{{FreePorts.Next()}},'Protocol':'http','Services':[{'Name':'ext'}]}]}
