@@ -1,5 +1,5 @@
 # konsulctl, for init containers, Jobs and CI.
-#   docker build -f Dockerfile.ctl -t konsul-mesh/konsulctl:0.5.0 --build-arg COMMIT=$(git rev-parse HEAD) .
+#   docker build -f Dockerfile.ctl -t konsul-mesh/konsulctl:0.6.0 --build-arg COMMIT=$(git rev-parse HEAD) .
 
 # The sdk, node and build stages are the same in the Dockerfiles of all programs, so the layer cache compiles them once.
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS sdk

@@ -15,7 +15,7 @@ x-konsul: &konsul
 
 x-sidecar: &sidecar
   <<: *konsul
-  image: konsul-mesh/konsul-proxy:0.5.0
+  image: konsul-mesh/konsul-proxy:0.6.0
   # The cache holds the sidecar's private key, so it stays in memory.
   tmpfs: [/tmp, "/var/lib/konsul:mode=1777"]
   environment:
@@ -30,7 +30,7 @@ x-sidecar: &sidecar
 services:
   server:
     <<: *konsul
-    image: konsul-mesh/konsul-server:0.5.0
+    image: konsul-mesh/konsul-server:0.6.0
     hostname: server
     command: [--data-dir=/home/app/data]
     # In the image /home/app belongs to user 1654, and a new volume takes over its owner.

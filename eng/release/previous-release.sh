@@ -7,7 +7,7 @@
 #   eng/release/previous-release.sh --newest              only prints the commit of the newest release
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-releases=(64895f8 5846d51e 86b630d1 c2c15a61 b23dd919)
+releases=(64895f8 5846d51e 86b630d1 c2c15a61 b23dd919 d5244981)
 newest=${releases[-1]}
 [ "${1:-}" != --newest ] || { echo "$newest"; exit 0; }
 prefix=release projects=(controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy)

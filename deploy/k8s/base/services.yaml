@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: konsul-server
     app.kubernetes.io/component: server
     app.kubernetes.io/part-of: konsul-mesh
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
@@ -39,7 +39,7 @@ metadata:
     app.kubernetes.io/name: konsul-server
     app.kubernetes.io/component: server
     app.kubernetes.io/part-of: konsul-mesh
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   clusterIP: None

@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/name: konsul-server
     app.kubernetes.io/component: server
     app.kubernetes.io/part-of: konsul-mesh
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
   annotations:
     # Create these before the first start and keep them out of version control.
@@ -27,7 +27,7 @@ spec:
         app.kubernetes.io/name: konsul-server
         app.kubernetes.io/component: server
         app.kubernetes.io/part-of: konsul-mesh
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: kustomize
     spec:
       serviceAccountName: konsul-server
@@ -54,7 +54,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: konsul-server
-          image: konsul-mesh/konsul-server:0.5.0
+          image: konsul-mesh/konsul-server:0.6.0
           args:
             - --config=/etc/konsul/konsul-server.yaml
             - --node-id=$(POD_NAME)

@@ -6,7 +6,7 @@ metadata:
     app.kubernetes.io/name: api
     app.kubernetes.io/component: app
     app.kubernetes.io/part-of: mesh-sample
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
 automountServiceAccountToken: false
 ---
@@ -18,7 +18,7 @@ metadata:
     app.kubernetes.io/name: api
     app.kubernetes.io/component: app
     app.kubernetes.io/part-of: mesh-sample
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
 data:
   default.conf: |
@@ -36,7 +36,7 @@ metadata:
     app.kubernetes.io/name: api
     app.kubernetes.io/component: app
     app.kubernetes.io/part-of: mesh-sample
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   replicas: 2
@@ -54,7 +54,7 @@ spec:
         app.kubernetes.io/name: api
         app.kubernetes.io/component: app
         app.kubernetes.io/part-of: mesh-sample
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: kustomize
       annotations:
         konsul.io/mesh-enabled: "true"
@@ -71,7 +71,7 @@ spec:
       initContainers:
         # restartPolicy Always makes it a sidecar: it is ready before the app starts and ends after it.
         - name: konsul-proxy
-          image: konsul-mesh/konsul-proxy:0.5.0
+          image: konsul-mesh/konsul-proxy:0.6.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           args:

@@ -6,7 +6,7 @@ metadata:
     app.kubernetes.io/name: mesh-sample
     app.kubernetes.io/component: namespace
     app.kubernetes.io/part-of: mesh-sample
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
     konsul.io/mesh-enabled: "true"
     pod-security.kubernetes.io/enforce: restricted

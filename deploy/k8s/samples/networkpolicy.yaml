@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/name: sidecars
     app.kubernetes.io/component: policy
     app.kubernetes.io/part-of: mesh-sample
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   podSelector:
@@ -37,7 +37,7 @@ metadata:
     app.kubernetes.io/name: web
     app.kubernetes.io/component: policy
     app.kubernetes.io/part-of: mesh-sample
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   podSelector:

@@ -17,7 +17,7 @@ internal sealed record Fault(string File, string Sound, string Faulty, string Ex
         new("base/statefulset.yaml", "--node-id=", "--nodeid=", "konsul-server has no option --nodeid"),
         new("base/statefulset.yaml", "name: KONSUL_CA_KEK_FILE", "name: KONSUL_KEK_FILE", "konsul-server reads no KONSUL_KEK_FILE"),
         new("base/statefulset.yaml", "readOnlyRootFilesystem: true", "readOnlyRootFilesystem: false", "readOnlyRootFilesystem is not true"),
-        new("base/statefulset.yaml", "konsul-server:0.5.0", "konsul-server:latest", "is not pinned"),
+        new("base/statefulset.yaml", "konsul-server:0.6.0", "konsul-server:latest", "is not pinned"),
         new("base/configmap.yaml", "grpc_addr: '[::]:8503'", "grpc_addr: '[::]:8502'", "grpc_addr [::]:8502 is not among its ports"),
         new("base/configmap.yaml", "leaf_ttl:", "leaf_tl:", "configuration key leaf_tl"),
         new("base/statefulset.yaml", "konsul-server-1.konsul-server-peers.konsul-system.svc:7000", "konsul-server-1.konsul-server-peer.konsul-system.svc:7000", "names Service konsul-server-peer in"),

@@ -22,8 +22,11 @@ public sealed record PreviousRelease(string Commit)
     /// <summary>0.4.0.</summary>
     public const string Fifth = "b23dd919";
 
+    /// <summary>0.5.0.</summary>
+    public const string Sixth = "d5244981";
+
     /// <summary>The commits, oldest first.</summary>
-    public static ImmutableArray<string> All { get; } = [First, Second, Third, Fourth, Fifth];
+    public static ImmutableArray<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth];
 
     public static IReadOnlyList<string> ServerOptions { get; } =
         ["--acl-enabled", "--initial-management-token", AdminClient.ManagementToken, "--ca-publish-wait", "3s"];

@@ -60,6 +60,9 @@ public sealed partial class SampleState(string commit)
             Paths.AddRange(samples.Paths);
         }
 
+        if (Release.IsAtLeast(PreviousRelease.Sixth))
+            Paths.AddRange(await new SixthReleaseSamples(api, set).WriteAsync());
+
         await api.PutAsync($"/v1/event/fire/{set}", "payload");
         await api.PutAsync("/v1/operator/autopilot/configuration", $$"""{"MaxTrailingLogs": {{300 + Credentials.Count}}}""");
         await api.SendAsync(HttpMethod.Post, "/v1/query", $$"""{"Name": "{{set}}", "Service": {"Service": "{{set}}-db"} }""");
@@ -73,7 +76,7 @@ public sealed partial class SampleState(string commit)
 
         // These differ from one request to the next.
         dump.RemoveWhere(line => line.Contains(" .request_id = ", StringComparison.Ordinal));
-        dump.RemoveWhere(line => line.Contains("].ElapsedSeconds = ", StringComparison.Ordinal));
+        dump.RemoveWhere(line => line.Contains(".ElapsedSeconds = ", StringComparison.Ordinal));
         return dump;
     }
 
@@ -89,6 +92,16 @@ public sealed partial class SampleState(string commit)
         await AssertUsableAsync(api, time);
         await AssertRolloutsUndoAsync(api);
         await AssertReleasesRollBackAsync(api);
+        await AssertTrialsEndAsync(api);
+    }
+
+    /// <summary>Promotes the version that each set has on trial. It can succeed only once.</summary>
+    public async Task AssertTrialsEndAsync(AdminClient api)
+    {
+        if (!Release.IsAtLeast(PreviousRelease.Sixth))
+            return;
+        foreach (var set in Credentials.Keys)
+            await new SixthReleaseSamples(api, set).AssertTrialEndsAsync();
     }
 
     /// <summary>Rolls back the named release of each set. It can succeed only once.</summary>

@@ -11,6 +11,8 @@ public sealed class RecordedLoginTests
     [Theory]
     [InlineData(PreviousRelease.Fifth, null)]
     [InlineData(PreviousRelease.Fifth, "dc1")]
+    [InlineData(PreviousRelease.Sixth, null)]
+    [InlineData(PreviousRelease.Sixth, "dc1")]
     public async Task SavedLogin_OfTheRelease_IsSentToItsServer(string commit, string? datacenter)
     {
         using var recording = new Recording(commit, "login");

@@ -16,6 +16,8 @@ public sealed class AgentUpgradeTests
     [InlineData(PreviousRelease.Fourth, "current")]
     [InlineData(PreviousRelease.Fifth, "previous")]
     [InlineData(PreviousRelease.Fifth, "current")]
+    [InlineData(PreviousRelease.Sixth, "previous")]
+    [InlineData(PreviousRelease.Sixth, "current")]
     public async Task Agent_UpgradedWhileOffline_KeepsItsNodeAndDrainsItsQueue(string commit, string server)
     {
         var release = new PreviousRelease(commit);

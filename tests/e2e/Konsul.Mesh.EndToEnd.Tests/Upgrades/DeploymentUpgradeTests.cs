@@ -16,6 +16,7 @@ public sealed class DeploymentUpgradeTests
     [InlineData(PreviousRelease.Third, "raft", "s2 s1 s0 api0 api1")]
     [InlineData(PreviousRelease.Fourth, "raft", "s2 s1 s0 api0 api1")]
     [InlineData(PreviousRelease.Fifth, "raft", "s2 s1 s0 api0 api1")]
+    [InlineData(PreviousRelease.Sixth, "raft", "s2 s1 s0 api0 api1")]
     public async Task RollingUpgrade_FromThePreviousRelease_EverythingServesAfterEachStep(string commit, string engine, string order)
     {
         var release = new PreviousRelease(commit);

@@ -15,6 +15,7 @@ public sealed class FederationUpgradeTests
     [InlineData(PreviousRelease.Third, "s1 web s2 gateway1 gateway2 api")]
     [InlineData(PreviousRelease.Fourth, "s1 web s2 gateway1 gateway2 api")]
     [InlineData(PreviousRelease.Fifth, "s1 web s2 gateway1 gateway2 api")]
+    [InlineData(PreviousRelease.Sixth, "s1 web s2 gateway1 gateway2 api")]
     public async Task RollingUpgrade_FromThePreviousRelease_CallsAndReplicationWorkAfterEachStep(string commit, string order)
     {
         var previous = new PreviousRelease(commit).Folder;

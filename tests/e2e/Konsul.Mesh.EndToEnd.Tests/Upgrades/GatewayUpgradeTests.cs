@@ -20,6 +20,8 @@ public sealed class GatewayUpgradeTests : IDisposable
     [InlineData(PreviousRelease.Fourth, "current")]
     [InlineData(PreviousRelease.Fifth, "previous")]
     [InlineData(PreviousRelease.Fifth, "current")]
+    [InlineData(PreviousRelease.Sixth, "previous")]
+    [InlineData(PreviousRelease.Sixth, "current")]
     public async Task Policies_InTheCacheOfThePreviousRelease_HoldWithoutAServer(string commit, string server)
     {
         var release = new PreviousRelease(commit);

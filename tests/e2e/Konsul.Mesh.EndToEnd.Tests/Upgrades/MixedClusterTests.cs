@@ -65,6 +65,7 @@ public abstract partial class MixedClusterTests(LogEngine engine)
         await state.AssertUsableAsync(first);
         await state.AssertRolloutsUndoAsync(first);
         await state.AssertReleasesRollBackAsync(first);
+        await state.AssertTrialsEndAsync(first);
         await MetricNames.AssertExposedAsync(metrics, () => ScrapeAsync(servers));
     }
 
@@ -87,6 +88,7 @@ public abstract partial class MixedClusterTests(LogEngine engine)
         "ca_issuer" or "config_sets" or "edge" or "history_budgets" or "large_values" or "re2_patterns" or "rollout_outcomes" =>
             PreviousRelease.Fourth,
         "basic_auth" or "mysql_credentials" or "oidc_login" or "report_pacing" => PreviousRelease.Fifth,
+        "client_prefixes" or "guarded_deployments" or "postgres_roots" => PreviousRelease.Sixth,
         _ => null,
     };
 

@@ -12,6 +12,8 @@ public sealed class PeeringUpgradeTests
     [InlineData(PreviousRelease.Fourth, "acceptor dialer")]
     [InlineData(PreviousRelease.Fifth, "dialer acceptor")]
     [InlineData(PreviousRelease.Fifth, "acceptor dialer")]
+    [InlineData(PreviousRelease.Sixth, "dialer acceptor")]
+    [InlineData(PreviousRelease.Sixth, "acceptor dialer")]
     public async Task RollingUpgrade_FromThePreviousRelease_ServicesCrossBothWaysAfterEachStep(string commit, string order)
     {
         var release = new PreviousRelease(commit);

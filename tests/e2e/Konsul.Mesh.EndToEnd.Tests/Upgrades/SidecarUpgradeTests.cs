@@ -17,6 +17,8 @@ public sealed partial class SidecarUpgradeTests
     [InlineData(PreviousRelease.Fourth, "current")]
     [InlineData(PreviousRelease.Fifth, "previous")]
     [InlineData(PreviousRelease.Fifth, "current")]
+    [InlineData(PreviousRelease.Sixth, "previous")]
+    [InlineData(PreviousRelease.Sixth, "current")]
     public async Task OldAndNewSidecars_CallEachOtherAndExposeTheSameMetrics(string commit, string server)
     {
         var release = new PreviousRelease(commit);
@@ -53,7 +55,7 @@ public sealed partial class SidecarUpgradeTests
     /// <summary>The oldest and the newest release. RecordedProxyTests opens the cache of each.</summary>
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task Cache_OfThePreviousRelease_ServesWithoutAServer(string commit)
     {
         var release = new PreviousRelease(commit);

@@ -10,6 +10,7 @@ public sealed class StoredCredentialsTests
 {
     [Theory]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task OidcMethod_ConfiguredInThePreviousRelease_StillLogsIn(string commit)
     {
         await using var cluster = await new PreviousRelease(commit).StartServersAsync(1);
@@ -28,6 +29,7 @@ public sealed class StoredCredentialsTests
 
     [Theory]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task MySqlConnection_ConfiguredInThePreviousRelease_StillIssuesAndRevokes(string commit)
     {
         Assert.SkipUnless(MariaDbProcess.IsInstalled, "MariaDB is not installed");

@@ -17,6 +17,7 @@ public sealed class StoredStateTests
     [InlineData(PreviousRelease.Third, LogEngine.Etcd)]
     [InlineData(PreviousRelease.Fourth, LogEngine.Etcd)]
     [InlineData(PreviousRelease.Fifth, LogEngine.Etcd)]
+    [InlineData(PreviousRelease.Sixth, LogEngine.Etcd)]
     public async Task DataDirectory_WithSnapshotAndLogTail_OpensWhole(string commit, LogEngine engine)
     {
         var release = new PreviousRelease(commit);
@@ -45,7 +46,7 @@ public sealed class StoredStateTests
 
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task EtcdLog_ReadByAServerWithoutLocalData_OpensWhole(string commit)
     {
         var release = new PreviousRelease(commit);
@@ -64,7 +65,7 @@ public sealed class StoredStateTests
 
     [Theory]
     [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task SnapshotArchive_RestoredIntoANewCluster_OpensWhole(string commit)
     {
         var release = new PreviousRelease(commit);
@@ -91,6 +92,7 @@ public sealed class StoredStateTests
     [Theory]
     [InlineData(PreviousRelease.Fourth)]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task VaultIssuer_ConfiguredInThePreviousRelease_StillRenews(string commit)
     {
         Assert.SkipUnless(VaultProcess.IsInstalled, "vault is not installed");

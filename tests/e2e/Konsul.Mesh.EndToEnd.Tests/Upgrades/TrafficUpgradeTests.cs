@@ -26,6 +26,7 @@ public sealed class TrafficUpgradeTests : IAsyncDisposable
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task Calls_ThatAReleaseAnswered_GetTheSameAnswerNow(string commit)
     {
         var release = new PreviousRelease(commit);

@@ -15,6 +15,7 @@ public sealed class RecordedGatewayTests
 {
     [Theory]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task GatewayCache_WithoutAServer_AsksForThePassword(string commit)
     {
         using var recording = new Recording(commit, "gateway");

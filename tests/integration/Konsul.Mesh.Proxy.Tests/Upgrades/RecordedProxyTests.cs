@@ -34,6 +34,7 @@ public sealed partial class RecordedProxyTests
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task TransparentCache_WithoutAServer_ServesItsDirectoryAndExternalCheck(string commit)
     {
         using var recording = new Recording(commit, "transparent");
@@ -48,6 +49,7 @@ public sealed partial class RecordedProxyTests
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task AgentDirectory_WithoutAServer_ServesCatalogCacheAndQueue(string commit)
     {
         using var recording = new Recording(commit, "agent");
@@ -64,6 +66,7 @@ public sealed partial class RecordedProxyTests
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task AgentDirectory_OpenedAfterTheTtl_FailsTheCheck(string commit)
     {
         using var recording = new Recording(commit, "agent", age: TimeSpan.FromHours(2));
@@ -78,6 +81,7 @@ public sealed partial class RecordedProxyTests
 
     [Theory]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task AgentJournal_OfAKilledAgent_IsReplayed(string commit)
     {
         using var recording = new Recording(commit, "journal");
@@ -95,6 +99,7 @@ public sealed partial class RecordedProxyTests
 
     [Theory]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public void SidecarCache_WithANamedRevision_HasTheName(string commit)
     {
         using var recording = new Recording(commit, "sidecar");

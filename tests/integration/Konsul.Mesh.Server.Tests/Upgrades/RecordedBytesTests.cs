@@ -61,6 +61,20 @@ public sealed class RecordedBytesTests
     }
 
     [Fact]
+    public void Snapshot_OfTheSixthRelease_HasItsFeaturesAndIsWrittenAgainUnchanged()
+    {
+        var view = RestoreAndAssertWrittenAgain(PreviousRelease.Sixth);
+
+        HashSet<string?> introduced = [ServerFeatures.ClientPrefixes, ServerFeatures.GuardedDeployments];
+        Assert.Superset(introduced, FeaturesOf(view));
+        var verdicts = view.Rollouts.VersionsOf("archive-shop");
+        Assert.Equal<string>(["first", "promoted"], verdicts.Released.Order());
+        Assert.Equal("aborted", Assert.Single(verdicts.Rejected));
+        Assert.NotNull(view.Rollouts.TrialOf("archive-shop", "running"));
+        Assert.NotNull(DatabaseStore.Connections.Read(view, "archive-verified"));
+    }
+
+    [Fact]
     public void Log_OfTheThirdRelease_HasItsCommandsAndIsEncodedAgainUnchanged()
     {
         var commands = DecodeAndAssertEncodedAgain(PreviousRelease.Third);
@@ -96,6 +110,15 @@ public sealed class RecordedBytesTests
             "apply_config_set v5", "set_config_entry v5", "delete_config_entry v5", "upsert_intention v5", "delete_intention v5",
             "set_rollout v5",
         ];
+        Assert.Superset(introduced, commands);
+    }
+
+    [Fact]
+    public void Log_OfTheSixthRelease_HasItsCommandsAndIsEncodedAgainUnchanged()
+    {
+        var commands = DecodeAndAssertEncodedAgain(PreviousRelease.Sixth);
+
+        HashSet<string> introduced = ["set_deployment v1", "forget_rejection v1"];
         Assert.Superset(introduced, commands);
     }
 

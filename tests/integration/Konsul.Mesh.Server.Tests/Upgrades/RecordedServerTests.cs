@@ -62,6 +62,7 @@ public sealed class RecordedServerTests
     [InlineData(PreviousRelease.Third)]
     [InlineData(PreviousRelease.Fourth)]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task ScheduledSnapshot_OfTheRelease_CountsTowardTheRetention(string commit)
     {
         using var recording = new Recording(commit, "raft");
@@ -76,6 +77,7 @@ public sealed class RecordedServerTests
     [Theory]
     [InlineData(PreviousRelease.Fourth)]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task DataDirectory_WithAnIssuerAndALargeValue_OpensWhole(string commit)
     {
         using var recording = new Recording(commit, "issuer");
@@ -96,6 +98,7 @@ public sealed class RecordedServerTests
     /// <summary>The recorded database is gone. StoredCredentialsTests revokes such a lease in one that runs.</summary>
     [Theory]
     [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
     public async Task DataDirectory_WithAMySqlLease_OpensWhole(string commit)
     {
         using var recording = new Recording(commit, "lease");

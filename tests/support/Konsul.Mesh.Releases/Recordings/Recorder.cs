@@ -120,7 +120,8 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         using var scratch = new TemporaryFolder();
         var (cache, upstreamPort, calls) = (output.File("cache"), FreePorts.Next(), SampleSidecar.Calls(jwt));
         await SampleSidecar.SetProtocolAsync(api, "http");
-        await SampleSidecar.WritePoliciesAsync(api, jwt, Service, caller: Service);
+        var moreLimits = release.IsAtLeast(PreviousRelease.Sixth) ? $", {SampleSidecar.NetworkLimit}" : "";
+        await SampleSidecar.WritePoliciesAsync(api, jwt, Service, caller: Service, moreLimits);
         await api.PutAsync($"/v1/config?revision-name={RecordedSidecar.Revision}", $$"""
             {"Kind": "service-resolver", "Name": "{{Service}}", "ConnectTimeout": "2m"}
             """);
