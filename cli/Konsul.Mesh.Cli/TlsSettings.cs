@@ -48,10 +48,7 @@ internal sealed record TlsSettings(
     public SslClientAuthenticationOptions Options()
     {
         var options = new SslClientAuthenticationOptions { ClientCertificateContext = Client };
-
-        // With the system's roots, the peer may be someone else's load balancer.
-        var downloads = Roots is null ? IssuerDownloads.On : IssuerDownloads.Off;
-        return SkipVerify ? options.SkippingVerification() : options.Trusting(Roots, downloads);
+        return SkipVerify ? options.SkippingVerification() : options.Trusting(Roots);
     }
 
     private static X509Certificate2Collection Certificates(params string[] files)

@@ -28,6 +28,7 @@ internal sealed class HttpApi : IDisposable
             AllowAutoRedirect = false, // a redirect would take the token along
             UseProxy = !_settings.Addresses.Any(address => address.IsLoopback),
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+            SslOptions = { CertificateChainPolicy = ChainPolicies.Trusting(roots: null) },
         });
         if (_settings.Addresses.Count > 1)
             handler = new FailoverHandler(_settings.Addresses, handler, Time);

@@ -29,10 +29,9 @@ public static class TrustAnchors
 
     /// <summary>Has a TLS client verify its server.</summary>
     /// <param name="roots">The only certificates to trust; null for the system's.</param>
-    public static SslClientAuthenticationOptions Trusting(
-        this SslClientAuthenticationOptions options, X509Certificate2Collection? roots, IssuerDownloads downloads)
+    public static SslClientAuthenticationOptions Trusting(this SslClientAuthenticationOptions options, X509Certificate2Collection? roots)
     {
-        options.CertificateChainPolicy = ChainPolicies.Trusting(roots, downloads);
+        options.CertificateChainPolicy = ChainPolicies.Trusting(roots);
         if (roots is not null)
         {
             options.RemoteCertificateValidationCallback = Validate;

@@ -46,7 +46,7 @@ internal sealed class CollectorHandler(TracingOptions options) : DelegatingHandl
             ActivityHeadersPropagator = null,
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
         };
-        sockets.SslOptions.Trusting(options.CaCertificates, IssuerDownloads.On);
+        sockets.SslOptions.Trusting(options.CaCertificates);
         return sockets;
     }
 }

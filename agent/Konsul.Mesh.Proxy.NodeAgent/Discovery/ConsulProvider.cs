@@ -98,7 +98,7 @@ internal sealed partial class ConsulProvider(DiscoverOption option, TimeProvider
 
         // A redirect would carry the token to another host.
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false, UseCookies = false };
-        handler.SslOptions.Trusting(roots, IssuerDownloads.On);
+        handler.SslOptions.Trusting(roots);
         return new HttpClient(new UserAgentHandler(handler))
         {
             Timeout = Timeout.InfiniteTimeSpan,

@@ -59,7 +59,7 @@ internal sealed class MqttBridge(
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
-                reason = e.Message;
+                reason = e.GetBaseException().Message;
             }
 
             log.Log(BackoffPolicy.LevelOf(failures), "No connection to the MQTT broker {Broker}: {Reason}", options.Broker, reason);
@@ -84,8 +84,10 @@ internal sealed class MqttBridge(
     private async Task ConnectAsync(IMqttClient client, CancellationToken cancellation)
     {
         var connect = new MqttClientOptionsBuilder().WithTcpServer(options.Broker.Host, options.Broker.Port)
-            .WithTlsOptions(tls => tls.UseTls(options.UsesTls)).WithProtocolVersion(MqttProtocolVersion.V311)
+            .WithProtocolVersion(MqttProtocolVersion.V311)
             .WithClientId($"konsul-agent-{node}").WithCleanSession(false).WithTimeout(ServerClient.Timeout);
+        if (options.UsesTls)
+            connect.WithStreamProvider(new MqttTlsStreams(options.Broker.Host, options.Broker.Port));
         if (options.Username is not null)
             connect.WithCredentials(options.Username, options.Password);
         using var timeout = new CancellationTokenSource(ServerClient.Timeout, time);

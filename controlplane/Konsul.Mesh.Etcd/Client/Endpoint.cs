@@ -50,7 +50,7 @@ internal sealed class Endpoint : IDisposable
         handler.KeepAlivePingDelay = TimeSpan.FromSeconds(10);
         var tls = handler.SslOptions;
         tls.AllowTlsResume = false;
-        tls.Trusting(options.TrustedRoots, options.TrustedRoots is null ? IssuerDownloads.On : IssuerDownloads.Off);
+        tls.Trusting(options.TrustedRoots);
         if (options.ClientCertificate is { } certificate)
         {
             var usable = TlsCertificate.CreateContext(certificate).TargetCertificate;

@@ -18,7 +18,7 @@ internal static class ClientFactory
         config.FirstMessageHandlerSetup = handler =>
         {
             // The library's callback adds the cluster's CA to this policy.
-            handler.SslOptions.CertificateChainPolicy = ChainPolicies.Trusting(roots: null, IssuerDownloads.Off);
+            handler.SslOptions.CertificateChainPolicy = ChainPolicies.Trusting(roots: null);
             handler.ConnectTimeout = TimeSpan.FromSeconds(10);
             handler.KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always;
             (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = (pingDelay, silenceLimit);

@@ -34,13 +34,14 @@ internal sealed class ServerClient(HttpMessageHandler handler, Uri address, Func
             ConnectTimeout = TimeSpan.FromSeconds(2),
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
         };
+        X509Certificate2Collection? roots = null;
         if (settings.CaCertFile is { } file)
         {
-            var roots = new X509Certificate2Collection();
+            roots = [];
             roots.ImportPemFile(file);
-            handler.SslOptions.Trusting(roots, IssuerDownloads.Off);
         }
 
+        handler.SslOptions.Trusting(roots);
         return new(handler, settings.Servers[0], () => settings.TokenFile is { } path ? File.ReadAllText(path).Trim() : null, time)
         {
             Addresses = settings.Servers,

@@ -53,7 +53,7 @@ internal sealed class HttpsCredentials : IDisposable
 
         options.ClientCertificateRequired = true;
         options.ServerCertificateContext = ClientCaNames.Add(options.ServerCertificateContext, trusted);
-        options.CertificateChainPolicy = ChainPolicies.Trusting(trusted, IssuerDownloads.Off);
+        options.CertificateChainPolicy = ChainPolicies.Trusting(trusted);
         options.RemoteCertificateValidationCallback = (_, certificate, chain, _) => Accepts(certificate, chain);
         return options;
     }

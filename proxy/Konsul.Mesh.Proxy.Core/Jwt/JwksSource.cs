@@ -174,7 +174,7 @@ internal sealed class JwksSource : IDisposable
     private async Task<byte[]> DownloadAsync(RemoteKeySet remote, CancellationToken stop)
     {
         var timeout = remote.RequestTimeoutMs > 0 ? TimeSpan.FromMilliseconds(remote.RequestTimeoutMs) : DefaultTimeout;
-        var tls = new SslClientAuthenticationOptions().Trusting(RootsOf(remote.JwksCluster?.TlsCertificates), IssuerDownloads.On);
+        var tls = new SslClientAuthenticationOptions().Trusting(RootsOf(remote.JwksCluster?.TlsCertificates));
         using var fetcher = new JwksFetcher(tls, useProxy: true, timeout, _time);
         return await fetcher.GetBytesAsync(new Uri(remote.Uri), stop);
     }

@@ -101,9 +101,7 @@ internal sealed class RedisConfiguration
             RemoteCertificateValidationCallback = (_, _, chain, errors) =>
                 Problem(host, chain, errors) is not { } problem ? true : throw new AuthenticationException(problem),
         };
-        tls.CertificateChainPolicy = _trusted.Count == 0
-            ? ChainPolicies.Trusting(roots: null, IssuerDownloads.On)
-            : ChainPolicies.Trusting(_trusted, IssuerDownloads.Off);
+        tls.CertificateChainPolicy = ChainPolicies.Trusting(_trusted.Count > 0 ? _trusted : null);
         return tls;
     }
 

@@ -15,7 +15,6 @@ internal static class ProbeTls
         if (protocols.Count > 0)
             options.ApplicationProtocols = protocols;
 
-        // A download would reach addresses that the check itself may not target.
-        return definition.TlsSkipVerify ? options.SkippingVerification() : options.Trusting(roots: null, IssuerDownloads.Off);
+        return definition.TlsSkipVerify ? options.SkippingVerification() : options.Trusting(roots: null);
     }
 }

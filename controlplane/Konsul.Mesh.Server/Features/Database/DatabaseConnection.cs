@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Hosting.Options;
 using Npgsql;
 
 namespace Konsul.Mesh.Server.Features.Database;
@@ -19,6 +20,10 @@ internal sealed partial record DatabaseConnection(string Url, string Username, s
     /// <summary>PEM; null for MySQL, and for the system's roots or <c>sslrootcert</c>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? PostgresRoots { get; init; }
+
+    private NpgsqlConnectionStringBuilder PostgresSettings => new(ToPostgresConnectionString());
+
+    private bool NamesSslMode => Match(Url).Groups["query"].Value.Split('&').Any(p => p.StartsWith("sslmode=", StringComparison.Ordinal));
 
     /// <summary>Reads a connection to PostgreSQL. The URL may hold the user and the password, or Vault's placeholders for them.</summary>
     /// <exception cref="ApiException">400: something is missing or malformed.</exception>
@@ -38,11 +43,43 @@ internal sealed partial record DatabaseConnection(string Url, string Username, s
         return connection;
     }
 
+    public DatabaseTrust FindTrust()
+    {
+        if (MySql is { Tls.Mode: var mode })
+        {
+            var dsn = MySqlDsn.Parse(Url);
+            return TrustOf(mode == MySqlTls.Verify, dsn.IsLocal, isChosen: mode != MySqlTls.Preferred || dsn.Tls is not null);
+        }
+
+        var hosts = Match(Url).Groups["host"].Captures;
+        var isLocal = hosts.All(host => new HostPort(host.Value.Trim('[', ']').ToLowerInvariant(), 0).IsLoopback);
+        return TrustOf(PostgresSettings.SslMode is SslMode.VerifyFull or SslMode.VerifyCA, isLocal, NamesSslMode);
+    }
+
+    /// <summary>
+    /// Has a connection to PostgreSQL on another machine verify it, unless the URL names a mode. The mode is written into the URL, where
+    /// the servers of earlier releases obey it too.
+    /// </summary>
+    /// <param name="replaced">If it reached the same hosts unverified, so does this one: a new password must not break it.</param>
+    public DatabaseConnection VerifyingByDefault(DatabaseConnection? replaced)
+    {
+        var staysUnverified = replaced is { MySql: null } && replaced.FindTrust() == DatabaseTrust.Unverified
+            && replaced.PostgresSettings.Host == PostgresSettings.Host;
+        if (FindTrust() != DatabaseTrust.Unverified || staysUnverified)
+        {
+            return this;
+        }
+
+        var url = Url.TrimEnd('?', '&');
+        var separator = url.Contains('?', StringComparison.Ordinal) ? '&' : '?';
+        return this with { Url = $"{url}{separator}sslmode=verify-full" };
+    }
+
     /// <summary>The URL must ask for verification itself, so that a later write that forgets the roots does not switch it off.</summary>
     /// <exception cref="ApiException">400: the roots are malformed, or the URL would not use them.</exception>
     public DatabaseConnection WithPostgresRoots(string pem)
     {
-        var settings = new NpgsqlConnectionStringBuilder(ToPostgresConnectionString());
+        var settings = PostgresSettings;
         if (settings.SslMode is not (SslMode.VerifyFull or SslMode.VerifyCA))
             throw ApiException.BadRequest($"{CaCertificates.Field} needs sslmode=verify-full or sslmode=verify-ca in connection_url");
         if (settings.RootCertificate is not null)
@@ -86,12 +123,20 @@ internal sealed partial record DatabaseConnection(string Url, string Username, s
         return builder.ConnectionString;
     }
 
+    private static DatabaseTrust TrustOf(bool isVerified, bool isLocal, bool isChosen) => (isVerified, isLocal, isChosen) switch
+    {
+        (true, _, _) => DatabaseTrust.Verified,
+        (_, true, _) => DatabaseTrust.Local,
+        (_, _, true) => DatabaseTrust.Waived,
+        _ => DatabaseTrust.Unverified,
+    };
+
     private static Match Match(string url) => UrlPattern().Match(url) is { Success: true } match ? match : throw ApiException.BadRequest(
         "connection_url must have the form postgresql://HOST[:PORT][,HOST[:PORT]...]/DATABASE[?sslmode=MODE]");
 
     [GeneratedRegex("""
         ^postgres(ql)?://((?<user>[^:@/]*)(:(?<password>[^@/]*))?@)?
-        (?<rest>(?<hosts>([\w.-]+|\[[0-9a-fA-F:.]+\])(:\d{1,5})?(,([\w.-]+|\[[0-9a-fA-F:.]+\])(:\d{1,5})?)*)
+        (?<rest>(?<hosts>(?<host>[\w.-]+|\[[0-9a-fA-F:.]+\])(:\d{1,5})?(,(?<host>[\w.-]+|\[[0-9a-fA-F:.]+\])(:\d{1,5})?)*)
         /(?<database>[^?/@]+)(\?(?<query>.*))?)\z
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
     private static partial Regex UrlPattern();

@@ -66,11 +66,11 @@ internal sealed class DatabaseEndpoints(
         return shown;
     }
 
-    private static DatabaseConnection ReadConnection(VaultRequest request, MySqlSettings? old)
+    private static DatabaseConnection ReadConnection(VaultRequest request, DatabaseConnection? old)
     {
         // The vault CLI sends a password file as the editor saved it.
         var password = request.Text("password")?.TrimStart('\uFEFF').TrimEnd('\r', '\n');
-        var plugin = request.Text("plugin_name") ?? old?.Plugin ?? PostgresPlugin;
+        var plugin = request.Text("plugin_name") ?? old?.MySql?.Plugin ?? PostgresPlugin;
         if (MySqlSettings.Plugins.Contains(plugin))
             return MySqlSettings.ReadConnection(request, plugin, password, old);
         if (plugin != PostgresPlugin)
@@ -78,7 +78,9 @@ internal sealed class DatabaseEndpoints(
 
         request.Refuse($"needs plugin_name={MySqlSettings.Plugins[0]}", [.. MySqlSettings.Fields.Except([CaCertificates.Field])]);
         var postgres = DatabaseConnection.ParsePostgres(request.Required("connection_url"), request.Text("username"), password);
-        return request.Text(CaCertificates.Field) is { Length: > 0 } roots ? postgres.WithPostgresRoots(roots) : postgres;
+        return request.Text(CaCertificates.Field) is { Length: > 0 } roots
+            ? postgres.VerifyingByDefault(replaced: null).WithPostgresRoots(roots)
+            : postgres.VerifyingByDefault(old);
     }
 
     private static Task WarnAsync(ApiContext context, string? warning)
@@ -143,7 +145,7 @@ internal sealed class DatabaseEndpoints(
         // Every write has the URL and the credentials: a stored password must not be sent elsewhere by someone who does not know it.
         await state.BarrierAsync(context.Aborted);
         var before = state.View;
-        var connection = ReadConnection(request, store.Connection(before, name)?.MySql);
+        var connection = ReadConnection(request, store.Connection(before, name));
 
         // An older leader could not revoke the users.
         if (connection.MySql is not null)

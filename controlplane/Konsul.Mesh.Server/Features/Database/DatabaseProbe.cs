@@ -24,6 +24,19 @@ internal sealed class DatabaseProbe(DatabaseStore store, DatabaseSessions sessio
         }
     }
 
+    /// <returns>Null if the connection cannot be decrypted, which <see cref="FindProblemAsync"/> reports.</returns>
+    public DatabaseTrust? FindTrust(StateView view, string name)
+    {
+        try
+        {
+            return store.Connection(view, name)!.FindTrust();
+        }
+        catch (ApiException)
+        {
+            return null;
+        }
+    }
+
     private async Task<Problem?> TryLoginAsync(StateView view, string name)
     {
         try

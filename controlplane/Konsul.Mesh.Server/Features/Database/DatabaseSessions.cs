@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Konsul.Mesh.Api.Errors;
 
 namespace Konsul.Mesh.Server.Features.Database;
 
@@ -9,6 +10,24 @@ internal sealed class DatabaseSessions
     private readonly ConcurrentDictionary<(string Url, int Limit), SemaphoreSlim> _slots = new();
 
     public async Task<IDatabaseSession> OpenAsync(DatabaseConnection database, CancellationToken cancellation)
+    {
+        try
+        {
+            return await ConnectAsync(database, cancellation);
+        }
+        catch (ApiException e) when (ConcernsTls(e) && database.FindTrust() == DatabaseTrust.Verified)
+        {
+            var modeOption = database.MySql is null ? "sslmode" : "tls";
+            throw new ApiException(
+                e.Status, $"{e.Message.TrimEnd('.')}. Pass the database's CA in tls_ca, or choose another {modeOption}= in connection_url");
+        }
+    }
+
+    /// <summary>Neither library gives these failures a type or a code. A miss costs only the advice.</summary>
+    private static bool ConcernsTls(ApiException e) =>
+        e.Message.Contains("SSL", StringComparison.Ordinal) || e.Message.Contains("certificate", StringComparison.Ordinal);
+
+    private async Task<IDatabaseSession> ConnectAsync(DatabaseConnection database, CancellationToken cancellation)
     {
         if (database.MySql is not { } settings)
             return await PostgresSession.OpenAsync(database, cancellation);

@@ -24,7 +24,8 @@ internal static class MySqlDialer
             };
         }
 
-        // The library's own verification takes its roots only from a file, and no other name than the host's.
+        // The library's own verification takes its roots only from a file, and no other name than the host's. Nor does it take a chain
+        // policy, so the project file turns the download of issuers off for the whole process.
         string? certificateFault = null;
         if (tls.Mode == MySqlTls.Verify)
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Hosting.Options;
 
 namespace Konsul.Mesh.Server.Features.Database;
 
@@ -17,6 +18,8 @@ internal sealed partial record MySqlDsn(string Url, string Host, ushort Port, st
 
     /// <inheritdoc cref="Username"/>
     public string? Password { get; private init; }
+
+    public bool IsLocal => new HostPort(Host.ToLowerInvariant(), Port).IsLoopback;
 
     /// <exception cref="ApiException">400: it is malformed.</exception>
     public static MySqlDsn Parse(string text)

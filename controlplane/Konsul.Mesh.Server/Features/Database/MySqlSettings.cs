@@ -27,14 +27,17 @@ internal sealed record MySqlSettings(
 
     /// <summary>
     /// A setting that the request lacks keeps its stored value, so that a change of the password loses no protection. The credentials are
-    /// never kept: someone who does not know them could otherwise have them sent to another address.
+    /// never kept: someone who does not know them could otherwise have them sent to another address. A TLS mode that does not verify is
+    /// kept only for the same host.
     /// </summary>
     /// <param name="givenPassword">The request's field.</param>
     /// <exception cref="ApiException">400: something is missing or malformed.</exception>
-    public static DatabaseConnection ReadConnection(VaultRequest request, string plugin, string? givenPassword, MySqlSettings? old)
+    public static DatabaseConnection ReadConnection(VaultRequest request, string plugin, string? givenPassword, DatabaseConnection? stored)
     {
+        var old = stored?.MySql;
         var dsn = MySqlDsn.Parse(request.Required("connection_url"));
-        var tls = MySqlTls.Read(request, dsn.Tls, old?.Tls);
+        var isSameHost = old is not null && MySqlDsn.Parse(stored!.Url).Host == dsn.Host;
+        var tls = MySqlTls.Read(request, dsn, isSameHost || old?.Tls.Mode == MySqlTls.Verify ? old?.Tls : null);
         var username = dsn.Username ?? request.Text("username") ?? "";
         var password = dsn.Password ?? givenPassword ?? "";
         if (username.Length == 0 || (password.Length == 0 && tls.CertificateAndKey is null))

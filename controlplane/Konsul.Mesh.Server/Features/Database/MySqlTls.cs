@@ -20,15 +20,15 @@ internal sealed record MySqlTls(string Mode, string? Roots, string? CertificateA
 
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
 
-    /// <param name="urlMode">The mode that <c>connection_url</c> names, if any.</param>
     /// <param name="old">The stored settings. Only a request that names another mode weakens them.</param>
     /// <exception cref="ApiException">400: the settings are malformed or contradict each other.</exception>
-    public static MySqlTls Read(VaultRequest request, string? urlMode, MySqlTls? old)
+    public static MySqlTls Read(VaultRequest request, MySqlDsn dsn, MySqlTls? old)
     {
         var certificateAndKey = Optional("tls_certificate_key", stored: null);
         var skipsVerification = request.Flag("tls_skip_verify");
         var verifiedBy = Optional("tls_ca", stored: null) ?? Optional("tls_server_name", stored: null);
-        var mode = ChooseMode(urlMode, skipsVerification, hasCertificates: (verifiedBy ?? certificateAndKey) is not null, old?.Mode);
+        var defaultMode = old?.Mode ?? (dsn.IsLocal ? Preferred : Verify);
+        var mode = ChooseMode(dsn.Tls, skipsVerification, hasCertificates: (verifiedBy ?? certificateAndKey) is not null, defaultMode);
 
         var kept = mode == Verify ? old : null;
         var roots = Optional("tls_ca", kept?.Roots);
@@ -65,7 +65,7 @@ internal sealed record MySqlTls(string Mode, string? Roots, string? CertificateA
         }
 
         var roots = CaCertificates.Parse(Roots);
-        using var chain = new X509Chain { ChainPolicy = ChainPolicies.Trusting(roots, IssuerDownloads.Off) };
+        using var chain = new X509Chain { ChainPolicy = ChainPolicies.Trusting(roots) };
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ServerAuthentication));
         chain.ChainPolicy.ExtraStore.AddRange(presented?.ChainPolicy.ExtraStore ?? []);
         return chain.Build(certificate)
@@ -73,16 +73,16 @@ internal sealed record MySqlTls(string Mode, string? Roots, string? CertificateA
             : $"its certificate is not trusted ({string.Join(", ", chain.ChainStatus.Select(status => status.Status))})";
     }
 
-    /// <summary>What the request says outranks what it implies, and that outranks the stored mode.</summary>
-    private static string ChooseMode(string? urlMode, bool? skipsVerification, bool hasCertificates, string? storedMode)
+    /// <summary>What the request says outranks what it implies, and that outranks the default mode.</summary>
+    private static string ChooseMode(string? urlMode, bool? skipsVerification, bool hasCertificates, string defaultMode)
     {
         if (skipsVerification == true && urlMode != Off)
             return SkipVerify;
         if (urlMode is not null)
             return urlMode;
 
-        var stopsSkipping = skipsVerification == false && storedMode == SkipVerify;
-        return hasCertificates || stopsSkipping ? Verify : storedMode ?? Preferred;
+        var stopsSkipping = skipsVerification == false && defaultMode == SkipVerify;
+        return hasCertificates || stopsSkipping ? Verify : defaultMode;
     }
 
     private void Validate()

@@ -33,7 +33,7 @@ internal sealed class PostgresSession : IDatabaseSession
         var connection = new NpgsqlConnection(database.ToPostgresConnectionString())
         {
             // Like libpq, it fetches no issuers. Npgsql's callback adds sslrootcert to this policy.
-            SslClientAuthenticationOptionsCallback = tls => tls.CertificateChainPolicy = ChainPolicies.Trusting(roots, IssuerDownloads.Off),
+            SslClientAuthenticationOptionsCallback = tls => tls.CertificateChainPolicy = ChainPolicies.Trusting(roots),
         };
         try
         {

@@ -5,8 +5,8 @@ using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 namespace Konsul.Mesh.Server.Features.Diagnostics;
 
 /// <summary>
-/// Finds databases that this server cannot log in to, or in which it cannot end sessions. They are warnings, because issued credentials
-/// keep working.
+/// Finds databases that this server does not verify, cannot log in to, or in which it cannot end sessions. They are warnings, because
+/// issued credentials keep working.
 /// </summary>
 internal static class DatabaseFindings
 {
@@ -14,8 +14,10 @@ internal static class DatabaseFindings
 
     public static async Task<List<Finding>> OfAsync(MeshFacts facts, DatabaseProbe probe, CancellationToken cancellation)
     {
-        var findings = await Task.WhenAll(DatabaseStore.Connections.Ids(facts.View).Select(FindAsync));
-        return [.. findings.OfType<Finding>()];
+        var connections = DatabaseStore.Connections.Ids(facts.View).ToList();
+        var failures = await Task.WhenAll(connections.Select(FindAsync));
+        var unverified = connections.Select(connection => OfTrust(probe.FindTrust(facts.View, connection))?.About(connection));
+        return [.. failures.Concat(unverified).OfType<Finding>()];
 
         async Task<Finding?> FindAsync(string connection)
         {
@@ -36,4 +38,13 @@ internal static class DatabaseFindings
             return finding.About(connection);
         }
     }
+
+    public static Finding? OfTrust(DatabaseTrust? trust) => trust switch
+    {
+        DatabaseTrust.Unverified => Finding.Warning(
+            "The servers do not verify this database, so whoever answers at its address can get their password.",
+            "Write the connection again with tls_ca, or with sslmode=verify-full (PostgreSQL) or tls=true (MySQL) in its URL."),
+        DatabaseTrust.Waived => Finding.Ok("The servers do not verify this database, as its TLS mode asks."),
+        _ => null,
+    };
 }

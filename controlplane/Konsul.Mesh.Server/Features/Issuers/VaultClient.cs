@@ -99,7 +99,7 @@ internal sealed class VaultClient(VaultSettings settings) : IDisposable
         var options = new SslClientAuthenticationOptions();
         try
         {
-            options.Trusting(settings.CaPath.Length > 0 ? ReadRoots(settings.CaPath) : null, IssuerDownloads.On);
+            options.Trusting(settings.CaPath.Length > 0 ? ReadRoots(settings.CaPath) : null);
             if (settings.CertFile.Length > 0)
                 options.ClientCertificateContext = ClientCertificate(settings);
         }

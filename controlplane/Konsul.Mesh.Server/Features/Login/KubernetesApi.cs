@@ -92,7 +92,7 @@ internal sealed class KubernetesApi(
                 MaxConnectionsPerServer = 32,
                 PooledConnectionLifetime = TimeSpan.FromMinutes(5),
             };
-            handler.SslOptions.Trusting(trusted.Count > 0 ? trusted : null, IssuerDownloads.Off);
+            handler.SslOptions.Trusting(trusted.Count > 0 ? trusted : null);
             return new HttpClient(new UserAgentHandler(handler))
             {
                 Timeout = TimeSpan.FromSeconds(10),

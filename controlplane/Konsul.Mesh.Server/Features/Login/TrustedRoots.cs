@@ -11,7 +11,7 @@ internal static class TrustedRoots
     /// <summary>The options of a TLS client that verifies the provider.</summary>
     /// <exception cref="FormatException">The text holds no certificate.</exception>
     public static SslClientAuthenticationOptions ClientOptions(string pem) =>
-        new SslClientAuthenticationOptions().Trusting(Parse(pem), IssuerDownloads.On);
+        new SslClientAuthenticationOptions().Trusting(Parse(pem));
 
     /// <returns>Null for empty text, which stands for the system's roots.</returns>
     /// <exception cref="FormatException">The text holds no certificate.</exception>

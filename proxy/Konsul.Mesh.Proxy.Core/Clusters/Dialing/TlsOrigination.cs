@@ -39,7 +39,7 @@ internal sealed class TlsOrigination(FileSecrets files)
                     EnabledSslProtocols = TlsVersions.Available,
                     ApplicationProtocols = protocol == TlsRules.KonsulTcp ? null : [protocol],
                     CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-                    CertificateChainPolicy = ChainPolicies.Trusting(RootsOf(rules), IssuerDownloads.Off),
+                    CertificateChainPolicy = ChainPolicies.Trusting(RootsOf(rules)),
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                         (refusal = Validate(certificate as X509Certificate2, chain, errors, names)).Length == 0,
                 },

@@ -24,7 +24,7 @@ internal sealed record ClientValidation(string CaFile, FileSecret<X509Certificat
 
         options.ClientCertificateRequired = true;
         options.ServerCertificateContext = ClientCaNames.Add(options.ServerCertificateContext!, Roots.Current);
-        options.CertificateChainPolicy = ChainPolicies.Trusting(Roots.Current, IssuerDownloads.Off);
+        options.CertificateChainPolicy = ChainPolicies.Trusting(Roots.Current);
 
         // A resumed session has lost the client's intermediates, and may come from a listener with other roots.
         options.AllowTlsResume = false;

@@ -64,10 +64,17 @@ public sealed class MySqlScenarioTests : IAsyncLifetime
             GRANT SELECT ON shop.* TO konsul WITH GRANT OPTION;
             """);
         var url = "{{username}}:{{password}}@" + $"tcp({MariaDbProcess.ServerName}:{_mariadb.Port})/";
-        await _mesh.VaultAsync(
-            $"write database/config/shop plugin_name=mysql-database-plugin connection_url={url} allowed_roles=orders tls_ca=@{roots} "
-            + "username=konsul password=-",
-            input: password);
+        var connect = $"write database/config/shop plugin_name=mysql-database-plugin username=konsul password=- connection_url={url}";
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => _mesh.VaultAsync(connect, input: password));
+        Assert.Contains("Pass the database's CA in tls_ca", refusal.Message, StringComparison.Ordinal);
+
+        // These two writes leave what 0.5.0 stored by default.
+        await _mesh.VaultAsync($"{connect}?tls=preferred", input: password);
+        await _mesh.VaultAsync(connect, input: password);
+        Assert.Matches("warning +database-connections.*\n.*shop: The servers do not verify this database", await _mesh.CtlAsync("check"));
+
+        await _mesh.VaultAsync($"{connect} allowed_roles=orders tls_ca=@{roots}", input: password);
+        Assert.DoesNotContain("do not verify", await _mesh.CtlAsync("check"), StringComparison.Ordinal);
         await _mesh.VaultAsync(
             "write database/roles/orders db_name=shop creation_statements=-",
             input: "CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}';\nGRANT SELECT ON shop.* TO '{{name}}'@'%';\n");

@@ -1,7 +1,9 @@
 using System.IO.Compression;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.EndToEnd.Tests.Deployments;
+using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Network;
 using Konsul.Mesh.TestKit.Processes;
 
@@ -77,10 +79,26 @@ public sealed class SecretsScenarioTests : IAsyncLifetime
     {
         var password = _mesh.NewValue();
         await _postgres!.QueryAsync($"CREATE ROLE manager LOGIN CREATEROLE PASSWORD '{password}'; CREATE ROLE readers ADMIN manager");
-        await _mesh.VaultAsync(
-            $"write database/config/main connection_url=postgresql://db.test:{_postgres.Port}/postgres username=manager password=-",
-            input: password);
+        var url = $"postgresql://db.test:{_postgres.Port}/postgres";
+        var connect = $"write database/config/main connection_url={url} username=manager password=-";
+        await AssertRefusedAsync();
+
+        using var ca = new CertFactory();
+        using var leaf = ca.Leaf(new LeafShape { Subject = "CN=db.test", DnsNames = ["db.test"] });
+        using var key = leaf.GetECDsaPrivateKey()!;
+        await _postgres.UseTlsAsync($"{leaf.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n");
+        await AssertRefusedAsync();
+
+        var roots = _hosts.PathOf("db-ca.pem");
+        await File.WriteAllTextAsync(roots, ca.Root.ExportCertificatePem());
+        await _mesh.VaultAsync($"{connect} tls_ca=@{roots}", input: password);
         await _mesh.VaultAsync("write database/roles/orders db_name=main member_of=readers default_ttl=1h");
+
+        async Task AssertRefusedAsync()
+        {
+            var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => _mesh.VaultAsync(connect, input: password));
+            Assert.Contains("Pass the database's CA in tls_ca", refusal.Message, StringComparison.Ordinal);
+        }
     }
 
     private async Task<string> StartSidecarAsync(string value)

@@ -40,11 +40,9 @@ public sealed class TrustAnchorsTests
     }
 
     [Theory]
-    [InlineData(IssuerDownloads.Off, true, 0)]
-    [InlineData(IssuerDownloads.Off, false, 0)]
-    [InlineData(IssuerDownloads.On, true, 1)]
-    [InlineData(IssuerDownloads.On, false, 1)]
-    public async Task Server_WithoutItsIssuer_CausesADownloadOnlyWhereChosen(IssuerDownloads downloads, bool hasRoots, int expected)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Server_WithoutItsIssuer_CausesNoDownload(bool hasRoots)
     {
         using var server = new IncompleteChainServer();
         using var client = new TcpClient();
@@ -52,10 +50,10 @@ public sealed class TrustAnchorsTests
         await using var tls = new SslStream(client.GetStream());
         var options = new SslClientAuthenticationOptions { TargetHost = "127.0.0.1" };
 
-        options.Trusting(hasRoots ? [_root.Certificate] : null, downloads);
+        options.Trusting(hasRoots ? [_root.Certificate] : null);
 
         await Assert.ThrowsAsync<AuthenticationException>(() => tls.AuthenticateAsClientAsync(options));
-        Assert.Equal(expected, server.Downloads);
+        Assert.Equal(0, server.Downloads);
     }
 
     private static async Task<string?> RefusalAsync(ExternalCa trusted, ExternalCa signer, string dialedName)
@@ -71,7 +69,7 @@ public sealed class TrustAnchorsTests
         var context = TlsCertificate.CreateContext(LeafOf(signer), [signer.Certificate]);
         var serving = server.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificateContext = context });
         var options = new SslClientAuthenticationOptions { TargetHost = dialedName, AllowTlsResume = false }
-            .Trusting([trusted.Certificate], IssuerDownloads.Off);
+            .Trusting([trusted.Certificate]);
         var failure = await Record.ExceptionAsync(() => tls.AuthenticateAsClientAsync(options));
         client.Close();
         await Record.ExceptionAsync(() => serving);

@@ -1,0 +1,17 @@
+namespace Konsul.Mesh.Server.Features.Database;
+
+/// <summary>What shows that a connection's password goes to the real database.</summary>
+internal enum DatabaseTrust
+{
+    /// <summary>The database is on the server's own machine.</summary>
+    Local,
+
+    /// <summary>Its certificate is verified.</summary>
+    Verified,
+
+    /// <summary>Nothing, because the connection names a TLS mode that does not verify.</summary>
+    Waived,
+
+    /// <summary>Nothing, although nobody chose that. Releases up to 0.5.0 stored such connections.</summary>
+    Unverified,
+}
