@@ -108,9 +108,13 @@ internal static partial class ConfigFileReader
             {
                 return [JsonFileParser.Parse(text, lenient: false)];
             }
-            catch (ConfigFileException) when (isYaml)
+            catch (ConfigFileException) when (isYaml || (extension is not (".json" or ".hcl") && !JsonStart().IsMatch(start)))
             {
                 return ParseYaml(text);
+            }
+            catch (ConfigFileException) when (extension is not (".json" or ".hcl") && TryParseYaml(text) is { } documents)
+            {
+                return documents;
             }
         }
 
@@ -129,6 +133,19 @@ internal static partial class ConfigFileReader
 
     private static List<ConfigNode> ParseYaml(string text) => YamlSyntax.Read(text, parser => YamlDocuments.Parse(text, parser));
 
+    /// <returns>Null if it is no YAML either. For a text that starts like JSON, the JSON parser's error says more.</returns>
+    private static List<ConfigNode>? TryParseYaml(string text)
+    {
+        try
+        {
+            return ParseYaml(text);
+        }
+        catch (ConfigFileException)
+        {
+            return null;
+        }
+    }
+
     private static string ExtensionOf(string path) => Path.GetExtension(path).ToLowerInvariant();
 
     [GeneratedRegex(@"\A(?>\s+|(?:#|//)[^\n]*|/\*.*?\*/)*", RegexOptions.Singleline)]
@@ -136,6 +153,9 @@ internal static partial class ConfigFileReader
 
     [GeneratedRegex("""\A"?\w+"?[ \t]*[={]""")]
     private static partial Regex HclStart();
+
+    [GeneratedRegex(@"\A[\[{\s]+""")]
+    private static partial Regex JsonStart();
 
     [GeneratedRegex(@"\A(?:---|\w+:\s)")]
     private static partial Regex YamlStart();

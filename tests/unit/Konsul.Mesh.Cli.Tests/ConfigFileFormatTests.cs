@@ -42,6 +42,14 @@ public sealed class ConfigFileFormatTests
               permissions: [{action: allow, http: {methods: [GET], header: [{name: x-tier, exact: 2}]}}]
         status: {conditions: []}
         """)]
+    [InlineData("standard input", """
+        {Kind: service-intentions, Name: orders, Sources: [{Name: "*", Action: deny},
+         {Name: shop, Permissions: [{Action: allow, HTTP: {Methods: [GET], Header: [{Name: x-tier, Exact: "2"}]}}]}]}
+        """)]
+    [InlineData("/dev/fd/63", """
+        {"Kind": service-intentions, Name: orders, Sources: [{Name: "*", Action: deny},
+         {Name: shop, Permissions: [{Action: allow, HTTP: {Methods: [GET], Header: [{Name: x-tier, Exact: "2"}]}}]}]}
+        """)]
     [InlineData("a.hcl", Intentions)]
     public void Read_Intentions_EqualTheJson(string name, string text) => AssertEntry(Intentions, name, text);
 
