@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Contracts.Routes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -16,7 +17,7 @@ internal sealed record BufferedResponse(int Status, ResponseBody Body, ulong Ind
 {
     private static readonly string[] Kept =
     [
-        "Content-Type", "Content-Security-Policy", "X-Content-Type-Options", "X-Consul-Results-Filtered-By-ACLs",
+        "Content-Type", "Content-Security-Policy", "X-Content-Type-Options", FilterHeaders.Filtered, FilterHeaders.MayBeFiltered,
         "X-Consul-Default-ACL-Policy", ApiErrorHeaders.Code, ApiErrorHeaders.Feature,
     ];
 

@@ -4,18 +4,25 @@ using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Contracts.Routes;
 
 namespace Konsul.Mesh.Cli.Api;
 
 /// <summary>A response that is neither a permission error nor a server error. The caller handles 404.</summary>
 internal sealed record ApiResponse(HttpResponseMessage Message, byte[] Body) : ServerResponse(Message, Body)
 {
+    /// <summary>Whether ACLs have left something out, or may have.</summary>
+    public bool IsFiltered => (Header(FilterHeaders.Filtered) ?? Header(FilterHeaders.MayBeFiltered)) == "true";
+
+    /// <summary>Whether it is a 404 for the path itself, and not for an object.</summary>
+    public bool HasNoRoute => !IsFound && (Text.Length == 0 || Error.Code == ApiErrorCode.UnknownRoute);
+
     /// <summary>Turns a 404 into an error, telling a missing object from a route that an older server lacks.</summary>
     public ApiResponse Found(string feature)
     {
         if (IsFound)
             return this;
-        if (Text.Length == 0 || Error.Code == ApiErrorCode.UnknownRoute)
+        if (HasNoRoute)
             throw new CliException(CliExit.Failed, $"this server has no {feature}; upgrade it") { Status = 404 };
         throw new CliException(CliExit.Failed, TableView.Printable(Text)) { Status = 404 };
     }

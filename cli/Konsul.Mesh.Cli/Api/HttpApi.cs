@@ -23,6 +23,8 @@ internal sealed class HttpApi : IDisposable
     /// <summary>Null: the server's own.</summary>
     private string? _datacenter;
     private bool _isGlobal;
+    private bool _hasWritten;
+    private bool _wasFiltered;
 
     public HttpApi(IReadOnlyList<Uri> addresses, Settings settings, CliEnvironment environment)
     {
@@ -51,6 +53,12 @@ internal sealed class HttpApi : IDisposable
 
     /// <summary>Whether requests that are given no token use the one that <c>konsulctl login</c> saved.</summary>
     public bool UsesSavedToken { get; init; } = true;
+
+    /// <summary>Whether all requests so far were reads, and ACLs have left something out of a response.</summary>
+    public bool HasOnlyReadAPart => _wasFiltered && !_hasWritten;
+
+    /// <summary>Whether the last write got a 404 that is not about an object, so that nothing was written.</summary>
+    public bool LastWriteHadNoRoute { get; private set; }
 
     /// <summary>Sends later requests to the primary datacenter.</summary>
     public async Task UsePrimaryAsync(CancellationToken cancellation)
@@ -169,7 +177,15 @@ internal sealed class HttpApi : IDisposable
                 Renderer.WriteError(_environment.Error, $"konsulctl: warning: {Line(warning)}\n");
             }
 
-            return EnsureSuccess(new ApiResponse(response, body));
+            var result = new ApiResponse(response, body);
+            _wasFiltered |= result.IsFiltered;
+            if (method != HttpMethod.Get)
+            {
+                _hasWritten = true;
+                LastWriteHadNoRoute = result.HasNoRoute;
+            }
+
+            return EnsureSuccess(result);
         }
         catch (OperationCanceledException e)
         {

@@ -66,10 +66,21 @@ internal static class CommandHandler
             throw CliException.TimedOut(server, settings.Timeout);
         }
 
+        if (result.Code == CliExit.Ok && api.LastWriteHadNoRoute)
+        {
+            throw new CliException(CliExit.Failed, "the server has no route for this change; check that --address points to the HTTP API");
+        }
+
         Renderer.Write(result, settings, environment);
         if (result.Message is { } message && (!settings.Quiet || result.Code != CliExit.Ok))
         {
             Renderer.WriteMessage(environment.Error, message + "\n");
+        }
+
+        // Also with --quiet, since nothing in the data shows it.
+        if (api.HasOnlyReadAPart && !result.IsComplete)
+        {
+            Renderer.WriteError(environment.Error, "konsulctl: warning: this result leaves out what the token may not read\n");
         }
 
         return result.Code;

@@ -19,6 +19,9 @@ internal sealed record CommandResult
     /// <summary>For name: one per line.</summary>
     public IReadOnlyList<string> Names { get; init; } = [];
 
+    /// <summary>Set if the command has made sure that what ACLs left out of its responses does not matter.</summary>
+    public bool IsComplete { get; init; }
+
     /// <summary>A closing line on standard error.</summary>
     public string? Message { get; init; }
 }

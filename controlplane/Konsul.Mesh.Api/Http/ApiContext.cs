@@ -6,6 +6,7 @@ using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.State.Acl;
@@ -195,7 +196,7 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
     private void SetFilteredHeader()
     {
         if (Sees.LeftOut && !Caller.IsAnonymous)
-            Http.Response.Headers["X-Consul-Results-Filtered-By-ACLs"] = "true";
+            Http.Response.Headers[FilterHeaders.Filtered] = "true";
     }
 
     public async Task<T> DecodeAsync<T>(JsonShape<T> shape)

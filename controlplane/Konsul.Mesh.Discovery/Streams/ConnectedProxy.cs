@@ -25,6 +25,9 @@ public sealed record ConnectedProxy(
     /// <summary>The clusters that are empty because its token cannot read their instances.</summary>
     public IEnumerable<string> UnreadableClusters { get; init; } = [];
 
+    /// <summary>The services that it is meant to call, but whose instances its token cannot read.</summary>
+    public IEnumerable<string> UnreadableServices { get; init; } = [];
+
     /// <summary>The services that it has loaded from its directory, mostly because its app has called them.</summary>
     public IEnumerable<string> LoadedServices { get; init; } = [];
 }

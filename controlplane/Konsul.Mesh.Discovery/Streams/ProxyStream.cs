@@ -72,6 +72,7 @@ internal sealed class ProxyStream(
             AdminAddress = proxy.AdminAddress,
             SettingErrors = [.. errors[false]],
             UnreadableClusters = (translation?.Unreadable ?? []).Union(_directory?.Unreadable ?? []),
+            UnreadableServices = UnreadableServices.Of(context.Store.View, translation),
             LoadedServices = _directory?.Loaded ?? [],
         };
     }

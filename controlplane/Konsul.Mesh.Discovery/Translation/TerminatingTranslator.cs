@@ -59,8 +59,11 @@ internal static class TerminatingTranslator
             {
                 var cluster = ClusterRules.Of(view.Config, gateway.Name, link.Service).Apply(ClusterOf(view, link, target, domain));
                 resources.Add(new EncodedResource(ResourceType.Cluster, cluster.Name, ClusterMapping.ToWire(cluster)));
-                var endpoints = EndpointsTranslator.Outside(view, link.Service, access?.FilterFor(link.Service), target.Subset);
-                resources.Add(new EncodedResource(ResourceType.Endpoints, cluster.Name, EndpointsMapping.ToWire(endpoints)));
+                var sees = access?.FilterFor(link.Service);
+                var endpoints = EndpointsMapping.ToWire(EndpointsTranslator.Outside(view, link.Service, sees, target.Subset));
+                if (sees is not null && cluster.Destination is null && !view.Catalog.Instances(link.Service).Any(sees))
+                    endpoints.EmptyReason = EmptyReason.Unreadable;
+                resources.Add(new EncodedResource(ResourceType.Endpoints, cluster.Name, endpoints));
             }
 
             resources.Add(cache.Intentions(view, link.Service, options.DefaultAllow));

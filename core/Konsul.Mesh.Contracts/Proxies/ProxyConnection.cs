@@ -33,6 +33,12 @@ public sealed record ProxyConnection
     /// </summary>
     public ulong? SyncedIndex { get; set; }
 
+    /// <summary>
+    /// The proxy is configured to call these services, but its token may read none of their instances. A name that the request's own token
+    /// may not read is empty.
+    /// </summary>
+    public IReadOnlyList<string> UnreadableServices { get; set; } = [];
+
     /// <summary>This is the state of each type of resource on the stream.</summary>
     public IReadOnlyList<ResourceSync> Resources { get; set; } = [];
 }

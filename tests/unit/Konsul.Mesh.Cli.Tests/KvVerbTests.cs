@@ -141,7 +141,7 @@ public sealed class KvVerbTests : IAsyncLifetime
         var run = await CliRun.OfAsync(["kv", "import", "-", "--prefix", "in/", "--address", _server.Address], input: entries.ToJsonString());
 
         Assert.Equal((0, "Imported 103 keys.\n"), (run.Code, run.Error));
-        Assert.Equal(["PUT /v1/txn", "PUT /v1/kv/in/huge?flags=7"], _server.Requests.Distinct());
+        Assert.Equal(["PUT /v1/kv/in/huge?flags=7", "PUT /v1/txn"], _server.Requests.Distinct());
         var sent = _server.Bodies.Where(b => b[0] == '[').Select(b => JsonNode.Parse(b)!.AsArray()).ToList();
         Assert.All(sent, batch => Assert.InRange(batch.Count, 1, 64));
         Assert.All(_server.Bodies, body => Assert.InRange(body.Length, 1, 512 * 1024 + 8192));
@@ -153,9 +153,9 @@ public sealed class KvVerbTests : IAsyncLifetime
     [Theory]
     [InlineData("{}", "the input must be a JSON array")]
     [InlineData("[", "the input is not valid JSON: line 1, byte 1")]
-    [InlineData("""[{"key":"a","value":"%"}]""", "entry 1 of the input must have a key")]
+    [InlineData("""[{"key":"a","value":"%"}]""", "entry 1 of the input has a value that is not Base64")]
     [InlineData("""[{"key":"a","value":""},{"value":""}]""", "entry 2 of the input must have a key")]
-    [InlineData("""[{"key":"a","flags":-1,"value":""}]""", "entry 1 of the input must have a key")]
+    [InlineData("""[{"key":"a","flags":-1,"value":""}]""", "entry 1 of the input has flags that are not")]
     public async Task Import_BadInput_Exits65AndWritesNothing(string input, string sentence)
     {
         var run = await CliRun.OfAsync(["kv", "import", "-", "--address", _server.Address], input: input);
@@ -163,6 +163,15 @@ public sealed class KvVerbTests : IAsyncLifetime
         Assert.Equal(65, run.Code);
         Assert.StartsWith($"konsulctl: {sentence}", run.Error, StringComparison.Ordinal);
         Assert.Empty(_server.Requests);
+    }
+
+    [Fact]
+    public async Task Write_ToSomethingThatIsNoServer_Fails()
+    {
+        var run = await RunAsync("session destroy a");
+
+        Assert.Equal(1, run.Code);
+        Assert.Contains("check that --address points to the HTTP API", run.Error, StringComparison.Ordinal);
     }
 
     private static JsonNode Entry(string key, int bytes) => new JsonObject { ["key"] = key, ["flags"] = 7, ["value"] = Convert.ToBase64String(new byte[bytes]) };

@@ -16,6 +16,7 @@ public sealed class WaitTests
     private const string Behind = """[{"ProxyID":"api-proxy","Node":"n1","Service":"api","SyncedIndex":0}]""";
     private const string Rejecting =
         """[{"ProxyID":"api-proxy","Node":"n1","Service":"api","SyncedIndex":0,"Resources":[{"LastNackError":"port in use"}]}]""";
+    private const string Blind = """[{"ProxyID":"api-proxy","Node":"n1","Service":"api","SyncedIndex":7,"UnreadableServices":["db"]}]""";
     private const string OfAnOldServer = """[{"ProxyID":"api-proxy","Node":"n1","Service":"api","Resources":[{"Sent":2,"Acked":1}]}]""";
 
     [Fact]
@@ -45,6 +46,9 @@ public sealed class WaitTests
     [InlineData("", App, Sidecar, Behind, "the proxy api-proxy on n1 has not accepted the latest configuration")]
     [InlineData("", App, Sidecar, OfAnOldServer, "the proxy api-proxy on n1 has not accepted the latest configuration")]
     [InlineData("", App, Sidecar, Rejecting, "the proxy api-proxy on n1 rejected its configuration: port in use")]
+    [InlineData(
+        "", App, Sidecar, Blind,
+        "the ACL token of the proxy api-proxy on n1 may not read db; it needs service:read on that and its sidecars, and node:read")]
     [InlineData("", FailingApp, Sidecar, Rejecting, "the proxy api-proxy on n1 rejected its configuration: port in use")]
     public async Task Wait_NeverReady_TimesOutWithTheCause(string options, string apps, string sidecars, string proxies, string cause)
     {

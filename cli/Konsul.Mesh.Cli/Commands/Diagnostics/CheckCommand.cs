@@ -8,7 +8,10 @@ namespace Konsul.Mesh.Cli.Commands.Diagnostics;
 
 internal static class CheckCommand
 {
-    private static readonly Option<bool> Strict = new("--strict") { Description = "Also exit 1 on a warning or a skipped check" };
+    private static readonly Option<bool> Strict = new("--strict")
+    {
+        Description = "Also exit 1 on a warning, a skipped check, or something that the token may not read",
+    };
 
     private static readonly string[] SummaryOrder =
         [DiagnosisStatus.Ok, DiagnosisStatus.Warning, DiagnosisStatus.Error, DiagnosisStatus.Skipped];
@@ -25,15 +28,14 @@ internal static class CheckCommand
             throw new CliException(CliExit.PermissionDenied, "nothing was checked: the token needs operator:read or service:read");
 
         var problems = report.Checks.Where(check => check.Status != DiagnosisStatus.Ok).ToList();
-        var fails = !report.Success || (run.Value(Strict) && problems.Count > 0);
-        var isPartial = response.Header("X-Consul-Results-Filtered-By-ACLs") is not null;
+        var fails = !report.Success || (run.Value(Strict) && (problems.Count > 0 || response.IsFiltered));
         return new CommandResult
         {
             Code = fails ? CliExit.Failed : CliExit.Ok,
             Data = response.Json(),
             Raw = Render(report.Checks, run.Settings.Color),
             Names = [.. problems.Select(check => TableView.Printable(check.Id))],
-            Message = $"Checks: {CountByStatus(report.Checks)}.{(isPartial ? " What this token may not read was left out." : "")}",
+            Message = $"Checks: {CountByStatus(report.Checks)}.",
         };
     }
 

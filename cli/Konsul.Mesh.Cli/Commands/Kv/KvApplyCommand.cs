@@ -27,12 +27,12 @@ internal static class KvApplyCommand
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var prefix = run.Value(Prefix)?.Trim('/') is { Length: > 0 } folder ? folder + "/" : "";
+        var prefix = KvCommands.FolderOf(run.Value(Prefix));
         if (run.Value(Prune) && prefix.Length == 0)
             throw new CliException(CliExit.Usage, "--prune requires --prefix");
         var wanted = KvFiles.Read(run.Value(Paths)!, prefix, run.Value(Prune), run.Environment.WarnSkipped);
-        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(prefix)}?recurse", run.Cancellation);
-        var changes = Compare(response.IsFound ? response.Array() : [], wanted, run.Value(Prune))
+        var stored = await KvCommands.ReadTreeAsync(run, prefix, needsAll: run.Value(Prune) ? "prune" : null);
+        var changes = Compare(stored, wanted, run.Value(Prune))
             .OrderBy(c => c.Value is null).ThenBy(c => c.Key, StringComparer.Ordinal).ToList();
         if (!run.Value(DryRun))
             await WriteAsync(run, changes);

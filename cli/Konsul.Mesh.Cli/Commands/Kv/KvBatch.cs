@@ -15,7 +15,7 @@ internal sealed class KvBatch(Invocation run)
 
     public async Task AddAsync(JsonObject operation)
     {
-        var size = KvLimits.OperationSize(operation.Text("Key"), operation.Text("Value"));
+        var size = KvLimits.OperationSize(operation.Text("Key"), operation.Text("Value")) + operation.Text("Namespace").Length;
         if (_operations.Count == KvLimits.MaxOperations || _bytes + size > KvLimits.MaxTransactionBytes)
             await FlushAsync();
         _operations.Add((JsonNode)new JsonObject { ["KV"] = operation });
@@ -27,7 +27,8 @@ internal sealed class KvBatch(Invocation run)
         if (_operations.Count == 0)
             return;
         run.Progress();
-        await run.Api.PutAsync("/v1/txn", Encoding.UTF8.GetBytes(_operations.ToJsonString(KvLimits.Json)), run.Cancellation);
+        var body = Encoding.UTF8.GetBytes(_operations.ToJsonString(KvLimits.Json));
+        KvCommands.RequireStore(await run.Api.PutAsync("/v1/txn", body, run.Cancellation));
         Committed += _operations.Count;
         (_operations, _bytes) = ([], 0);
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Cli.Output;
 
 namespace Konsul.Mesh.Cli.Commands.Kv;
 
@@ -34,6 +35,29 @@ internal static class KvCommands
             throw new CliException(CliExit.Failed, "the response contains a value that is not valid base64");
         }
     }
+
+    /// <summary>The start of the keys in a folder that a user has named: empty, or with one slash at its end.</summary>
+    internal static string FolderOf(string? name) => name?.Trim('/') is { Length: > 0 } folder ? folder + "/" : "";
+
+    /// <summary>The keys under a prefix, with their values.</summary>
+    /// <param name="needsAll">The action that fails if the token may not read all of them; null if none does.</param>
+    internal static async Task<JsonArray> ReadTreeAsync(Invocation run, string prefix, string? needsAll)
+    {
+        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(prefix)}?recurse", run.Cancellation);
+        if (needsAll is not null && response.IsFiltered)
+        {
+            throw new CliException(
+                CliExit.PermissionDenied, $"cannot {needsAll}: the token may not read every key under \"{TableView.Printable(prefix)}\"");
+        }
+
+        // The store itself says that there are no keys with a 404 that has no body.
+        return response is { IsFound: false, Text: "" } ? [] : RequireStore(response).Array();
+    }
+
+    /// <summary>Turns the 404 of something that is no server, such as a proxy's admin port, into an error.</summary>
+    internal static ApiResponse RequireStore(ApiResponse response) => response.IsFound
+        ? response
+        : throw new CliException(CliExit.Failed, "the server has no key/value store; check that --address points to the HTTP API");
 
     /// <summary>An empty key would address the whole store.</summary>
     internal static string KeyOf(Invocation run) => ApiPath.TypedKey(run.Required(Key)) is { Length: > 0 } key

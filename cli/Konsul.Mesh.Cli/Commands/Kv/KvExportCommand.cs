@@ -25,8 +25,8 @@ internal static class KvExportCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var prefix = ApiPath.TypedKey(run.Value(Prefix));
-        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(prefix)}?recurse", run.Cancellation);
-        var entries = new JsonArray([.. (response.IsFound ? response.Array() : []).Select(pair => new JsonObject
+        var pairs = await KvCommands.ReadTreeAsync(run, prefix, needsAll: "export");
+        var entries = new JsonArray([.. pairs.Select(pair => new JsonObject
         {
             ["key"] = pair.Text("Key"),
             ["flags"] = pair.Member("Flags")?.DeepClone() ?? 0,

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
@@ -16,28 +15,17 @@ internal static class KvImportCommand
     {
         Description = "JSON file written by kv export; - reads standard input",
     };
-    private static readonly Option<string?> Prefix = new("--prefix") { Description = "Prefix to add to every key", HelpName = "PREFIX" };
+    private static readonly Option<string?> Prefix = new("--prefix") { Description = "Folder to put the keys in", HelpName = "PREFIX" };
 
     public static Command Create(CliEnvironment environment) =>
         new Command("import", "Import keys from the output of kv export") { Source, Prefix }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
-        var entries = Parse(run.ReadJson(run.Required(Source), MaxInput), ApiPath.TypedKey(run.Value(Prefix)));
-        var batch = new KvBatch(run);
-        foreach (var (key, flags, value) in entries)
-        {
-            // A large value goes by itself: in a transaction it would be over the limit.
-            if (value.Length > KvLimits.MaxTransactionBytes)
-            {
-                await PutAsync(run, key, flags, value);
-                continue;
-            }
-
-            await batch.AddAsync(new JsonObject { ["Verb"] = "set", ["Key"] = key, ["Flags"] = flags, ["Value"] = value });
-        }
-
-        await batch.FlushAsync();
+        var folder = KvCommands.FolderOf(run.Value(Prefix));
+        var entries = KvExportFile.Parse(run.ReadJson(run.Required(Source), MaxInput), run.Settings.Namespace)
+            .ConvertAll(entry => entry with { Key = folder + entry.Key });
+        await WriteAsync(run, entries);
         return new CommandResult
         {
             Data = new JsonObject { ["Imported"] = entries.Count },
@@ -47,40 +35,49 @@ internal static class KvImportCommand
         };
     }
 
-    private static async Task PutAsync(Invocation run, string key, ulong flags, string value)
+    /// <summary>Values too large for a transaction go first, and the largest leads, so that a size limit refuses the first write.</summary>
+    private static async Task WriteAsync(Invocation run, List<KvExportFile.Entry> entries)
     {
-        run.Progress();
-        var path = string.Create(CultureInfo.InvariantCulture, $"/v1/kv/{ApiPath.Key(key)}?flags={flags}");
-        await run.Api.PutAsync(path, Convert.FromBase64String(value), run.Cancellation);
-    }
-
-    private static List<(string Key, ulong Flags, string Value)> Parse(byte[] json, string prefix)
-    {
+        var isLarge = entries.ToLookup(entry => entry.Value.Length > KvLimits.MaxTransactionBytes);
+        var batch = new KvBatch(run);
+        var writtenAlone = 0;
         try
         {
-            if (JsonNode.Parse(json) is not JsonArray list)
+            foreach (var entry in isLarge[true].OrderByDescending(entry => entry.Value.Length))
             {
-                throw new CliException(CliExit.BadFile, "the input must be a JSON array in the format of kv export");
+                await PutAsync(run, entry);
+                writtenAlone++;
             }
 
-            return [.. list.Select((item, i) => Entry(item, i, prefix))];
+            foreach (var entry in isLarge[false])
+            {
+                await batch.AddAsync(OperationOf(entry));
+            }
+
+            await batch.FlushAsync();
         }
-        catch (JsonException e)
+        catch (CliException e)
         {
-            throw new CliException(CliExit.BadFile, $"the input is not valid JSON: line {e.LineNumber + 1}, byte {e.BytePositionInLine}");
+            throw new CliException(e.Code, $"stopped after {writtenAlone + batch.Committed} of {entries.Count} keys: {e.Message}");
         }
     }
 
-    private static (string Key, ulong Flags, string Value) Entry(JsonNode? item, int i, string prefix)
+    private static JsonObject OperationOf(KvExportFile.Entry entry)
     {
-        var (key, flags, value) = (item.Text("key"), item.Text("flags"), item.Text("value"));
-        var number = 0UL;
-        if (key.Length == 0 || (flags.Length > 0 && !ulong.TryParse(flags, NumberStyles.None, CultureInfo.InvariantCulture, out number))
-            || !Convert.TryFromBase64String(value, new byte[value.Length], out _))
+        var operation = new JsonObject { ["Verb"] = "set", ["Key"] = entry.Key, ["Flags"] = entry.Flags, ["Value"] = entry.Value };
+        if (entry.Namespace is { } ns)
         {
-            throw new CliException(CliExit.BadFile, $"entry {i + 1} of the input must have a key, numeric flags and a base64 value");
+            operation["Namespace"] = ns;
         }
 
-        return (prefix + key, number, value);
+        return operation;
+    }
+
+    private static async Task PutAsync(Invocation run, KvExportFile.Entry entry)
+    {
+        run.Progress();
+        var scope = entry.Namespace is { } ns ? $"&ns={ns}" : "";
+        var path = string.Create(CultureInfo.InvariantCulture, $"/v1/kv/{ApiPath.Key(entry.Key)}?flags={entry.Flags}{scope}");
+        KvCommands.RequireStore(await run.Api.PutAsync(path, Convert.FromBase64String(entry.Value), run.Cancellation));
     }
 }

@@ -70,7 +70,7 @@ internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, boo
             return ([], absent);
         }
 
-        var filtered = response.Header("X-Consul-Results-Filtered-By-ACLs") == "true";
+        var filtered = response.IsFiltered;
         if (filtered)
         {
             Report.Skip(kind, "(hidden)", "the source token's ACLs filtered the listing; use a management token");
@@ -86,6 +86,11 @@ internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, boo
         if (response is null)
         {
             Report.Skip(kind, "(all)", $"the target refused the listing: {refusal!.Message}");
+        }
+
+        if (response is { IsFiltered: true })
+        {
+            Report.Warn($"the target's ACLs filtered the listing of each {kind}, so one that is reported as new may exist there");
         }
 
         return response is null ? null : Items(response);

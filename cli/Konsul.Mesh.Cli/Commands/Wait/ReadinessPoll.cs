@@ -23,8 +23,8 @@ internal sealed class ReadinessPoll(HttpApi api, string[] services, int instance
     /// <summary>How many proxies the last poll looked at.</summary>
     public int SyncedProxies { get; private set; }
 
-    /// <summary>Whether the last poll left out proxies that the token may not read.</summary>
-    public bool IsPartial { get; private set; }
+    /// <summary>Whether the named services had instances in the last poll that the token may not read.</summary>
+    public bool HasHiddenInstances { get; private set; }
 
     /// <summary>The first thing that is not ready; null if there is none.</summary>
     public async Task<string?> FindObstacleAsync(CancellationToken cancellation)
@@ -39,6 +39,8 @@ internal sealed class ReadinessPoll(HttpApi api, string[] services, int instance
             healths.Add(await ServiceHealth.ReadAsync(api, service, cancellation));
         }
 
+        HasHiddenInstances = healths.Exists(health => health.IsFiltered);
+
         // The default namespace lists the proxies of all namespaces, and the services may be in any.
         var scope = services.Length > 0 ? "&ns=default" : "";
         var listed = await api.GetAsync($"{ProxyRoutes.List.Path}?consistent{scope}", cancellation);
@@ -48,7 +50,12 @@ internal sealed class ReadinessPoll(HttpApi api, string[] services, int instance
                 CliExit.PermissionDenied, "cannot wait for the proxies: that needs a token with service:read and node:read on them");
         }
 
-        IsPartial = services.Length == 0 && listed.Header("X-Consul-Results-Filtered-By-ACLs") is not null;
+        if (services.Length == 0 && listed.IsFiltered)
+        {
+            throw new CliException(
+                CliExit.PermissionDenied, "cannot wait for all proxies: the token may not read some; name the services, or a namespace");
+        }
+
         var streams = NewestStreams(listed.Read(MeshJson.Default.IReadOnlyListProxyConnection));
         foreach (var health in healths)
         {
@@ -72,7 +79,24 @@ internal sealed class ReadinessPoll(HttpApi api, string[] services, int instance
         var lagging = proxies.FindAll(proxy => !_synced.Contains(KeyOf(proxy)));
         proxies.ForEach(proxy => _serviceOfLagging.Remove(NameOf(proxy)));
         lagging.ForEach(proxy => _serviceOfLagging[NameOf(proxy)] = proxy.Service);
-        return lagging.Count > 0 ? Explain(lagging[0]) : await FindLostProxyAsync(cancellation);
+        if (lagging.Count > 0)
+        {
+            return Explain(lagging[0]);
+        }
+
+        // 4. Their tokens let them see what they are to call.
+        return proxies.Select(MissingAccessOf).OfType<string>().FirstOrDefault() ?? await FindLostProxyAsync(cancellation);
+    }
+
+    private static string? MissingAccessOf(ProxyConnection proxy)
+    {
+        if (proxy.UnreadableServices is not [var first, ..])
+        {
+            return null;
+        }
+
+        var service = first.Length > 0 ? first : "a service that it calls";
+        return $"the ACL token of {NameOf(proxy)} may not read {service}; it needs service:read on that and its sidecars, and node:read";
     }
 
     /// <summary>A stream that broke may be listed beside its successor. One without a service still awaits its registration.</summary>

@@ -20,6 +20,9 @@ internal sealed class ServiceHealth
         _instances = instances;
     }
 
+    /// <summary>Whether the token is known to have hidden instances or sidecars.</summary>
+    public bool IsFiltered { get; private init; }
+
     public IEnumerable<ProxyName> Proxies => _instances.Select(instance => instance.Proxy).OfType<ProxyName>();
 
     public static async Task<ServiceHealth> ReadAsync(HttpApi api, string service, CancellationToken cancellation)
@@ -29,13 +32,19 @@ internal sealed class ServiceHealth
         var apps = await api.GetAsync($"/v1/health/service/{name}{query}", cancellation);
         var proxies = await api.GetAsync($"/v1/health/connect/{name}{query}", cancellation);
 
+        // Without its sidecar, an instance would pass for one that needs none.
+        if (proxies.IsFiltered && apps.Array().Count > 0 && proxies.Array().Count == 0)
+        {
+            throw new CliException(
+                CliExit.PermissionDenied, $"cannot wait for {service}: the token lacks service:read on its sidecars");
+        }
+
         var sidecars = proxies.Array().ToLookup(entry => (NodeOf(entry), Service(entry).Member("Proxy").Text("DestinationServiceID")));
         var instances = apps.Array().Select(app => Describe(app, sidecars[(NodeOf(app), Service(app).Text("ID"))].FirstOrDefault()));
 
         // A request without a token is not told that its result was filtered.
-        var mayBeFiltered = apps.Header("X-Consul-Results-Filtered-By-ACLs") is not null
-            || apps.Header("X-Consul-Default-ACL-Policy") == "deny";
-        return new ServiceHealth(service, mayBeFiltered, [.. instances]);
+        var mayBeFiltered = apps.IsFiltered || apps.Header("X-Consul-Default-ACL-Policy") == "deny";
+        return new ServiceHealth(service, mayBeFiltered, [.. instances]) { IsFiltered = apps.IsFiltered || proxies.IsFiltered };
     }
 
     /// <summary>Why fewer instances than wanted can take calls; null if enough can.</summary>

@@ -51,9 +51,8 @@ internal static class WaitCommand
                 ["SyncedProxies"] = poll.SyncedProxies,
             },
             Names = services,
-            Message = services.Length > 0 ? $"Ready: {string.Join(", ", services)}."
-                : poll.IsPartial ? "Ready, except perhaps the proxies that this token may not read."
-                : "Ready.",
+            IsComplete = !poll.HasHiddenInstances,
+            Message = services.Length > 0 ? $"Ready: {string.Join(", ", services)}." : "Ready.",
         };
     }
 

@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Kv;
@@ -38,8 +39,11 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
     private Task GetAsync(ApiContext context)
     {
         var (key, query) = (KeyOf(context), context.Query);
-        if ((query.Has("keys") || query.Has("recurse")) && listPolicy)
+        var lists = query.Has("keys") || query.Has("recurse");
+        if (lists && listPolicy)
             context.Access.Require(AclResource.Key, AclAccess.List, key);
+        if (lists && context.Caller.IsAnonymous && !context.Caller.Authorizer.AllowsPrefix(AclResource.Key, AclAccess.Read, key))
+            context.Http.Response.Headers[FilterHeaders.MayBeFiltered] = "true";
         if (query.Has("resolve") && Array.Find(["keys", "versions", "version"], query.Has) is { } other)
             throw ApiException.BadRequest($"Conflicting flags: resolve and {other}");
         var stored = context.ReadsCopies ? GlobalKeys.CopyOf(key) : key;

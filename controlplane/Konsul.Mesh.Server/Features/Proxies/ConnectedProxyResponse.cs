@@ -33,6 +33,7 @@ internal static class ConnectedProxyResponse
         AdminAddress = DisplayText.Of(proxy.AdminAddress),
         ConnectedSince = proxy.ConnectedSince,
         SyncedIndex = proxy.SyncedIndex,
+        UnreadableServices = [.. proxy.UnreadableServices],
         Resources = [.. proxy.Types.Select(type => Describe(type, withVersions))],
     };
 

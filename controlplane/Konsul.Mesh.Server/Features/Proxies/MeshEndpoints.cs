@@ -37,11 +37,12 @@ internal sealed class MeshEndpoints(
         var proxies = all
             .Where(proxy => IsListed(context, proxy))
             .Where(proxy => Sees(context, proxy, withVersions: only.Length > 0))
+            .Select(proxy => proxy with { UnreadableServices = [.. proxy.UnreadableServices.Select(name => Shown(context, name))] })
             .OrderBy(proxy => proxy.ProxyId, StringComparer.Ordinal)
             .ToList();
 
         // Anonymous callers are told too. The header says nothing about a name or a namespace that they have asked for.
-        if (only.Length == 0 && all.Count > 0 && !all.Exists(proxy => Sees(context, proxy, withVersions: false)))
+        if (only.Length == 0 && proxies.Count == 0 && all.Count > 0 && !all.Exists(proxy => Sees(context, proxy, withVersions: false)))
             context.Http.Response.Headers[ProxyRoutes.AllHiddenHeader] = "true";
         await context.JsonAsync(proxies, MeshJson.Default.IReadOnlyListProxyConnection);
     }
@@ -49,6 +50,9 @@ internal sealed class MeshEndpoints(
     /// <summary>The default namespace lists the proxies of all namespaces, as released clients expect.</summary>
     private static bool IsListed(ApiContext context, ProxyConnection proxy) =>
         context.Namespace.Length == 0 || context.Includes(QualifiedName.NamespaceOf(proxy.Service));
+
+    private static string Shown(ApiContext context, string service) =>
+        context.Access.Allows(AclResource.Service, AclAccess.Read, service) ? service : "";
 
     private static bool Sees(ApiContext context, ProxyConnection proxy, bool withVersions)
     {
