@@ -112,10 +112,6 @@ internal static partial class ConfigFileReader
             {
                 return ParseYaml(text);
             }
-            catch (ConfigFileException) when (extension is not (".json" or ".hcl") && TryParseYaml(text) is { } documents)
-            {
-                return documents;
-            }
         }
 
         try
@@ -133,19 +129,6 @@ internal static partial class ConfigFileReader
 
     private static List<ConfigNode> ParseYaml(string text) => YamlSyntax.Read(text, parser => YamlDocuments.Parse(text, parser));
 
-    /// <returns>Null if it is no YAML either. For a text that starts like JSON, the JSON parser's error says more.</returns>
-    private static List<ConfigNode>? TryParseYaml(string text)
-    {
-        try
-        {
-            return ParseYaml(text);
-        }
-        catch (ConfigFileException)
-        {
-            return null;
-        }
-    }
-
     private static string ExtensionOf(string path) => Path.GetExtension(path).ToLowerInvariant();
 
     [GeneratedRegex(@"\A(?>\s+|(?:#|//)[^\n]*|/\*.*?\*/)*", RegexOptions.Singleline)]
@@ -154,6 +137,7 @@ internal static partial class ConfigFileReader
     [GeneratedRegex("""\A"?\w+"?[ \t]*[={]""")]
     private static partial Regex HclStart();
 
+    /// <summary>A text with a quoted first key is meant as JSON. Read as YAML, a comment in it would become part of the next key.</summary>
     [GeneratedRegex(@"\A[\[{\s]+""")]
     private static partial Regex JsonStart();
 

@@ -47,7 +47,7 @@ public sealed class ConfigFileFormatTests
          {Name: shop, Permissions: [{Action: allow, HTTP: {Methods: [GET], Header: [{Name: x-tier, Exact: "2"}]}}]}]}
         """)]
     [InlineData("/dev/fd/63", """
-        {"Kind": service-intentions, Name: orders, Sources: [{Name: "*", Action: deny},
+        {'Kind': service-intentions, Name: orders, Sources: [{Name: "*", Action: deny},
          {Name: shop, Permissions: [{Action: allow, HTTP: {Methods: [GET], Header: [{Name: x-tier, Exact: "2"}]}}]}]}
         """)]
     [InlineData("a.hcl", Intentions)]

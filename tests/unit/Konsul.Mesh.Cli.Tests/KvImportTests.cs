@@ -51,6 +51,7 @@ public sealed class KvImportTests : IAsyncLifetime
     [InlineData("""{"key":"a","value":"","namespace":"other"}""", "is of the namespace other, but the command's namespace is team")]
     [InlineData("""{"key":"a","value":"","namespace":"a b"}""", "has the namespace \"a b\"")]
     [InlineData("""{"key":"a","value":"","partition":"eu"}""", "is of another partition")]
+    [InlineData("""{"key":"\ud800","value":""}""", "has a \\u escape")]
     [InlineData("\"a\"", "must be an object")]
     public async Task EntryThatWouldBeMisread_IsNamedBeforeAnythingIsWritten(string entry, string cause)
     {

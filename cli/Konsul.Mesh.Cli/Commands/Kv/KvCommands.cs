@@ -46,8 +46,8 @@ internal static class KvCommands
         var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(prefix)}?recurse", run.Cancellation);
         if (needsAll is not null && response.IsFiltered)
         {
-            throw new CliException(
-                CliExit.PermissionDenied, $"cannot {needsAll}: the token may not read every key under \"{TableView.Printable(prefix)}\"");
+            var where = prefix.Length > 0 ? $" under \"{TableView.Printable(prefix)}\"" : "";
+            throw new CliException(CliExit.PermissionDenied, $"cannot {needsAll}: the token may not read every key{where}");
         }
 
         // The store itself says that there are no keys with a 404 that has no body.

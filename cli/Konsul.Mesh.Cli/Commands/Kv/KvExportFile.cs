@@ -41,6 +41,10 @@ internal static class KvExportFile
             {
                 throw new CliException(CliExit.BadFile, $"entry {index + 1} of the input {e.Message}");
             }
+            catch (InvalidOperationException)
+            {
+                throw new CliException(CliExit.BadFile, $"entry {index + 1} of the input has a \\u escape that is half of a character");
+            }
         }
 
         return entries;
