@@ -15,7 +15,7 @@ x-konsul: &konsul
 
 x-sidecar: &sidecar
   <<: *konsul
-  image: konsul-mesh/konsul-proxy:0.5.0
+  image: konsul-mesh/konsul-proxy:0.6.0
   # The cache holds the sidecar's private key, so it stays in memory.
   tmpfs: [/tmp, "/var/lib/konsul:mode=1777"]
   environment:
@@ -33,7 +33,7 @@ x-sidecar: &sidecar
 services:
   server:
     <<: *konsul
-    image: konsul-mesh/konsul-server:0.5.0
+    image: konsul-mesh/konsul-server:0.6.0
     hostname: server
     command: [--data-dir=/home/app/data, --acl-enabled]
     environment:
@@ -46,7 +46,7 @@ services:
   # Creates the tokens and the Redis password, and exits. Only a client on the server's loopback may create the first token.
   setup:
     <<: *konsul
-    image: konsul-mesh/konsulctl:0.5.0
+    image: konsul-mesh/konsulctl:0.6.0
     entrypoint: [bash, /setup.sh]
     restart: "no"
     network_mode: service:server

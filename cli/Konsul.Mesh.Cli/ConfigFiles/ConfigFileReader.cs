@@ -108,7 +108,7 @@ internal static partial class ConfigFileReader
             {
                 return [JsonFileParser.Parse(text, lenient: false)];
             }
-            catch (ConfigFileException) when (isYaml)
+            catch (ConfigFileException) when (isYaml || (extension is not (".json" or ".hcl") && !JsonStart().IsMatch(start)))
             {
                 return ParseYaml(text);
             }
@@ -136,6 +136,10 @@ internal static partial class ConfigFileReader
 
     [GeneratedRegex("""\A"?\w+"?[ \t]*[={]""")]
     private static partial Regex HclStart();
+
+    /// <summary>A text with a quoted first key is meant as JSON. Read as YAML, a comment in it would become part of the next key.</summary>
+    [GeneratedRegex(@"\A[\[{\s]+""")]
+    private static partial Regex JsonStart();
 
     [GeneratedRegex(@"\A(?:---|\w+:\s)")]
     private static partial Regex YamlStart();
