@@ -47,6 +47,9 @@ public static class CommandPermissions
             case KvDelete { Recurse: true } tree:
                 access.RequireBelow(AclResource.Key, AclAccess.Write, tree.Key);
                 break;
+            case KvPurge { Recurse: true } tree:
+                access.RequireBelow(AclResource.Key, AclAccess.Write, tree.Key);
+                break;
             case SetConfigEntry set:
                 ConfigPermissions.RequireWrite(access, set.Entry);
                 break;
@@ -79,6 +82,7 @@ public static class CommandPermissions
         KvLock c => (AclResource.Key, [c.Key]),
         KvUnlock c => (AclResource.Key, [c.Key]),
         KvRollback c => (AclResource.Key, [c.Key]),
+        KvPurge c => (AclResource.Key, [c.Key]),
         CreateSession c => (AclResource.Session, [NamespacedKey.Of(c.Session.Namespace, c.Session.Node)]),
         DestroySession c => (AclResource.Session, [SessionNode(view, c.Key)]),
         UpsertIntention { Intention: var i } => (AclResource.Intention, [i.DestinationName, view.Intentions.ById(i.Id)?.DestinationName]),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
@@ -14,11 +15,23 @@ internal static class IntentionsTranslator
 {
     public static Intentions Translate(StateView view, string service, bool defaultAllow)
     {
+        (var intentions, defaultAllow) = Enforced(view, service, defaultAllow);
+        var names = intentions.SelectMany(i => i.Permissions).SelectMany(p => new[] { p.Jwt, p.CommonJwt }).SelectMany(j => j?.Providers ?? []).Select(p => p.Name);
+        var wire = IntentionsMapping.ToWire(
+            intentions, defaultAllow, names.Distinct().Order(StringComparer.Ordinal).Select(n => view.Config.Find(JwtProvider.KindWord, n)).OfType<JwtProvider>());
+        return ExternalCheckMapping.Guard(wire, ExternalChecks.OfService(view.Config, service));
+    }
+
+    /// <summary>The intentions and the default that a proxy evaluates, with the JWTs of entries and less specific denials.</summary>
+    public static (List<Intention> Intentions, bool DefaultAllow) Enforced(StateView view, string service, bool defaultAllow)
+    {
         // Finding an entry assembles all of its sources, so it must not be done once for each.
         var jwts = Intention.PatternsOf(service).Distinct().ToDictionary(pattern => pattern, pattern => JwtOf(view, pattern));
         var common = Intention.PatternsOf(service).Select(pattern => jwts[pattern]).FirstOrDefault(jwt => jwt is not null);
         var otherwise = defaultAllow ? common : null;
-        var intentions = view.Intentions.ForDestination(service).Select(i => RequireJwt(i, jwts[i.DestinationName], otherwise)).ToList();
+        var stored = view.Intentions.ForDestination(service);
+        var resolved = defaultAllow ? new UnmatchedRequests(stored, otherwise).Resolve() : stored;
+        var intentions = resolved.Select(i => RequireJwt(i, jwts[i.DestinationName], otherwise)).ToList();
         if (common is not null)
         {
             // Callers allowed only by the default policy must present a JWT too.
@@ -36,10 +49,7 @@ internal static class IntentionsTranslator
             defaultAllow = false;
         }
 
-        var names = intentions.SelectMany(i => i.Permissions).SelectMany(p => new[] { p.Jwt, p.CommonJwt }).SelectMany(j => j?.Providers ?? []).Select(p => p.Name);
-        var wire = IntentionsMapping.ToWire(
-            intentions, defaultAllow, names.Distinct().Order(StringComparer.Ordinal).Select(n => view.Config.Find(JwtProvider.KindWord, n)).OfType<JwtProvider>());
-        return ExternalCheckMapping.Guard(wire, ExternalChecks.OfService(view.Config, service));
+        return (intentions, defaultAllow);
     }
 
     /// <summary>Changes whenever the translation may.</summary>
@@ -66,7 +76,7 @@ internal static class IntentionsTranslator
             return jwt is null || intention.Action == IntentionAction.Deny ? intention : intention with { Action = IntentionAction.Deny, Permissions = [Anything(jwt)] };
         }
 
-        var permissions = intention.Permissions.Select(p => p.Action == "allow" ? p with { CommonJwt = jwt } : p);
+        var permissions = intention.Permissions.Select(p => p.Action == "allow" ? p with { CommonJwt = jwt ?? p.CommonJwt } : p);
         return intention with { Permissions = [.. permissions, .. otherwise is null ? ImmutableArray<IntentionPermission>.Empty : [Anything(otherwise)]] };
     }
 

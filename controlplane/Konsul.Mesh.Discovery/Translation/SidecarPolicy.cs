@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.State;
 using Konsul.Mesh.Wire.Mapping;
 
@@ -12,6 +13,15 @@ public static class SidecarPolicy
     /// <param name="defaultAllow">The default intention policy.</param>
     public static IntentionPolicy Of(StateView view, string service, bool defaultAllow) =>
         Compile(service, Resource(view, service, defaultAllow));
+
+    /// <summary>The decision for a whole connection. Permissions and a JWT requirement deny it, because only requests meet them.</summary>
+    /// <param name="destination">Any name or wildcard.</param>
+    public static IntentionDecision DecideConnection(StateView view, string source, string destination, bool defaultAllow)
+    {
+        var enforced = IntentionsTranslator.Enforced(view, destination, defaultAllow);
+        var otherwise = enforced.DefaultAllow ? IntentionAction.Allow : IntentionAction.Deny;
+        return IntentionPolicy.Compile(destination, enforced.Intentions, otherwise).Decide(source);
+    }
 
     /// <summary>The resource that the service's proxies receive. Equal resources are equal policies.</summary>
     public static ByteString Resource(StateView view, string service, bool defaultAllow) =>

@@ -46,6 +46,9 @@ public readonly record struct Topic(string Kind, string Key)
     /// <summary>Every key that starts with <paramref name="prefix"/>. For watching only: changes name the key.</summary>
     public static Topic KvPrefix(string prefix) => new(TopicKind.KvPrefix, prefix);
 
+    /// <summary>Past values of keys in this namespace were purged.</summary>
+    public static Topic KvPurged(string ns) => new(TopicKind.KvPurged, ns);
+
     /// <summary>Intentions whose destination is this name, or any service ("*" touches every destination's topic that is watched).</summary>
     public static Topic IntentionsFor(string destination) => new(TopicKind.IntentionsFor, destination);
 

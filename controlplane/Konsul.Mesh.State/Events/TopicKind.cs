@@ -12,6 +12,7 @@ public static class TopicKind
     public const string Proxy = nameof(Proxy);
     public const string KvKey = nameof(KvKey);
     public const string KvPrefix = nameof(KvPrefix);
+    public const string KvPurged = nameof(KvPurged);
     public const string Intentions = nameof(Intentions);
     public const string IntentionsFor = nameof(IntentionsFor);
     public const string ConfigEntries = nameof(ConfigEntries);

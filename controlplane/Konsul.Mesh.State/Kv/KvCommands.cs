@@ -78,6 +78,24 @@ internal static class KvCommands
         return new ApplyResult();
     }
 
+    public static ApplyResult Apply(StateDraft draft, KvPurge command)
+    {
+        if (!NamespacedKey.IsWhole(command.Key))
+        {
+            return ApplyResult.Fail(ApplyFailure.Invalid, CheckKey(command.Key)!);
+        }
+
+        var keys = KvView.Under(draft.Kv.History.Rows, command.Key).Select(row => row.Key);
+        foreach (var key in keys.TakeWhile(key => command.Recurse || key == command.Key))
+        {
+            draft.Kv = draft.Kv with { History = draft.Kv.History.Without(key), Index = draft.Index };
+            draft.Topics.Add(Topic.KvKey(key));
+            draft.Topics.Add(Topic.KvPurged(NamespacedKey.Split(key).Namespace));
+        }
+
+        return new ApplyResult();
+    }
+
     /// <summary>Null for a key that may be written.</summary>
     internal static string? CheckKey(string key) =>
         string.IsNullOrEmpty(key) ? "The key must not be empty."

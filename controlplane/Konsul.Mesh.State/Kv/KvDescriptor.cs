@@ -17,6 +17,7 @@ internal sealed class KvDescriptor : Table<KvTables>, ITrigger<DeadlineExpired>
         Command<KvSet>(5, "kv_set", KvCommands.Apply);
         Command<KvDelete>(6, "kv_delete", KvCommands.Apply);
         Command<KvRollback>(38, "kv_rollback", KvCommands.Apply);
+        Command<KvPurge>(18, "kv_purge", KvCommands.Apply);
 
         // A separate kind, because older readers would ignore the TTL.
         Command<KvSet>(37, "kv_set_timed", KvCommands.Apply, when: c => c is KvSet { Ttl.Ticks: > 0 });
@@ -146,4 +147,5 @@ internal static class KvDraft
 [JsonSerializable(typeof(KvSet))]
 [JsonSerializable(typeof(KvDelete))]
 [JsonSerializable(typeof(KvRollback))]
+[JsonSerializable(typeof(KvPurge))]
 internal sealed partial class KvJson : JsonSerializerContext;

@@ -80,6 +80,9 @@ internal sealed record KvHistory
         return history;
     }
 
+    public KvHistory Without(string key) =>
+        this with { Rows = Rows.Remove(key), Bytes = Bytes - Of(key).ToArray().Sum(past => Size(key, past)) };
+
     private KvHistory DropNext()
     {
         var (key, kept) = Rows.From(Hand).FirstOrDefault(r => r.Key != Hand) is { Key: not null } next ? next : Rows.First();

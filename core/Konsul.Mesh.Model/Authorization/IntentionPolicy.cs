@@ -48,9 +48,7 @@ public sealed class IntentionPolicy
         var bySource = new Dictionary<string, IntentionDecision>(StringComparer.Ordinal);
         var about = intentions.Where(i => Intention.Covers(i.DestinationName, destination)).ToList();
 
-        // A wildcard that restricts local callers matches no peer, and must not leave the service more open to peers than to them.
-        var isRestricted = about.Exists(
-            i => i.Action == IntentionAction.Deny && Intention.IsWildcard(i.SourceName) && !PeeredName.IsPeered(i.SourceName));
+        var isRestricted = RestrictsPeers(about);
         var peerDefault = isRestricted ? IntentionAction.Deny : defaultAction;
         foreach (var intention in about.OrderBy(i => i.Precedence).ThenBy(i => i.Action == IntentionAction.Deny))
         {
@@ -75,6 +73,10 @@ public sealed class IntentionPolicy
             DeniesOtherPeers = isRestricted,
         };
     }
+
+    /// <summary>A wildcard that restricts local callers matches no peer, and must not leave the service more open to peers.</summary>
+    internal static bool RestrictsPeers(IEnumerable<Intention> intentions) =>
+        intentions.Any(i => i.Action == IntentionAction.Deny && Intention.IsWildcard(i.SourceName) && !PeeredName.IsPeered(i.SourceName));
 
     /// <summary>With checks no source is allowed outright, which denies TCP and keeps gateways from caching the responses.</summary>
     public IntentionPolicy With(IReadOnlyList<ExternalCheck> checks)

@@ -20,6 +20,9 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer, string? entryName = n
 {
     private static readonly ConcurrentDictionary<JsonTypeInfo, Dictionary<string, JsonPropertyInfo>> Members = new();
 
+    /// <summary>Whether a client is writing the JSON, so that <see cref="OpenSettings"/> applies.</summary>
+    public bool IsNew { get; init; }
+
     /// <param name="reader">Positioned on the value's first token, and left on its last.</param>
     /// <param name="path">The value's full name, for messages.</param>
     public void Write(ref Utf8JsonReader reader, JsonTypeInfo type, string path)
@@ -145,7 +148,13 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer, string? entryName = n
                 throw ConfigEntryException.Form(full, $"field \"{full}\" is specified more than once");
             }
 
-            if (reader.TokenType != JsonTokenType.Null)
+            var isNull = reader.TokenType == JsonTokenType.Null;
+            if (IsNew && (isNull || LenientJson.IsEmptyContainer(reader)))
+            {
+                OpenSettings.RefuseEmptyList(type.Type, member.Name, full, isNull);
+            }
+
+            if (!isNull)
             {
                 writer.WritePropertyName(member.Name);
                 Write(ref reader, member.Options.GetTypeInfo(member.PropertyType), full);

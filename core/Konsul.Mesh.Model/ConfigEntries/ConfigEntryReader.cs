@@ -52,7 +52,7 @@ public static class ConfigEntryReader
         {
             entry = JsonLimits.Check(json, MaxDepth) is { } exceeded
                 ? throw ConfigEntryException.Form("", exceeded)
-                : WithName(Decode(json, KindOf(json), ns));
+                : WithName(Decode(json, KindOf(json), ns, isNew: true));
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -63,6 +63,7 @@ public static class ConfigEntryReader
         new PatternLimits(budget).Entry(entry);
         entry = Check(entry);
         SupportedSettings.Require(entry);
+        OpenSettings.Refuse(entry);
         return entry;
     }
 
@@ -72,7 +73,7 @@ public static class ConfigEntryReader
     /// <exception cref="ConfigEntryException">Names the member and says what is wrong.</exception>
     public static ImmutableArray<IntentionPermission> ReadPermissions(ReadOnlySpan<byte> json, string path, string destination)
     {
-        var permissions = ReadForm(json, ConfigEntryJson.Default.ImmutableArrayIntentionPermission, path);
+        var permissions = ReadForm(json, ConfigEntryJson.Default.ImmutableArrayIntentionPermission, path, isNew: true);
         new PatternLimits().Permissions(path, permissions);
         IntentionRules.Permissions(path, destination, permissions);
         return permissions;
@@ -80,11 +81,11 @@ public static class ConfigEntryReader
 
     /// <summary>Reads any form whose names and values follow the rules of entries.</summary>
     /// <exception cref="ConfigEntryException">Names the member and says what is wrong.</exception>
-    internal static T ReadForm<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type, string path = "")
+    internal static T ReadForm<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type, string path = "", bool isNew = false)
     {
         try
         {
-            return (T)Decode(json, type, path);
+            return (T)Decode(json, type, path, isNew);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -122,26 +123,27 @@ public static class ConfigEntryReader
     private static ConfigEntry WithName(ConfigEntry entry) =>
         entry.Name.Length == 0 ? entry with { Name = ConfigEntryKind.All[entry.Kind].OnlyName } : entry;
 
-    private static ConfigEntry Decode(ReadOnlySpan<byte> json, ConfigEntryKind kind, string ns = "")
+    private static ConfigEntry Decode(ReadOnlySpan<byte> json, ConfigEntryKind kind, string ns = "", bool isNew = false)
     {
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
         var (own, name) = IsNamespaced(kind.Word) ? CanonicalJson.ReadReference(reader, nameof(ConfigEntry.Name), "") : ("", "");
         var qualified = name.Length == 0 ? "" : QualifiedName.Of(own.Length > 0 ? own : ns, name);
         var dropped = new List<SettingWarning>();
-        var entry = (ConfigEntry)Decode(json, kind.Type, "", qualified, dropped);
+        var entry = (ConfigEntry)Decode(json, kind.Type, "", isNew, qualified, dropped);
         return dropped.Count == 0 ? entry : entry with { DroppedSettings = [.. dropped] };
     }
 
     private static object Decode(
-        ReadOnlySpan<byte> json, JsonTypeInfo type, string path, string? entryName = null, List<SettingWarning>? dropped = null)
+        ReadOnlySpan<byte> json, JsonTypeInfo type, string path, bool isNew, string? entryName = null,
+        List<SettingWarning>? dropped = null)
     {
         var canonical = new ArrayBufferWriter<byte>(json.Length + 16);
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
         using (var writer = new Utf8JsonWriter(canonical, new JsonWriterOptions { SkipValidation = true }))
         {
-            new CanonicalJson(writer, entryName, dropped).Write(ref reader, type, path);
+            new CanonicalJson(writer, entryName, dropped) { IsNew = isNew }.Write(ref reader, type, path);
         }
 
         if (reader.Read())

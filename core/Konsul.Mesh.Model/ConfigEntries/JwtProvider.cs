@@ -12,6 +12,9 @@ public sealed record JwtProvider : ConfigEntry
 {
     public const string KindWord = "jwt-provider";
 
+    /// <summary>As the only value of <see cref="Audiences"/>, it accepts every token.</summary>
+    public const string AnyAudience = "*";
+
     public override string Kind => KindWord;
 
     /// <summary>Says where the issuer's public keys come from. Set exactly one of <c>Local</c> and <c>Remote</c> in it.</summary>
@@ -23,8 +26,8 @@ public sealed record JwtProvider : ConfigEntry
     /// <field default="any issuer"/>
     public string Issuer { get; init => field = value ?? ""; } = "";
 
-    /// <summary>Lists values of which a token's <c>aud</c> claim must have at least one.</summary>
-    /// <field default="any audience"/>
+    /// <summary>Lists values of which a token's <c>aud</c> claim must have at least one. The only value <c>*</c> accepts any.</summary>
+    /// <field default="required"/>
     public ImmutableArray<string> Audiences { get; init => field = value.IsDefault ? [] : value; } = [];
 
     /// <summary>Lists where a request may carry the token. Each item sets exactly one of its fields.</summary>
@@ -41,4 +44,7 @@ public sealed record JwtProvider : ConfigEntry
     /// <summary>Sizes the cache of verified tokens.</summary>
     /// <field default="16,000 tokens"/>
     public JwtCacheConfig? CacheConfig { get; init; }
+
+    /// <summary>The audiences that a proxy compares with a token's; empty for any.</summary>
+    public ImmutableArray<string> RequiredAudiences() => Audiences is [AnyAudience] ? [] : Audiences;
 }

@@ -25,7 +25,7 @@ public sealed record Intention
     /// </summary>
     public required IntentionAction Action { get; init; }
 
-    /// <summary>L7 rules. The first match decides, and unmatched requests get the default. Empty for an L4 intention.</summary>
+    /// <summary>L7 rules, of which the first match decides. Empty for an L4 intention.</summary>
     public ImmutableArray<IntentionPermission> Permissions { get; init => field = value.IsDefault ? [] : value; } = [];
 
     public string Description { get; init; } = "";

@@ -47,6 +47,9 @@ public static class ServerFeatures
     /// <summary>Named Kubernetes clusters, each with its own cluster IPs.</summary>
     public const string KubernetesClusters = "kubernetes_clusters";
 
+    /// <summary>Forgetting the past values of a key.</summary>
+    public const string KvPurge = "kv_purge";
+
     /// <summary>KV values and transactions above 512 KiB.</summary>
     public const string LargeValues = "large_values";
 
@@ -91,6 +94,7 @@ public static class ServerFeatures
             .AddRange(CaIssuer, ConfigSets, Edge, HistoryBudgets, LargeValues, Re2Patterns, RolloutOutcomes)
             .AddRange(BasicAuth, MySqlCredentials, OidcLogin, ReportPacing)
             .AddRange(ClientPrefixes, GuardedDeployments, PostgresRoots)
+            .Add(KvPurge)
             .Order(StringComparer.Ordinal),
     ];
 }

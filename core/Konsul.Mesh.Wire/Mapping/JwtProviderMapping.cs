@@ -6,7 +6,9 @@ namespace Konsul.Mesh.Wire.Mapping;
 /// <summary>Maps JWT providers, which are sent as serialized config entries.</summary>
 internal static class JwtProviderMapping
 {
-    public static IEnumerable<string> ToWire(IEnumerable<JwtProvider> providers) => providers.Select(p => Encoding.UTF8.GetString(ConfigEntryWriter.ToBytes(p)));
+    /// <summary>Any audience is sent as none, which proxies of every release understand.</summary>
+    public static IEnumerable<string> ToWire(IEnumerable<JwtProvider> providers) =>
+        providers.Select(p => Encoding.UTF8.GetString(ConfigEntryWriter.ToBytes(p with { Audiences = p.RequiredAudiences() })));
 
     public static IReadOnlyList<JwtProvider> Read(ResourceFields fields, IEnumerable<string> wire)
     {

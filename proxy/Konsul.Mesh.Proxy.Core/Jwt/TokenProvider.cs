@@ -18,7 +18,7 @@ internal sealed class TokenProvider
     public TokenProvider(JwtProvider config, JwksSource keys, SharedAllowance cacheRoom)
     {
         var skew = TimeSpan.FromSeconds(config.ClockSkewSeconds > 0 ? config.ClockSkewSeconds : DefaultSkewSeconds);
-        _requirements = new JwtRequirements { Issuer = config.Issuer, Audiences = config.Audiences, ClockSkew = skew };
+        _requirements = new JwtRequirements { Issuer = config.Issuer, Audiences = config.RequiredAudiences(), ClockSkew = skew };
         Config = config;
         Source = keys;
         Places = JwtLocations.Of(config);

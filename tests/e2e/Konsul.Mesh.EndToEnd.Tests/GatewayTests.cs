@@ -103,6 +103,7 @@ public sealed class GatewayTests(SharedServer shared) : IClassFixture<SharedServ
             ---
             Kind: jwt-provider
             Name: idp
+            Audiences: ['*']
             JSONWebKeySet: {Local: {JWKS: {{Convert.ToBase64String(Encoding.UTF8.GetBytes(jwt.KeySet))}} } }
             ---
             Kind: ingress-gateway

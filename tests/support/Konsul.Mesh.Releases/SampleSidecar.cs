@@ -15,8 +15,9 @@ public static partial class SampleSidecar
     public static async Task WritePoliciesAsync(AdminClient api, TestJwt jwt, string service, string caller)
     {
         var keys = Convert.ToBase64String(Encoding.UTF8.GetBytes(jwt.KeySet));
-        await api.PutAsync(
-            "/v1/config", $$"""{"Kind": "jwt-provider", "Name": "idp", "JSONWebKeySet": {"Local": {"JWKS": "{{keys}}"} } }""");
+        await api.PutAsync("/v1/config", $$"""
+            {"Kind": "jwt-provider", "Name": "idp", "Audiences": ["app"], "JSONWebKeySet": {"Local": {"JWKS": "{{keys}}"} } }
+            """);
         await api.PutAsync("/v1/config", $$"""
             {"Kind": "service-router", "Name": "{{service}}", "Routes": [
               {"Match": {"HTTP": {"PathExact": "/gone"} }, "Response": {"StatusCode": 410} }]}
@@ -36,7 +37,7 @@ public static partial class SampleSidecar
     /// <summary>One request for each policy, and the status that it gets when repeated.</summary>
     public static KeyValuePair<string, HttpStatusCode>[] Calls(TestJwt jwt)
     {
-        var token = $"?access_token={jwt.Sign("ES256", """{"exp": 4102444800}""")}";
+        var token = $"?access_token={jwt.Sign("ES256", """{"aud": "app", "exp": 4102444800}""")}";
         return
         [
             new("/gone", HttpStatusCode.Gone), new("/", HttpStatusCode.Unauthorized), new($"/denied{token}", HttpStatusCode.Forbidden),

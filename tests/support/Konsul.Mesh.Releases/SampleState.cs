@@ -219,7 +219,7 @@ public sealed partial class SampleState(string commit)
             ("service-resolver", set, """ "Subsets": {"v1": {"Filter": "Service.Meta.v == 1"}}, "ConnectTimeout": "7s" """),
             ("service-splitter", set, """ "Splits": [{"Weight": 90}, {"Weight": 10, "ServiceSubset": "v1"}] """),
             ("service-router", set, """ "Routes": [{"Match": {"HTTP": {"PathRegex": "/a.*"}}, "Destination": {"NumRetries": 2}}] """),
-            ("jwt-provider", set, $$""" "Issuer": "issuer", "JSONWebKeySet": {"Local": {"JWKS": "{{keys}}"} } """),
+            ("jwt-provider", set, $$""" "Issuer": "issuer", "Audiences": ["app"], "JSONWebKeySet": {"Local": {"JWKS": "{{keys}}"} } """),
             ("service-intentions", set, $$"""
                 "JWT": {"Providers": [{"Name": "{{set}}"}]},
                 "Sources": [{"Name": "web", "Permissions": [{"Action": "allow", "HTTP": {"PathPrefix": "/", "Methods": ["GET"]} }]}]

@@ -67,7 +67,7 @@ public sealed class ConfigFileFormatTests
     [InlineData("IngressGateway", "ingress-gateway", "a", """ "listeners":[{"port":81,"services":[{"name":"b"}]}] """)]
     [InlineData("TerminatingGateway", "terminating-gateway", "a", """ "services":[{"name":"b"}] """)]
     [InlineData("ExportedServices", "exported-services", "default", """ "services":[{"name":"b","consumers":[{"peer":"c"}]}] """)]
-    [InlineData("JWTProvider", "jwt-provider", "a", """ "jsonWebKeySet":{"remote":{"uri":"https://id.example/keys"}} """)]
+    [InlineData("JWTProvider", "jwt-provider", "a", """ "audiences":["a"],"jsonWebKeySet":{"remote":{"uri":"https://id.example/keys"}} """)]
     [InlineData("RateLimit", "rate-limit", "a", """ "limits":[{"name":"all","limit":5,"window":"1s"}] """)]
     public void Read_Resource_EqualsItsEntry(string resourceKind, string kind, string name, string spec) => AssertEntry(
         $$"""{"Kind":"{{kind}}","Name":"{{name}}",{{spec}}}""",

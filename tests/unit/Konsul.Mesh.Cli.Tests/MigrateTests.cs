@@ -211,6 +211,33 @@ public sealed class MigrateTests : IAsyncLifetime
         Assert.DoesNotContain(_consul.Requests.Concat(_target.Requests), r => r.StartsWith("PUT", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task Migrate_PermissionsBesideAWildcardDeny_NamesTheEntriesThatBecomeStricter()
+    {
+        Entries("proxy-defaults", """{"Kind":"proxy-defaults","Name":"global","Config":{"protocol":"http"}}""");
+        Entries("service-intentions", """
+            {"Kind":"service-intentions","Name":"*","Sources":[{"Name":"*","Action":"deny"}]},
+            {"Kind":"service-intentions","Name":"api","Sources":[{"Name":"web",
+             "Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/public"}}]}]},
+            {"Kind":"service-intentions","Name":"whole","Sources":[{"Name":"web",
+             "Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}
+            """);
+
+        var (_, report) = await MigrateAsync();
+
+        Assert.StartsWith("service-intentions \"api\": a request from web ", (string?)Assert.Single(report["Warnings"]!.AsArray()));
+    }
+
+    [Fact]
+    public async Task Migrate_ProviderWithoutAudiences_IsSkipped()
+    {
+        Entries("jwt-provider", """{"Kind":"jwt-provider","Name":"idp","JSONWebKeySet":{"Local":{"Filename":"/keys"}}}""");
+
+        var (_, report) = await MigrateAsync();
+
+        Assert.Equal(["jwt-provider idp"], Items(report, "skipped"));
+    }
+
     private static IEnumerable<string> Items(JsonNode report, string result) =>
         report["Items"]!.AsArray().Where(i => (string?)i!["Result"] == result).Select(i => $"{i!["Kind"]} {i["Name"]}");
 

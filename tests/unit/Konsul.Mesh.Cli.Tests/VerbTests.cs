@@ -168,13 +168,40 @@ public sealed class VerbTests : IAsyncLifetime
         Assert.Equal("konsulctl: service instance \"nobody\" not found on node web-7; see --node\n", run.Error);
     }
 
-    [Fact]
-    public async Task Intention_CreateOverPermissions_WarnsOfTheirLoss()
+    [Theory]
+    [InlineData("--allow", """{"Permissions":[{"Action":"deny"}]}""")]
+    [InlineData("--deny", """{"Permissions":[{"Action":"allow"}]}""")]
+    [InlineData("--allow", """{"Action":"deny"}""")]
+    public async Task Intention_CreateOverARestriction_TakesReplace(string action, string existing)
     {
-        _server.On("GET /v1/connect/intentions/exact?source=web&destination=api", """{"Permissions":[{"Action":"deny"}]}""");
-        _server.On("PUT /v1/connect/intentions/exact?source=web&destination=api", "true");
+        _server.On("GET /v1/connect/intentions/exact?source=web&destination=api", existing);
+        _server.On("PUT /v1/connect/intentions/exact?source=web&destination=api&replace", "true");
 
-        Assert.Contains("replaced the intention's Permissions", (await RunAsync("intention create --allow web api")).Error);
+        var refused = await RunAsync($"intention create {action} web api");
+
+        Assert.Equal(1, refused.Code);
+        Assert.Contains("pass --replace", refused.Error);
+        Assert.Single(_server.Requests);
+        Assert.Equal(0, (await RunAsync($"intention create {action} --replace web api")).Code);
+    }
+
+    [Fact]
+    public async Task Intention_DenyOverAllow_KeepsTheDescriptionAndLabels()
+    {
+        _server.On("GET /v1/connect/intentions/exact?source=a&destination=b", """{"Action":"allow","Description":"d","Meta":{"k":"v"}}""");
+        _server.On("PUT /v1/connect/intentions/exact?source=a&destination=b", "true");
+
+        await RunAsync("intention create --deny a b");
+
+        AssertJson("""{"SourceType":"consul","Action":"deny","Description":"d","Meta":{"k":"v"}}""", _server.LastBody);
+    }
+
+    [Fact]
+    public async Task Kv_Purge_PostsThePrefix()
+    {
+        _server.On("POST /v1/kv/app/?purge&recurse", "true");
+
+        Assert.Equal("Purged the past values of app/*.\n", (await RunAsync("kv purge app/ --recurse")).Error);
     }
 
     [Fact]

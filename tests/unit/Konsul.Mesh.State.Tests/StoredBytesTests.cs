@@ -90,6 +90,9 @@ public sealed class StoredBytesTests
         new ForgetRejection { Service = "api", Version = "b" },
     ];
 
+    private static readonly Command[] PurgeLog =
+        [new KvSet { Key = "plain", Value = new byte[] { 3 } }, new KvPurge { Key = "pla", Recurse = true }];
+
     [Fact]
     public void Apply_EveryKindOfCommand_GivesThePinnedBytesDigestsAndSnapshot()
     {
@@ -99,6 +102,7 @@ public sealed class StoredBytesTests
         lines.AddRange([.. Describe(store, HistoryLog).Except(lines)]);
         lines.AddRange([.. Describe(store, BudgetsLog).Except(lines)]);
         lines.AddRange([.. Describe(store, DeploymentLog).Except(lines)]);
+        lines.AddRange([.. Describe(store, PurgeLog).Except(lines)]);
 
         var snapshot = Snapshot(store);
         var restored = new StateStore();

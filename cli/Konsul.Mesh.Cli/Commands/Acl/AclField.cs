@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Acl;
 
@@ -9,6 +10,8 @@ namespace Konsul.Mesh.Cli.Commands.Acl;
 /// <param name="Read">Its value; null when it was not given.</param>
 internal sealed record AclField(Option Option, string Member, Func<Invocation, JsonNode?> Read)
 {
+    private const int MaxFileBytes = 1 << 20;
+
     public static AclField Text(string name, string member, string help) => One(name, member, help, static text => text);
 
     /// <summary>The text itself, or <c>@FILE</c>.</summary>
@@ -64,9 +67,11 @@ internal sealed record AclField(Option Option, string Member, Func<Invocation, J
 
         try
         {
-            return File.ReadAllText(text[1..]);
+            using var file = File.OpenRead(text[1..]);
+            return ConfigText.Read(file, MaxFileBytes)
+                ?? throw new CliException(CliExit.BadFile, $"{text[1..]} is larger than {MaxFileBytes >> 20} MiB");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or ConfigFileException)
         {
             throw new CliException(CliExit.BadFile, $"cannot read {text[1..]}: {e.Message}");
         }

@@ -17,6 +17,7 @@ internal static class KvCommands
         KvListCommand.Create(environment),
         KvVersionsCommand.Create(environment),
         KvRollbackCommand.Create(environment),
+        KvPurgeCommand.Create(environment),
         KvWatchCommand.Create(environment),
         KvExportCommand.Create(environment),
         KvImportCommand.Create(environment),

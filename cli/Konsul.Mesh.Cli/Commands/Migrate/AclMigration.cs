@@ -25,18 +25,21 @@ internal sealed class AclMigration(Migration migration)
 
     public async Task RunAsync()
     {
-        await CopyNamedAsync(Policy, "policies", "ID", PolicyProblem);
+        await CopyNamedAsync(Policy, "policies", "ID", PreparePolicy);
         await CopyNamedAsync(Role, "roles", "ID", GrantsProblem);
         await CopyTokensAsync();
         await CopyNamedAsync(Method, "auth-methods", "Name", MethodProblem);
         await CopyRulesAsync();
     }
 
-    private static string? PolicyProblem(JsonObject policy)
+    /// <summary>Spells the rules as the target stores them.</summary>
+    /// <returns>Why the policy cannot be copied, or null.</returns>
+    private static string? PreparePolicy(JsonObject policy)
     {
         try
         {
-            AclRuleParser.Parse(policy.Text("Rules"));
+            var rules = AclRuleText.WithLineFeeds(policy.Text("Rules"));
+            policy["Rules"] = AclRuleText.IsBlank(rules) ? AclRuleText.None : rules;
             return null;
         }
         catch (FormatException e)

@@ -34,6 +34,8 @@ internal sealed class ClusterChecks(Migration migration, Settings source)
         var self = consul is { IsFound: true } ? consul.Json() : null;
         var hasAcls = await CheckTokenAsync(self.Member("Config").Text("Version"), parts.Any(p => p != "acl"));
         var policy = consul?.Header(PolicyHeader) ?? self.Member("DebugConfig").Text("ACLDefaultPolicy");
+        var intentionPolicy = self.Member("DebugConfig").Text("DefaultIntentionPolicy");
+        migration.DeniesByDefault = intentionPolicy.Length > 0 ? intentionPolicy == "deny" : hasAcls && policy == "deny";
         if (hasAcls && policy.Length > 0 && target?.Header(PolicyHeader) is { } targetPolicy && targetPolicy != policy)
         {
             Report.Warn($"Consul's default ACL policy is {policy} and the target's is {targetPolicy}; "

@@ -53,6 +53,11 @@ internal sealed class ConfigMigration(Migration migration)
             return;
         }
 
+        foreach (var warning in migration.DeniesByDefault ? [] : StricterPermissions.Warnings([.. wanted.OfType<ServiceIntentions>()]))
+        {
+            migration.Report.Warn(warning);
+        }
+
         // A wildcard destination applies wherever no more specific intention does, so it must not stand in for one that was left behind.
         var wildcards = wanted.OfType<ServiceIntentions>().Where(e => IsWildcard(e.Name)).ToList();
         await CopyAsync(wanted.Where(e => !IsWildcard(e.Name)));
@@ -87,6 +92,7 @@ internal sealed class ConfigMigration(Migration migration)
         {
             var entry = Decode(json);
             SupportedSettings.Require(entry);
+            OpenSettings.Refuse(entry);
             if (entry is ExportedServices)
             {
                 migration.Report.Warn($"{kind} \"{name}\" takes effect once its peerings are established at the target");

@@ -25,6 +25,9 @@ internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, boo
     /// <summary>ACLs may hide objects from the source token without Consul saying so.</summary>
     public bool MayFilterSilently { get; set; }
 
+    /// <summary>Consul is known to deny the calls that match no intention.</summary>
+    public bool DeniesByDefault { get; set; }
+
     /// <summary>The source is Consul Enterprise.</summary>
     public bool HasNamespaces { get; set; }
 

@@ -32,7 +32,8 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
     public IEnumerable<ApiRoute> Routes =>
     [
         new ApiRoute("/v1/kv/") { MaxBody = Limits.Value, Namespaced = true, HasGlobalKeys = true }
-            .Get(RouteRule.Handler, GetAsync).Put(RouteRule.Handler, PutAsync).Delete(RouteRule.Handler, DeleteAsync),
+            .Get(RouteRule.Handler, GetAsync).Put(RouteRule.Handler, PutAsync).Delete(RouteRule.Handler, DeleteAsync)
+            .Post(RouteRule.Handler, PurgeAsync),
     ];
 
     private Task GetAsync(ApiContext context)
@@ -111,7 +112,7 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
 
     private async Task VersionsAsync(ApiContext context, string key)
     {
-        var versions = await ReadVersionsAsync(context, key);
+        var versions = await ReadVersionsAsync(context, key, version => true);
         if (versions.Count == 0)
             await context.EmptyAsync(404);
         else
@@ -120,8 +121,7 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
 
     private async Task VersionAsync(ApiContext context, string key, ulong version)
     {
-        var versions = await ReadVersionsAsync(context, key);
-        if (versions.Find(v => v.Version == version) is not { } found)
+        if (await ReadVersionsAsync(context, key, v => v.Version == version) is not [var found])
             await context.EmptyAsync(404);
         else if (context.Query.Has("raw"))
             await RawAsync(context, found.Value);
@@ -129,11 +129,21 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
             await context.JsonAsync(w => w.WriteList([found], (writer, v) => KvResponse.WriteVersion(writer, context.Parameter, v)));
     }
 
-    private Task<List<KvVersion>> ReadVersionsAsync(ApiContext context, string key) => queries.ReadAsync(context, [Topic.KvKey(key)], view =>
+    /// <summary>A value that was overwritten or deleted is only for tokens that could restore it.</summary>
+    private async Task<List<KvVersion>> ReadVersionsAsync(ApiContext context, string key, Func<KvVersion, bool> isWanted)
     {
-        var found = view.Kv.Versions(key).ToList();
-        return new BlockingResult<List<KvVersion>>(view.Kv.EntryIndex(key), found, Missing: found.Count == 0);
-    });
+        // A purge leaves the entry's own index alone.
+        var versions = await queries.ReadAsync(context, [Topic.KvKey(key)], view =>
+        {
+            var wanted = view.Kv.Versions(key).Where(isWanted).ToList();
+            return new BlockingResult<List<KvVersion>>(view.Kv.Index, wanted, Missing: wanted.Count == 0);
+        });
+        var mayWrite = context.Access.Allows(AclResource.Key, AclAccess.Write, key);
+        var visible = versions.FindAll(version => context.Sees.Note(mayWrite || version.ReplacedIndex == 0));
+        if (visible.Count == 0 && versions.Count > 0)
+            context.Access.Require(AclResource.Key, AclAccess.Write, key);
+        return visible;
+    }
 
     private static Task RawAsync(ApiContext context, ReadOnlyMemory<byte> value)
     {
@@ -147,6 +157,7 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
     private async Task PutAsync(ApiContext context)
     {
         RequireKey(context);
+        RefusePurge(context);
         var query = context.Query;
         if (ExclusiveParameters.Count(query.Has) is > 1 and var several)
             throw ApiException.BadRequest($"Conflicting flags: {string.Join(" and ", ExclusiveParameters.Where(query.Has).Take(several))}");
@@ -189,6 +200,7 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
 
     private async Task DeleteAsync(ApiContext context)
     {
+        RefusePurge(context);
         var recurse = context.Query.Has("recurse");
         if (!recurse)
             RequireKey(context);
@@ -196,6 +208,24 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
             throw ApiException.BadRequest("Conflicting flags: recurse and cas");
         var key = KeyOf(context);
         await WriteAsync(context, new KvDelete { Key = key, Recurse = recurse, Cas = Number(context.Query, "cas") });
+    }
+
+    /// <summary>It has a method of its own, because an older server would ignore the parameter and write or delete the key.</summary>
+    private async Task PurgeAsync(ApiContext context)
+    {
+        var recurse = context.Query.Has("recurse");
+        if (!context.Query.Has("purge"))
+            throw ApiException.BadRequest("POST requires the parameter purge; write a value with PUT");
+        if (!recurse)
+            RequireKey(context);
+        await state.WriteAsync(context.Access, new KvPurge { Key = KeyOf(context), Recurse = recurse }, context.Aborted);
+        await context.BoolAsync(true);
+    }
+
+    private static void RefusePurge(ApiContext context)
+    {
+        if (context.Query.Has("purge"))
+            throw ApiException.BadRequest("The parameter purge requires the method POST");
     }
 
     private static string KeyOf(ApiContext context) => NamespacedKey.Of(context.Namespace, context.Parameter);

@@ -40,16 +40,18 @@ internal sealed class AclPolicyEndpoints(AclApi api) : IEndpoints
         var written = (await context.DecodeAsync(AclPolicyRequest.Shape)).Policy;
         var id = AclApi.IdOf(context, written.Id, "Policy");
         AclApi.CheckName(written.Name, "Policy");
+        var rules = AclRuleText.WithLineFeeds(written.Rules);
         try
         {
-            AclRuleParser.Parse(written.Rules);
+            if (AclRuleText.IsBlank(rules))
+                throw ApiException.BadRequest($"The policy has no rules. If it is meant to have none, set its Rules to {AclRuleText.None}");
         }
         catch (FormatException e)
         {
             throw ApiException.BadRequest($"Failed to parse ACL rules: {e.Message}");
         }
 
-        var policy = written with { Id = id.Length > 0 ? id : SecretIds.New() };
+        var policy = written with { Id = id.Length > 0 ? id : SecretIds.New(), Rules = rules };
         var acl = await api.WriteAsync(context, new SetAcl<AclPolicy> { Record = policy, IsNew = id.Length == 0 });
         await context.JsonAsync(w => AclResponse.WritePolicy(w, acl.Policy(policy.Id) ?? policy));
     }

@@ -6,9 +6,9 @@ using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
+using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Versioning;
@@ -84,7 +84,7 @@ internal sealed class ConnectEndpoints(
         var view = state.View;
         if (view.Ca is not { } ca || id.TrustDomain != TrustDomain.ForCluster(ca.ClusterId))
             return (false, $"Identity from an external trust domain: {id.TrustDomain}");
-        var decision = IntentionPolicy.Compile(target, view.Intentions.ForDestination(target), defaultAction).Decide(id.QualifiedService!);
+        var decision = SidecarPolicy.DecideConnection(view, id.QualifiedService!, target, defaultAction == IntentionAction.Allow);
         return view.Intentions.ById(decision.IntentionId) is { } intention
             ? (decision.Allowed, $"Matched intention: {intention.SourceName} => {intention.DestinationName} (ID: {intention.Id}, Precedence: {intention.Precedence})")
             : (decision.Allowed, "Default behavior configured by ACLs");

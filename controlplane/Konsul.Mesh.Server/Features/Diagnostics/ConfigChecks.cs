@@ -28,7 +28,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
         where finding is not null
         select finding.About($"{intention.SourceName} => {intention.DestinationName}");
 
-    /// <summary>As in Consul, a request that matches no permission gets the default policy, and not the next intention.</summary>
+    /// <summary>A request that matches no permission gets the default policy, unless a less specific intention denies it.</summary>
     public IEnumerable<Finding> OpenAllowLists() =>
         from intention in facts.View.Intentions.All
         where !intention.Permissions.IsEmpty && includes(intention.DestinationName) && facts.Sees.Intention(intention)
@@ -42,6 +42,7 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
         from entry in ConfigEntryReader.Kinds.SelectMany(facts.View.Config.OfKind)
         where (!ConfigEntryReader.IsNamespaced(entry.Kind) || includes(entry.Name)) && isReadable(entry)
         from finding in (Kinds.Contains(entry.Kind) ? Dangling(entry) : [])
+            .Concat(OpenSettings.Of(entry).Select(open => Finding.Error($"{open.Problem}.", $"Write the entry again: {open.Advice}.")))
             .Concat(SettingWarnings.Of(entry, facts.View.Config).Select(warning => ToFinding(entry, warning)))
             .Concat(entry is ServiceDefaults ? new EgressFindings(facts).Entry(entry.Name) : [])
             .Concat(new ExternalCheckFindings(facts).Of(entry))

@@ -83,6 +83,7 @@ internal sealed class DiagnosticsEndpoints(
             ])),
             .. probed.SelectMany(checks => checks),
             .. LeaseChecks(context.Access, facts),
+            .. AclPolicyChecks(context.Access, facts),
             new("proxies", "proxy-connections", "Every registered proxy is connected", Catalog(services.Connected)),
             new("proxies", "refusals", "The servers refuse no proxy or agent", Either(() => facts.Refusals.All(Includes, isOperator))),
             new("proxies", "proxy-sync", "Proxies have accepted their configuration", Catalog(services.InSync)),
@@ -148,6 +149,12 @@ internal sealed class DiagnosticsEndpoints(
     private static CheckResult[] LeaseChecks(RequestAccess access, MeshFacts facts) =>
         LeaseFindings.Of(facts, role => access.Allows(AclResource.Database, AclAccess.Write, role)) is { } findings
             ? [new("cluster", "database-leases", "Database users are dropped when their leases end", findings)]
+            : [];
+
+    /// <summary>Left out, like that of auth methods, unless the token may read the policies.</summary>
+    private static CheckResult[] AclPolicyChecks(RequestAccess access, MeshFacts facts) =>
+        access.IsChecked && access.Allows(AclResource.Acl, AclAccess.Read, "")
+            ? [new("cluster", "acl-policies", "ACL policies have their rules", Sorted(PolicyChecks.Of(facts.View.Acl.Policies)))]
             : [];
 
     /// <summary>Left out unless a service that the token may read asks for a guard.</summary>

@@ -111,6 +111,8 @@ internal sealed class EtcdHistory(ReplicatedState state) : IAsyncDisposable
     /// <summary>Runs on the log's apply loop, so it only queues the change.</summary>
     private void OnChanged(StateChange change)
     {
+        foreach (var purged in change.Topics.Where(topic => topic.Kind == TopicKind.KvPurged))
+            Forget(purged.Key, change.After.Index);
         if ((change.Restored || change.After.Kv.Index != change.Before.Kv.Index || ChangesAccess(change)) && !_applied.Writer.TryWrite(change))
             _overrun = true;
     }
@@ -124,7 +126,7 @@ internal sealed class EtcdHistory(ReplicatedState state) : IAsyncDisposable
         {
             var keys = change.Topics.Where(t => t.Kind == TopicKind.KvKey)
                 .Select(t => (Before: change.Before.Kv.Get(t.Key), After: change.After.Kv.Get(t.Key)))
-                .Where(e => e.Before is not null || e.After is not null)
+                .Where(e => e.Before?.ModifyIndex != e.After?.ModifyIndex)
                 .OrderBy(e => (e.After ?? e.Before)!.Key, StringComparer.Ordinal);
             var told = new KeyChange(change.After.Index, [.. keys]);
             TaskCompletionSource more;

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Etcd.Protocol;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Kv;
 using static Konsul.Mesh.Etcd.Protocol.WatchCreateRequest.Types;
@@ -22,6 +23,7 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
         var (range, ns) = (KeyRange.Of(request.Key, request.RangeEnd), principal.Namespace);
         principal.Require(range, AclAccess.Read);
         await state.BarrierAsync(stop);
+        var atStart = state.View;
         var begin = (ulong)Math.Max(request.StartRevision, 0);
         var start = history.PositionOf(ns, ref begin, out _) ?? Unchanged(range, ns, begin);
         await send(CreateResponse(request, Math.Min(state.View.Index, begin - 1), r => r.Created = true));
@@ -37,6 +39,12 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
             if (change.Revision < begin)
                 continue;
             var events = change.Entries.Where(e => range.Holds((e.After ?? e.Before)!, ns) && !IsFiltered(request, e.After)).ToList();
+            if (change.Revision <= atStart.Index && events.Exists(e => IsHidden(e.After) || (request.PrevKv && IsHidden(e.Before))))
+            {
+                await send(Compacted(request, atStart.Index, floor: atStart.Index));
+                return;
+            }
+
             if (events.Count > 0)
                 await send(CreateResponse(request, change.Revision, r => r.Events.AddRange(
                     events.Select(e => ToEvent(e.Before, e.After, request.PrevKv, change.Revision)))));
@@ -45,12 +53,24 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
         // The history resumes after this revision. The client can read the current keys and watch from there.
         var next = 0UL;
         _ = history.PositionOf(ns, ref next, out var floor);
-        await send(CreateResponse(request, next - 1, r =>
+        await send(Compacted(request, next - 1, floor));
+
+        // A value that was removed before the watch began needs write access. For other tokens, its revision counts as compacted.
+        bool IsHidden(KvEntry? entry)
         {
-            (r.Canceled, r.CompactRevision) = (true, (long)floor + 1);
-            r.CancelReason = EtcdErrors.Compacted().Status.Detail;
-        }));
+            if (entry is null)
+                return false;
+            var key = NamespacedKey.Of(ns, entry.Key);
+            var isCurrent = atStart.Kv.Get(key) is { } current && current.Value.Span.SequenceEqual(entry.Value.Span);
+            return !isCurrent && !principal.Access.Allows(AclResource.Key, AclAccess.Write, key);
+        }
     }
+
+    private WatchResponse Compacted(WatchCreateRequest request, ulong revision, ulong floor) => CreateResponse(request, revision, r =>
+    {
+        (r.Canceled, r.CompactRevision) = (true, (long)floor + 1);
+        r.CancelReason = EtcdErrors.Compacted().Status.Detail;
+    });
 
     /// <summary>A watch may start before the history if its range has not changed since.</summary>
     private long? Unchanged(KeyRange range, string ns, ulong since)

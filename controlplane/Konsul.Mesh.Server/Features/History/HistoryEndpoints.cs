@@ -77,7 +77,9 @@ internal sealed class HistoryEndpoints(
         await state.Features.RequireAsync(ServerFeatures.ConfigHistory, context.Aborted);
         var view = await queries.ViewAsync(context);
         var revisions = RevisionsOf(view, kind, name).AsEnumerable().Reverse();
-        await context.JsonAsync([.. revisions.Select(r => WithEntry(context, view, r))], MeshJson.Default.IReadOnlyListEntryRevision);
+        var removed = new RemovedCredentials(view.Config.Find(kind, name));
+        var shown = revisions.Select(r => new EntryRevision(SummaryOf(context, view, r)) { Entry = removed.Hide(r.Entry) });
+        await context.JsonAsync([.. shown], MeshJson.Default.IReadOnlyListEntryRevision);
     }
 
     private async Task RollBackAsync(ApiContext context)

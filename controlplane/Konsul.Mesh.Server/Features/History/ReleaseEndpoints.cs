@@ -55,14 +55,14 @@ internal sealed class ReleaseEndpoints(ReplicatedState state, EmptySubsets empty
         return new([.. writes], [.. deletes]);
     }
 
-    private static RestoredEntry ResponseOf(Restoration restoration) => new()
+    private static RestoredEntry ResponseOf(Restoration restoration, bool isDryRun) => new()
     {
         Kind = restoration.Kind,
         Name = restoration.Name,
         Action = ConfigSetEndpoints.ActionOf(restoration.Current, restoration.Previous),
         ChangedSince = restoration.IsChangedSince,
         Before = EntryJson.Of(restoration.Current),
-        After = EntryJson.Of(restoration.Previous),
+        After = isDryRun ? new RemovedCredentials(restoration.Current).Hide(restoration.Previous) : EntryJson.Of(restoration.Previous),
     };
 
     private async Task RollBackAsync(ApiContext context)
@@ -86,6 +86,6 @@ internal sealed class ReleaseEndpoints(ReplicatedState state, EmptySubsets empty
         var changes = ChangesOf(restorations, time.GetUtcNow());
         var (_, after) = await _writes.WriteAsync(context, new() { Changes = changes, Stamp = stamp }, isDryRun);
         emptySubsets.Warn(context, restorations.Select(restoration => restoration.Name), after);
-        await context.JsonAsync(restorations.ConvertAll(ResponseOf), MeshJson.Default.IReadOnlyListRestoredEntry);
+        await context.JsonAsync(restorations.ConvertAll(r => ResponseOf(r, isDryRun)), MeshJson.Default.IReadOnlyListRestoredEntry);
     }
 }

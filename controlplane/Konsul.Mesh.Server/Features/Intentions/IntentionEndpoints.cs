@@ -6,12 +6,11 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
@@ -24,7 +23,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
 {
     private const string NotFound = "Intention not found";
 
-    private readonly EntryWrites _writes = new(state, time);
+    private readonly IntentionWrites _writes = new(state, time);
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -58,6 +57,8 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         var (source, destination) = (body.Source(unnamed), body.Destination(unnamed));
         RequireWrite(context, destination);
         var intention = New(body, source, destination);
+        await state.BarrierAsync(context.Aborted);
+        IntentionWrites.RefuseExemption(context, state.View, intention);
         var result = await state.TryWriteAsync(
             context.Access, new UpsertIntention { Intention = intention, CreateOnly = true }, context.Aborted);
         if (result.Failure == ApplyFailure.Conflict)
@@ -85,7 +86,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         var body = await context.DecodeAsync(IntentionRequest.Shape);
         RequireSame("SourceName", body.Source(source), source);
         RequireSame("DestinationName", body.Destination(destination), destination);
-        await WriteAsync(context, new UpsertIntention { Intention = New(body, source, destination) }, destination);
+        await _writes.UpsertAsync(context, New(body, source, destination));
         NameWarnings.Add(context, state.View, [source, destination]);
         await context.BoolAsync(true);
     }
@@ -93,7 +94,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
     private async Task DeleteExactAsync(ApiContext context)
     {
         var (source, destination) = Pair(context);
-        await WriteAsync(context, new DeleteIntention { SourceName = source, DestinationName = destination }, destination);
+        await _writes.DeleteAsync(context, new DeleteIntention { SourceName = source, DestinationName = destination });
         await context.BoolAsync(true);
     }
 
@@ -112,19 +113,16 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
         RequireWrite(context, known.DestinationName);
         var (source, destination) = (body.Source(known.SourceName), body.Destination(known.DestinationName));
         RequireWrite(context, destination);
-        await WriteAsync(context, new UpsertIntention { Intention = New(body, source, destination) with { Id = id } }, destination);
+        await _writes.UpsertAsync(context, New(body, source, destination) with { Id = id });
         await context.BoolAsync(true);
     }
 
     private async Task DeleteByIdAsync(ApiContext context)
     {
         var id = Id(context);
-        await state.WriteAsync(context.Access, new DeleteIntention { Id = id }, context.Aborted);
+        await _writes.DeleteAsync(context, new DeleteIntention { Id = id });
         await context.BoolAsync(true);
     }
-
-    private async Task WriteAsync(ApiContext context, ConfigCommand command, string destination) =>
-        await _writes.WriteAsync(context, command, (ServiceIntentions.KindWord, destination));
 
     private async Task MatchAsync(ApiContext context)
     {
@@ -164,7 +162,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
 
         // The response gives no reason, so service:read is enough.
         context.Access.Require(AclResource.Service, AclAccess.Read, destination);
-        var decision = IntentionPolicy.Compile(destination, state.View.Intentions.ForDestination(destination), defaultAction).Decide(source);
+        var decision = SidecarPolicy.DecideConnection(state.View, source, destination, defaultAction == IntentionAction.Allow);
         return context.JsonAsync(w =>
         {
             w.WriteStartObject();

@@ -146,7 +146,7 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
             if (l7 && decisive.Permissions.Any(p => p.Action == "allow"))
                 _excess.Add($"{name} => {destination} keeps its permissions, which may allow more than was observed.");
             calls = calls.FindAll(c => Predict(current, c).MayAllowMoreThan(Predict(_defaultDeny, c)));
-            return calls.Count == 0 ? null : source with { Permissions = [.. decisive.Permissions, .. Permissions(l7)] };
+            return calls.Count == 0 ? null : source with { Permissions = [.. decisive.Permissions, .. Fallback(), .. Permissions(l7)] };
         }
 
         var isHttp = ConfigEntrySets.IsHttpLike(current.View.Config.ProtocolOf(destination));
@@ -166,6 +166,10 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
         return obstacle == "" || inherited is not null
             ? source with { Action = "", Permissions = [.. Permissions(obstacle == "")] }
             : source with { Action = "allow" };
+
+        // What less specific intentions deny now must stay denied. Their exceptions could not keep a wildcard entry's JWT.
+        IEnumerable<IntentionPermission> Fallback() => new UnmatchedRequests(current.View.Intentions.ForDestination(destination))
+            .RulesFor(name).Where(rule => rule.Action == "deny" || inherited is null);
 
         IEnumerable<IntentionPermission> Permissions(bool narrow)
         {

@@ -5,7 +5,10 @@ namespace Konsul.Mesh.Model.ConfigEntries.Parts;
 /// <summary>What a gateway requires of the requests from outside the mesh, and whether it compresses their responses.</summary>
 public sealed record EdgePolicy
 {
-    /// <summary>Lists the addresses and CIDR ranges of the clients to admit. Other clients get 403, or lose their TCP connection.</summary>
+    /// <summary>
+    /// Lists the addresses and CIDR ranges of the clients to admit. Other clients get 403, or lose their TCP connection. An empty list is
+    /// refused.
+    /// </summary>
     /// <field default="every client"/>
     public ImmutableArray<string> AllowedSources { get; init => field = value.IsDefault ? [] : value; } = [];
 

@@ -19,8 +19,8 @@ public sealed record SourceIntention
     public string Action { get; init => field = value ?? ""; } = "";
 
     /// <summary>
-    /// Decides each HTTP request by the first item that matches. A request that matches none gets the mesh's default action. An entry named
-    /// <c>*</c> cannot have permissions.
+    /// Decides each HTTP request by the first item that matches. A request that matches none is denied if a less specific intention or the
+    /// default policy denies it. An entry named <c>*</c> cannot have permissions.
     /// </summary>
     public ImmutableArray<IntentionPermission> Permissions { get; init => field = value.IsDefault ? [] : value; } = [];
 

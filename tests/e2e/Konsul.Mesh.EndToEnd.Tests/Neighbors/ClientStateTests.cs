@@ -127,7 +127,8 @@ public sealed class ClientStateTests : LimitedProxyTestBase
         foreach (var name in names)
         {
             var cache = new { Size = int.MaxValue };
-            var provider = new { Kind = "jwt-provider", Name = name, Issuer = name, JSONWebKeySet = keySet, CacheConfig = cache };
+            var provider =
+                new { Kind = "jwt-provider", Name = name, Issuer = name, Audiences = "*", JSONWebKeySet = keySet, CacheConfig = cache };
             await Mesh.Server.PutAsync("/v1/config", provider);
         }
 

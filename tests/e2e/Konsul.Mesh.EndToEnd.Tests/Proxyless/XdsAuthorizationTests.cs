@@ -136,7 +136,8 @@ public sealed class XdsAuthorizationTests(ProxylessMesh mesh) : ProxylessTestBas
     {
         using var issuer = new TestJwt();
         var keys = Convert.ToBase64String(Encoding.UTF8.GetBytes(issuer.KeySet));
-        await Mesh.ConfigureAsync("jwt-provider", "idp", $$""" "Issuer": "idp", "JSONWebKeySet": {"Local": {"JWKS": "{{keys}}"} } """);
+        await Mesh.ConfigureAsync(
+            "jwt-provider", "idp", $$""" "Issuer": "idp", "Audiences": ["*"], "JSONWebKeySet": {"Local": {"JWKS": "{{keys}}"} } """);
         await Mesh.ConfigureAsync("service-intentions", server, """
             "JWT": {"Providers": [{"Name": "idp"}]}, "Sources": [{"Name": "web", "Action": "allow"}]
             """);

@@ -26,7 +26,7 @@ public sealed class EngineTests(Sites sites)
     {
         var keys = new { Local = new { JWKS = Convert.ToBase64String(await _client.GetByteArrayAsync("/call/keys")) } };
         var token = await _client.GetStringAsync("/call/token");
-        await sites.ConfigureAsync(new { Kind = "jwt-provider", Name = "back", App.Back.Issuer, JSONWebKeySet = keys });
+        await sites.ConfigureAsync(new { Kind = "jwt-provider", Name = "back", App.Back.Issuer, Audiences = "*", JSONWebKeySet = keys });
         object[] permissions =
         [
             new { Action = "allow", HTTP = new { PathExact = "/guarded/jwt" }, JWT = new { Providers = new[] { new { Name = "back" } } } },

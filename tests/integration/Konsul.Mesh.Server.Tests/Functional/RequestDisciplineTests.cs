@@ -12,8 +12,8 @@ public sealed class RequestDisciplineTests(SharedServer shared) : IClassFixture<
     [Theory]
     [InlineData("POST", "/v1/agent/services", 405, "method POST not allowed", "OPTIONS,GET")]
     [InlineData("HEAD", "/v1/catalog/nodes", 405, "", "OPTIONS,GET")]
-    [InlineData("PATCH", "/v1/kv/a", 405, "method PATCH not allowed", "OPTIONS,GET,PUT,DELETE")]
-    [InlineData("OPTIONS", "/v1/kv/a", 200, "", "OPTIONS,GET,PUT,DELETE")]
+    [InlineData("PATCH", "/v1/kv/a", 405, "method PATCH not allowed", "OPTIONS,GET,PUT,DELETE,POST")]
+    [InlineData("OPTIONS", "/v1/kv/a", 200, "", "OPTIONS,GET,PUT,DELETE,POST")]
     public async Task Send_MethodOutsideTheList_IsAnsweredWithAllow(string method, string path, int status, string text, string allow)
     {
         var reply = await Server.SendAsync(method, path);

@@ -25,15 +25,20 @@ internal static class SecurityRows
             .. Within("Sources: [{Name: web, Permissions: [{Action: deny, HTTP: {...}}]}]",
                 RequestMatches(matching => matching.Gets(Status(403)))),
         ]),
+        GivenHttp("""
+            service-intentions api Sources: [{Name: web, Permissions: [{Action: allow, HTTP.PathPrefix: /public}]}];
+            service-intentions * Sources: [{Name: web, Action: deny}]
+            """).Then(Call("/public").Reaches(FirstApi), Call("/admin").Gets(Status(403))),
         .. Within(Required + Idp + "jwt-provider idp ...", Tokens()),
-        .. Within(Required + "jwt-provider idp JSONWebKeySet: {...}", Keys()),
+        .. Within(Required + "jwt-provider idp Audiences: [admin], JSONWebKeySet: {...}", Keys()),
+        GivenHttp(Required + "jwt-provider idp !tested Audiences: [admin], JSONWebKeySet.Local.JWKS: $jwksBase64")
+            .Then(CallAsAdmin.Reaches(FirstApi), CallAsGuest.Gets(Status(401))),
     ];
 
     /// <summary>The issuer, the audience and the role of a token are all admin, or all guest.</summary>
     private static IEnumerable<Row> Tokens() =>
     [
         GivenHttp("!tested Issuer: admin").Then(CallAsAdmin.Reaches(FirstApi), CallAsGuest.Gets(Status(401))),
-        GivenHttp("!tested Audiences: [admin]").Then(CallAsAdmin.Reaches(FirstApi), CallAsGuest.Gets(Status(401))),
         GivenHttp("!tested ClockSkewSeconds: 7200").Then(Call("/?access_token=$expiredToken").Reaches(FirstApi)),
         GivenHttp("Locations: [{Header: {!tested Name: k, !tested ValuePrefix: t-, !tested Forward: true}}]")
             .Then(Call().WithHeader("k", "t-$adminToken").Reaches(FirstApi, AppSeesHeaderMatching("k", "t-.+"))),

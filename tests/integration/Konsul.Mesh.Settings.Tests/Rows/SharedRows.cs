@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Settings.Tests.Rows;
 /// <summary>Rows for blocks that several kinds have.</summary>
 internal static class SharedRows
 {
-    public const string Idp = "jwt-provider idp JSONWebKeySet.Local.JWKS: $jwksBase64;";
+    public const string Idp = "jwt-provider idp Audiences: ['*'], JSONWebKeySet.Local.JWKS: $jwksBase64;";
     public const string RoundRobin = "service-resolver api LoadBalancer.Policy: round_robin;";
 
     /// <summary>The subset light of alt has only <see cref="LightAlt"/>.</summary>

@@ -40,6 +40,10 @@ public sealed class TokenDemandTests
     public void Policy_HasTheProvidersThatItNamesAndNoOthers() =>
         Assert.Equal(["hr", "idp"], Policy(defaultAllow: false).TokenProviders.Select(p => p.Name));
 
+    [Fact]
+    public void AnyAudience_IsSentAsNone_ForProxiesOfEarlierReleases() =>
+        Assert.Empty(Policy(defaultAllow: false).TokenProviders[0].Audiences);
+
     private static bool IsLetIn(IntentionPolicy policy, string source, PermissionRequest request) =>
         policy.Decide(source) is var decision && (decision.Allowed || decision.Permissions?.Allow(request) is true);
 
@@ -51,7 +55,9 @@ public sealed class TokenDemandTests
         foreach (var provider in new[] { "idp", "hr", "unused" })
         {
             var set = Convert.ToBase64String(Encoding.UTF8.GetBytes("""{"keys":[]}"""));
-            mesh.Configure($$$$"""{"Kind":"jwt-provider","Name":"{{{{provider}}}}","JSONWebKeySet":{"Local":{"JWKS":"{{{{set}}}}"}}}""");
+            mesh.Configure($$$$"""
+                {"Kind":"jwt-provider","Name":"{{{{provider}}}}","Audiences":["*"],"JSONWebKeySet":{"Local":{"JWKS":"{{{{set}}}}"}}}
+                """);
         }
 
         mesh.Configure($$"""

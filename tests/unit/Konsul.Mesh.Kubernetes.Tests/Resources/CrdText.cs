@@ -17,7 +17,7 @@ internal static class CrdText
         ["JWTProvider"] = new("jwt-provider", $"An issuer of JSON Web Tokens. {Release}")
         {
             Column = ("Issuer", ".spec.issuer"),
-            Samples = ["""{"JSONWebKeySet": {"Remote": {"URI": "https://example.com"}}}"""],
+            Samples = ["""{"Audiences": ["app"], "JSONWebKeySet": {"Remote": {"URI": "https://example.com"}}}"""],
         },
         ["Mesh"] = new("kmesh", $"Settings of the whole mesh. Its name is mesh. {Release}"),
         ["ProxyDefaults"] = new("proxy-defaults, kpd", $"Defaults for all proxies. Its name is global. {Release}") { Samples = [Expose] },

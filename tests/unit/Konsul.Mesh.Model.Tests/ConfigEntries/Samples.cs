@@ -81,7 +81,7 @@ internal static class Samples
          "JWKSCluster":{"DiscoveryType":"STATIC","TLSCertificates":{"TrustedCA":{"Filename":"/ca"}}},"RetryPolicy":{"NumRetries":2,"RetryPolicyBackOff":{"BaseInterval":"1s","MaxInterval":"2s"}}}},
          "Locations":[{"Header":{"Name":"Authorization","ValuePrefix":"Bearer "}},{"Cookie":{"Name":"t"}}],"Forwarding":{"HeaderName":"x-user"},"ClockSkewSeconds":10}
         """,
-        """{"Kind":"jwt-provider","Name":"local","JSONWebKeySet":{"Local":{"JWKS":"eyJrZXlzIjpbXX0="}}}""",
+        """{"Kind":"jwt-provider","Name":"local","Audiences":["*"],"JSONWebKeySet":{"Local":{"JWKS":"eyJrZXlzIjpbXX0="}}}""",
         """
         {"Kind":"ingress-gateway","Name":"edge","TLS":{"Enabled":true,"TLSMinVersion":"TLSv1_2"},"Listeners":[
          {"Port":8080,"Protocol":"http","JWT":{"Providers":[{"Name":"okta"}]},"Services":[{"Name":"*"},{"Name":"web","JWT":{"Providers":[{"Name":"okta","VerifyClaims":[{"Path":["role"],"Value":"admin"}]}]},"Hosts":["*.example.com","example.com:8080"],"MaxConnections":5}]},

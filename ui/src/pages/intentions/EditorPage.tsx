@@ -41,6 +41,7 @@ function Editor({ destination, stored, reload }: EditorProps) {
   });
 
   const owner = stored && kubernetesOwner(stored);
+  const dropsJwt = stored?.JWT !== undefined && sources.length === 0;
   const actions = (
     <>
       {!destination.includes('*') && <button class="button" onClick={suggest}><Icon name="pulse" />Suggest from traffic</button>}
@@ -55,11 +56,19 @@ function Editor({ destination, stored, reload }: EditorProps) {
         </Notice>
       )}
       {stored?.JWT !== undefined && (
-        <Notice status="info">Every caller must present a JWT. The requirement stays unless you remove the last source.</Notice>
+        <Notice status="info">Every caller must present a JWT. The requirement stays with your changes.</Notice>
       )}
       <Card title="Sources" actions={actions}>
         {suggesting.error ? <ErrorNotice error={suggesting.error} /> : note && <Notice status="info">{note}</Notice>}
-        {sources.length === 0 && <p class="card-note">{stored ? 'Applying deletes the entry.' : 'Add a source to allow or deny.'}</p>}
+        {dropsJwt && (
+          <Notice status="warning">
+            Without a source, the entry would lose its JWT requirement. Keep one that denies, or remove both
+            with <code>konsulctl config delete</code>.
+          </Notice>
+        )}
+        {sources.length === 0 && !dropsJwt && (
+          <p class="card-note">{stored ? 'Applying deletes the entry.' : 'Add a source to allow or deny.'}</p>
+        )}
         <ul class="rows">
           {sources.map((source) => (
             <SourceEditor key={source.id} source={source} highlighted={source.name === wanted} allowRules={!destination.includes('*')}
@@ -70,8 +79,8 @@ function Editor({ destination, stored, reload }: EditorProps) {
           <details class="card-footer"><summary>Config entry</summary><pre>{JSON.stringify(change.entry, null, 2)}</pre></details>
         )}
       </Card>
-      <Rehearsal changes={differsFrom(original) ? [change] : []} readOnly={Boolean(owner)} onApplied={() => reload(true)}
-        onReload={() => mayLeave() && reload(false)} />
+      <Rehearsal changes={differsFrom(original) ? [change] : []} readOnly={Boolean(owner) || dropsJwt}
+        onApplied={() => reload(true)} onReload={() => mayLeave() && reload(false)} />
     </>
   );
 }

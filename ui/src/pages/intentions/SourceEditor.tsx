@@ -34,7 +34,9 @@ function Rules({ rules, onChange }: { rules: RuleDraft[]; onChange: (rules: Rule
       {rules.map(row)}
       <div class="actions">
         <button class="button" onClick={() => onChange([...rules, ruleDraft()])}><Icon name="plus" />Add rule</button>
-        <span class="muted small">The first matching rule decides. If none matches, the default intention policy does.</span>
+        <span class="muted small">
+          The first matching rule decides. Any other request is denied if a less specific intention or the default policy denies it.
+        </span>
       </div>
     </div>
   );

@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 /// <param name="seen">The source's calls of the last minute.</param>
 internal sealed class AccessFindings(MeshFacts facts, string source, TrafficStats seen)
 {
-    public const string OpenAllowListFix = "A wildcard deny does not apply to those requests. To deny them, end the permissions with "
+    public const string OpenAllowListFix = "To deny those requests, end the permissions with "
         + "{Action: deny, HTTP: {PathPrefix: /}}, or make the default policy deny.";
 
     /// <summary>Whether the permissions only allow, while what matches none of them is allowed too. They then have no effect.</summary>

@@ -92,7 +92,10 @@ internal sealed class MeshFacts(
         && view.Config.Find(ServiceIntentions.KindWord, destination)?.Meta.GetValueOrDefault(KubernetesCatalog.ResourceKey) is { } resource
         ? $"In {resource}, allow the source {{name: {QualifiedName.NameOf(source).Replace("@", ", peer: ", StringComparison.Ordinal)}, "
                 + $"namespace: {QualifiedName.NamespaceOf(source)}}}"
-        : $"Run `konsulctl intention create --allow {source} {destination}`";
+        : $"Run `konsulctl intention create --allow {ReplaceFlag(source, destination)}{source} {destination}`";
+
+    private string ReplaceFlag(string source, string destination) =>
+        sees.IntentionsOf(destination) && view.Intentions.Get(source, destination) is not null ? "--replace " : "";
 
     public StreamStatus? StreamOf(ServiceInstance proxy) => _streams[KeyOf(view, proxy.Node, proxy.Id)].LastOrDefault();
 

@@ -50,6 +50,7 @@ internal sealed record AclCase(string Path, string Rules, string? Body = null, i
         ["PUT /v1/session/renew/"] = new("{session}", WritesSession),
         ["GET /v1/kv/"] = new("marked", ReadsKey),
         ["PUT /v1/kv/"] = new("marked", WritesKey, "x"),
+        ["POST /v1/kv/"] = new("marked?purge", WritesKey),
         ["DELETE /v1/kv/"] = new("marked", WritesKey),
         ["PUT /v1/txn"] = new("", WritesKey, """[{"KV":{"Verb":"set","Key":"marked","Value":"eA=="}}]""", Refusal: 409),
         ["PUT /v1/config"] = new("", WritesService, """{"Kind":"service-defaults","Name":"marked","Protocol":"http"}"""),

@@ -56,6 +56,7 @@ public sealed class AclServer : IAsyncLifetime
 
     internal async Task<(string Secret, string Accessor, string Policy)> NewTokenAsync(string rules)
     {
+        rules = rules.Length > 0 ? rules : "{}";
         var made = await MustAsync("PUT", "/v1/acl/policy", new JsonObject { ["Name"] = $"policy-{Interlocked.Increment(ref _policies)}", ["Rules"] = rules }.ToJsonString());
         var policy = made.Json.GetProperty("ID").GetString()!;
         var token = (await MustAsync("PUT", "/v1/acl/token", $$"""{"Policies":[{"ID":"{{policy}}"}]}""")).Json;

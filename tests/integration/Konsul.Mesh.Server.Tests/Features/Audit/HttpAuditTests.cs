@@ -28,7 +28,7 @@ public sealed class HttpAuditTests(AuditServer audit) : IClassFixture<AuditServe
     [InlineData("POST", "/v1/connect/intentions", """{"SourceName":"a","DestinationName":"b","Action":"deny"}""", "intention:a => b")]
     [InlineData("POST", "/v1/mesh/apply", """{"Entries":[{"Kind":"service-resolver","Name":"a"}],"Delete":["service-router/b"]}""",
         "config:service-resolver/a", "config:service-router/b")]
-    [InlineData("PUT", "/v1/acl/policy", """{"Name":"readers"}""", "policy-name:readers")]
+    [InlineData("PUT", "/v1/acl/policy", """{"Name":"readers","Rules":"{}"}""", "policy-name:readers")]
     [InlineData("PUT", "/v1/txn", """[{"KV":{"Verb":"set","Key":"a"}},{"KV":{"Verb":"delete-tree","Key":"b/"}}]""",
         "key:a", "key_prefix:b/")]
     [InlineData("POST", "/v3/kv/put", """{"key":"ZXRjZA=="}""", "key:etcd")]

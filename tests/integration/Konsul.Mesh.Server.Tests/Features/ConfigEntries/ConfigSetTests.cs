@@ -95,7 +95,7 @@ public sealed class ConfigSetTests : GuardedServer
         {
             var jwt = $"'JWT':{{'Providers':[{{'Name':'{provider}'}}]}}";
             var permissions = $"'Permissions':[{{'Action':'allow','HTTP':{{'PathPrefix':'/'}},{jwt}}}]";
-            var keys = "'JSONWebKeySet':{'Remote':{'URI':'https://127.0.0.1:1/keys'}}";
+            var keys = "'Audiences':['*'],'JSONWebKeySet':{'Remote':{'URI':'https://127.0.0.1:1/keys'}}";
             var intentions = Intentions($"{{'Name':'web',{permissions}}},{{'Name':'job',{permissions}}}");
             return $"'Entries':[{intentions},{{'Kind':'jwt-provider','Name':'{provider}',{keys}}}]";
         }

@@ -52,7 +52,7 @@ internal sealed class LiveMesh : IAsyncDisposable
 
     public string Provider(bool forward) => $$"""
         {'Kind':'jwt-provider','Name':'idp','Issuer':'idp',
-         'JSONWebKeySet':{'Local':{'JWKS':'{{Convert.ToBase64String(Encoding.UTF8.GetBytes(_signer.KeySet))}}'} },
+         'Audiences':['*'],'JSONWebKeySet':{'Local':{'JWKS':'{{Convert.ToBase64String(Encoding.UTF8.GetBytes(_signer.KeySet))}}'} },
          'Locations':[{'Header':{'Name':'Authorization','ValuePrefix':'Bearer ','Forward':{{(forward ? "true" : "false")}} } }]}
         """;
 

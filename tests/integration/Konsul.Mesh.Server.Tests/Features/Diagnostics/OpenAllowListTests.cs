@@ -2,7 +2,7 @@ using Konsul.Mesh.Server.Tests.Functional;
 
 namespace Konsul.Mesh.Server.Tests.Features.Diagnostics;
 
-/// <summary>With the default policy allow, a request that matches no permission passes, whatever a wildcard says.</summary>
+/// <summary>With the default policy allow, a request that matches no permission passes, unless a wildcard denies it.</summary>
 public sealed class OpenAllowListTests
 {
     private const string AllowsHealth = "{'Action':'allow','HTTP':{'PathExact':'/health'}}";
@@ -10,16 +10,18 @@ public sealed class OpenAllowListTests
     private const string DeniesDebug = "{'Action':'deny','HTTP':{'PathPrefix':'/debug'}}";
 
     [Theory]
-    [InlineData(AllowsHealth, "warning", "warning .* no permission that matches the request, so the default policy allows it")]
-    [InlineData($"{AllowsHealth},{DeniesTheRest}", "ok", "error ")]
-    [InlineData(DeniesDebug, "ok", "ok .* the default policy allows it")]
-    public async Task Permissions_ThatOnlyAllow_DrawAWarning_AndExplainNamesTheDefault(string permissions, string check, string step)
+    [InlineData(AllowsHealth, "deny", "ok", "error .* no permission that allows DELETE /admin")]
+    [InlineData(AllowsHealth, "allow", "warning", "warning .* no permission that matches the request, so the default policy allows it")]
+    [InlineData($"{AllowsHealth},{DeniesTheRest}", "allow", "ok", "error ")]
+    [InlineData(DeniesDebug, "allow", "ok", "ok .* the default policy allows it")]
+    public async Task Permissions_ThatOnlyAllow_DrawAWarning_AndExplainNamesTheDefault(
+        string permissions, string wildcard, string check, string step)
     {
         await using var server = await TestServer.StartAsync();
         await PutAsync("/v1/agent/service/register", "{'Name':'web','Port':1,'Connect':{'Native':true}}");
         await PutAsync("/v1/agent/service/register", "{'Name':'api','Port':2,'Connect':{'Native':true}}");
         await PutAsync("/v1/config", "{'Kind':'service-defaults','Name':'api','Protocol':'http'}");
-        var sources = $"{{'Name':'*','Action':'deny'}},{{'Name':'web','Permissions':[{permissions}]}}";
+        var sources = $"{{'Name':'*','Action':'{wildcard}'}},{{'Name':'web','Permissions':[{permissions}]}}";
         await PutAsync("/v1/config", $"{{'Kind':'service-intentions','Name':'api','Sources':[{sources}]}}");
 
         Assert.StartsWith(check, CheckText.Of((await server.GetAsync("/v1/mesh/check")).Json, "intentions"), StringComparison.Ordinal);

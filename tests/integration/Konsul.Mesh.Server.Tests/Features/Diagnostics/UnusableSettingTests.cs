@@ -46,8 +46,9 @@ public sealed class UnusableSettingTests : IAsyncLifetime
             {'Kind':'proxy-defaults','Name':'global','Config':{'protocol':'http'},
              'AccessLogs':{'Enabled':true,'Type':'file','Path':'{{folder}}/logs/access'} }
             """,
-            $$"""{'Kind':'jwt-provider','Name':'file','JSONWebKeySet':{'Local':{'Filename':'{{folder}}/jwks'} } }""",
-            $$"""{'Kind':'jwt-provider','Name':'url','JSONWebKeySet':{'Remote':{'URI':'http://127.0.0.1:{{idp.Port}}/'} } }""",
+            $$"""{'Kind':'jwt-provider','Name':'file','Audiences':['*'],'JSONWebKeySet':{'Local':{'Filename':'{{folder}}/jwks'} } }""",
+            "{'Kind':'jwt-provider','Name':'url','Audiences':['*'],"
+                + $$"""'JSONWebKeySet':{'Remote':{'URI':'http://127.0.0.1:{{idp.Port}}/'} } }""",
             """
             {'Kind':'service-intentions','Name':'ext','JWT':{'Providers':[{'Name':'file'},{'Name':'url'}]},
              'Sources':[{'Name':'web','Action':'allow'}]}

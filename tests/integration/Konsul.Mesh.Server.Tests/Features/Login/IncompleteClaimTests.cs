@@ -135,7 +135,7 @@ public sealed class IncompleteClaimTests(AclServer acl) : IClassFixture<AclServe
     private async Task<bool> IsAllowedAsync(string claims)
     {
         await acl.MustAsync("PUT", "/v1/config", """
-            {"Kind":"jwt-provider","Name":"idp","JSONWebKeySet":{"Remote":{"URI":"https://idp.invalid/keys"}}}
+            {"Kind":"jwt-provider","Name":"idp","Audiences":["*"],"JSONWebKeySet":{"Remote":{"URI":"https://idp.invalid/keys"}}}
             """);
         await acl.MustAsync("PUT", "/v1/config", """
             {"Kind":"service-intentions","Name":"marked","Sources":[{"Name":"web","Permissions":[

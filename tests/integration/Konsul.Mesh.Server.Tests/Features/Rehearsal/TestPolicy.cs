@@ -14,7 +14,8 @@ internal static class TestPolicy
     public const string AllHttp = "{'Kind':'proxy-defaults','Name':'global','Config':{'protocol':'http'}}";
 
     public static string Provider(string name, string issuer = "a") =>
-        $"{{'Kind':'jwt-provider','Name':'{name}','Issuer':'{issuer}','JSONWebKeySet':{{'Remote':{{'URI':'https://idp.test/keys'}}}}}}";
+        $"{{'Kind':'jwt-provider','Name':'{name}','Issuer':'{issuer}','Audiences':['*'],"
+        + "'JSONWebKeySet':{'Remote':{'URI':'https://idp.test/keys'}}}";
 
     public static string Intentions(string destination, string sources, string more = "") =>
         $"{{'Kind':'service-intentions',{Name(destination)},'Sources':[{sources}]{more}}}";

@@ -7,7 +7,8 @@ public sealed class BlameTests : GuardedServer
 {
     private const string Defaults = "{'Kind':'service-defaults','Name':'api','MaxInboundConnections':500}";
     private const string Limit = "{'Kind':'rate-limit','Name':'api','Limits':[{'Name':'all','Limit':9,'Window':'1s'}]}";
-    private const string Provider = "{'Kind':'jwt-provider','Name':'idp','JSONWebKeySet':{'Local':{'Filename':'/unused/jwks'}}}";
+    private const string Provider =
+        "{'Kind':'jwt-provider','Name':'idp','Audiences':['*'],'JSONWebKeySet':{'Local':{'Filename':'/unused/jwks'}}}";
     private const string Exports =
         "{'Kind':'exported-services','Name':'default','Services':[{'Name':'api','Consumers':[{'Peer':'west'}]}]}";
 

@@ -152,7 +152,7 @@ public sealed class ProxylessGuardTests : GuardedServer
 
     private async Task AddServerAsync()
     {
-        await WriteAsync("{'Kind':'jwt-provider','Name':'idp','JSONWebKeySet':{'Local':{'Filename':'/unused/jwks'}}}");
+        await WriteAsync("{'Kind':'jwt-provider','Name':'idp','Audiences':['*'],'JSONWebKeySet':{'Local':{'Filename':'/unused/jwks'}}}");
         await AddProxylessAsync("api", port: 1);
         await PassAsync(10, Calls());
     }

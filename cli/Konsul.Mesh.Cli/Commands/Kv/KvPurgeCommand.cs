@@ -1,0 +1,28 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Cli.Output;
+
+namespace Konsul.Mesh.Cli.Commands.Kv;
+
+internal static class KvPurgeCommand
+{
+    private static readonly Option<bool> Recurse = new("--recurse") { Description = "Purge all keys with this prefix" };
+
+    public static Command Create(CliEnvironment environment) =>
+        new Command("purge", "Forget the overwritten and deleted values of a key; its current value stays") { KvCommands.Key, Recurse }
+            .Runs(environment, RunAsync);
+
+    private static async Task<CommandResult> RunAsync(Invocation run)
+    {
+        var key = KvCommands.KeyOf(run);
+        var query = run.Value(Recurse) ? "?purge&recurse" : "?purge";
+        (await run.Api.PostAsync($"/v1/kv/{ApiPath.Key(key)}{query}", run.Cancellation)).Found("kv purge");
+        return new CommandResult
+        {
+            Data = new JsonObject { ["Key"] = key, ["Purged"] = true },
+            Names = [key],
+            Message = $"Purged the past values of {key}{(run.Value(Recurse) ? "*" : "")}.",
+        };
+    }
+}
