@@ -18,6 +18,7 @@ internal static class KvCommands
         KvListCommand.Create(environment),
         KvVersionsCommand.Create(environment),
         KvRollbackCommand.Create(environment),
+        KvPurgeCommand.Create(environment),
         KvWatchCommand.Create(environment),
         KvExportCommand.Create(environment),
         KvImportCommand.Create(environment),
