@@ -35,8 +35,8 @@ internal static class Exposure
                 : ("ACLs are off", "set --acl-enabled");
             throw new StartupException(
                 ExitCode.Usage,
-                $"{listener} would give other hosts every service's private key, because {cause}. Run \"konsulctl init cluster\" to write "
-                + $"a secure configuration, {remedy}, or accept that with --{InsecureOption}");
+                $"{listener} would give other hosts every service's private key, because {cause}. "
+                + $"Write a secure configuration with \"konsulctl init cluster\", {remedy}, or accept that with --{InsecureOption}");
         }
 
         if (values.Flag("acl-enabled") && values.List("retry-join").Count > 0 && values.TextOrNull("join-token") is null)

@@ -24,7 +24,7 @@ internal static class SecurityWarnings
             if (expectsOtherHosts && !settings.IsDev && !values.IsSet("grpc-addr"))
             {
                 yield return "Other hosts cannot reach this server's APIs, which stay on loopback unless ACLs deny by default. "
-                    + $"Run \"konsulctl init cluster\" to write a secure configuration, or set --acl-enabled or --{Exposure.InsecureOption}";
+                    + $"Write a secure configuration with \"konsulctl init cluster\", or set --acl-enabled or --{Exposure.InsecureOption}";
             }
 
             yield break;

@@ -330,6 +330,34 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/mesh/security": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Gives the security settings in force
+         * @description Gives the security settings in force.
+         *
+         *     The token needs `operator:read`.
+         */
+        get: operations["readSecurity"];
+        /**
+         * Changes the named settings on all servers at once
+         * @description Changes the named settings on all servers at once. It returns 409 for a value that is weaker than a server's options.
+         *
+         *     The token needs `acl:write`.
+         */
+        put: operations["changeSecurity"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/mesh/traffic/services": {
         parameters: {
             query?: never;
@@ -994,6 +1022,8 @@ export interface components {
             ConnectedSince: string;
             /** @description The proxy has accepted every write up to this index that concerns it. It is 0 while an update is under way or rejected, and null if the proxy's server is too old to tell. */
             SyncedIndex: number | null;
+            /** @description The proxy is configured to call these services, but its token may read none of their instances. A name that the request's own token may not read is empty. */
+            UnreadableServices: string[];
             /** @description This is the state of each type of resource on the stream. */
             Resources: components["schemas"]["ResourceSync"][];
         };
@@ -1209,6 +1239,21 @@ export interface components {
             Calls: number;
             /** @description What the evidence may lack, in sentences for people. */
             Notes: string[];
+        };
+        /** @description The settings that every server of a datacenter enforces. */
+        SecurityReport: {
+            /**
+             * @description This is `off` without ACLs, and otherwise their default policy.
+             * @enum {string}
+             */
+            Acl: "off" | "allow" | "deny";
+            /** @description If this is true, listing keys requires `key:list`. */
+            KeyListPolicy: boolean;
+            /**
+             * @description This decides a call that no intention matches.
+             * @enum {string}
+             */
+            DefaultIntentionPolicy: "allow" | "deny";
         };
         /** @description The traffic in one step of a series. */
         SeriesPoint: {
@@ -1492,6 +1537,7 @@ export type RestoredEntry = components['schemas']['RestoredEntry'];
 export type RevisionSummary = components['schemas']['RevisionSummary'];
 export type RolloutEvidence = components['schemas']['RolloutEvidence'];
 export type RolloutReport = components['schemas']['RolloutReport'];
+export type SecurityReport = components['schemas']['SecurityReport'];
 export type SeriesPoint = components['schemas']['SeriesPoint'];
 export type ServiceMap = components['schemas']['ServiceMap'];
 export type ServiceTraffic = components['schemas']['ServiceTraffic'];
@@ -2102,6 +2148,64 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["DeliveredSecret"][];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    readSecurity: {
+        parameters: {
+            query?: {
+                /** @description The datacenter that handles the request. By default it is the server's own. */
+                dc?: components["parameters"]["dc"];
+                /** @description Indents the JSON. */
+                pretty?: components["parameters"]["pretty"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The request succeeded. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SecurityReport"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    changeSecurity: {
+        parameters: {
+            query?: {
+                /** @description This is `off`, or the default policy `allow` or `deny`. */
+                acl?: string;
+                /** @description This is `true` or `false`. */
+                "key-list-policy"?: string;
+                /** @description This is `allow` or `deny`. */
+                "default-intention-policy"?: string;
+                /** @description The datacenter that handles the request. By default it is the server's own. */
+                dc?: components["parameters"]["dc"];
+                /** @description Indents the JSON. */
+                pretty?: components["parameters"]["pretty"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The request succeeded. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SecurityReport"];
                 };
             };
             default: components["responses"]["Error"];

@@ -23,7 +23,9 @@ internal static class SecurityFindings
             foreach (var overridden in options.OverriddenBy(cluster))
             {
                 yield return Finding.Warning(
-                    overridden, "Restart it with options that match `konsulctl security show`, or run `konsulctl security set`.").About(server);
+                    overridden,
+                    "Restart it with options that match `konsulctl security show`, or weaken the cluster with `konsulctl security set`.")
+                    .About(server);
             }
         }
     }
