@@ -108,8 +108,9 @@ public sealed class DiagnosedMesh : IAsyncLifetime
     public ProgramProcess StartCtl(params string[] arguments)
     {
         string[] token = arguments.Contains("--token") ? [] : ["--token", Root];
+        string[] timeout = arguments.Contains("--timeout") ? [] : ["--timeout", "100s"];
         return ProgramProcess.Start(
-            "konsulctl", Programs.Ctl, [.. arguments, .. token, "--timeout", "100s", "--address", Cluster.HttpAddress(2).ToString()]);
+            "konsulctl", Programs.Ctl, [.. arguments, .. token, .. timeout, "--address", Cluster.HttpAddress(2).ToString()]);
     }
 
     public async Task<(int Code, string Output)> CtlAsync(params string[] arguments)

@@ -203,7 +203,7 @@ public sealed class PlantedMistakeTests(DiagnosedMesh mesh) : IClassFixture<Diag
         await mesh.RespondsAsync(port, "^503 .*no instance is registered that this proxy's ACL token may read");
         await mesh.ExplainsAsync("blind", "api", "^endpoints\n(.|\n)*Grant the token service:read on api");
         await mesh.FindsAsync("upstreams", "blind => api error The ACL token");
-        var waited = await mesh.CtlAsync("wait", "blind", "--timeout", "5s");
+        var waited = await mesh.CtlAsync("wait", "blind", "--timeout", "10s");
         Assert.Equal(124, waited.Code);
         Assert.Contains("may not read api", waited.Output, StringComparison.Ordinal);
     }
