@@ -146,7 +146,8 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
         }
     }
 
-    public async Task<HttpResponseMessage> SendAsync(ServerLink link, HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
+    public async Task<HttpResponseMessage> SendAsync(
+        ServerLink link, HttpRequestMessage request, string rawTarget, CancellationToken cancellation)
     {
         if (Node is not null && !request.Headers.Contains(RegistrationVersion.NodeHeader))
         {

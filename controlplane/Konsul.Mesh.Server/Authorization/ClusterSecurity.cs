@@ -133,7 +133,8 @@ internal sealed class ClusterSecurity
         {
             var names = string.Join(", ", servers.Where(server => isStricter(server.Value)).Select(server => server.Key));
             return new ApiException(
-                409, $"Nothing was changed, because the servers' options would undo it at their next start: first restart {names} {restart}");
+                409,
+                $"Nothing was changed, because the servers' options would undo it at their next start: first restart {names} {restart}");
         }
     }
 
@@ -143,7 +144,8 @@ internal sealed class ClusterSecurity
         if (unknown.Count > 0)
         {
             throw new ApiException(
-                409, $"Nothing was changed, because not every server follows these settings: upgrade or remove {string.Join(", ", unknown)}");
+                409,
+                $"Nothing was changed, because not every server follows these settings: upgrade or remove {string.Join(", ", unknown)}");
         }
     }
 

@@ -34,8 +34,9 @@ internal static class SecurityWarnings
             yield return $"--tls-verify-incoming applies only to --https-addr; {exposed} can be used without a client certificate";
         if (settings.Acl != AclMode.Deny)
         {
+            var scripts = settings.EnableScriptChecks ? ", run commands on this host" : "";
             yield return $"SECURITY: ACLs {(settings.AclEnabled ? "allow by default" : "are disabled")} and the API listens on {exposed}. "
-                + $"Anyone who can connect can read and change all data{(settings.EnableScriptChecks ? ", run commands on this host" : "")} "
+                + $"Anyone who can connect can read and change all data{scripts} "
                 + $"and obtain a certificate for any service. Turn ACLs on, and remove --{Exposure.InsecureOption}";
         }
     }

@@ -13,6 +13,7 @@ internal sealed class Machines(Hosts hosts) : IAsyncDisposable
     public const string Root = Deployment.RootToken;
 
     private const string AsAnotherUser = "setpriv --reuid 65533 --regid 65533 --clear-groups";
+    private const string PrintStatus = @"curl -q -sk --noproxy * -m 20 -o /dev/null -w %{http_code}\n";
 
     /// <summary>Each gives away a key or a token, or changes who may call whom.</summary>
     private static readonly string[] Privileged =
@@ -61,7 +62,7 @@ internal sealed class Machines(Hosts hosts) : IAsyncDisposable
     {
         var credential = token is null ? "" : $"-H X-Consul-Token:{token}";
         var body = method == "GET" ? "" : "-d {}";
-        var curl = StartAsStranger(host, $"curl -q -sk --noproxy * -m 20 -o /dev/null -w %{{http_code}}\\n -X {method} {body} {credential} {url}");
+        var curl = StartAsStranger(host, $"{PrintStatus} -X {method} {body} {credential} {url}");
         await curl.WaitForExitAsync();
         return int.Parse(curl.Output.Trim(), provider: null);
     }

@@ -51,7 +51,8 @@ public sealed class ProxyDefaultsTests
         await using var machines = await CreateAsync();
         await machines.StartServerAsync(Server);
         machines.Start(
-            $"konsul-proxy agent --node host --token {Root} --default-token {Root} --agent-addr 127.0.0.1:8510 --dns-addr off --grpc-addr off");
+            $"konsul-proxy agent --node host --token {Root} --default-token {Root} "
+            + "--agent-addr 127.0.0.1:8510 --dns-addr off --grpc-addr off");
         await machines.UntilReadyAsync("8510/v1/catalog/nodes");
 
         await machines.AssertRefusesAsync(Own, "http://127.0.0.1:8510");

@@ -29,7 +29,8 @@ public sealed partial class ShippedFilesTests
         var variables = File.ReadAllLines(machines.Hosts.PathOf("init/server/server.env"));
         var token = variables.Single(line => line.StartsWith("KONSUL_INITIAL", StringComparison.Ordinal)).Split('=')[1];
 
-        await machines.StartServerAsync($"env {string.Join(' ', variables)} konsul-server --config ~/init/server/server.yaml --data-dir ~/data");
+        await machines.StartServerAsync(
+            $"env {string.Join(' ', variables)} konsul-server --config ~/init/server/server.yaml --data-dir ~/data");
 
         Assert.Equal(new[] { 7000, 8503 }, await machines.PublicPortsAsync());
         await machines.AssertRefusesAsync(Other, "https://own.test:8503", await machines.CreateTokenAsync("", token));
