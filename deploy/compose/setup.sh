@@ -12,7 +12,7 @@ save_once() {
   mv "$1.new" "$1"
 }
 
-secret_id() { konsulctl acl "$@" | sed -n 's/^SecretID: *//p'; }
+secret_id() { konsulctl acl "$@" -o json | sed -nE 's/.*"SecretID": *"([^"]+)".*/\1/p'; }
 random_text() { head -c 24 /dev/urandom | base32; }
 redis_config() { echo "requirepass $(random_text)"; }
 
@@ -24,7 +24,8 @@ sidecar_config() {
   printf "token: '%s'\nredis_password: '%s'\n" "$token" "$password"
 }
 
-konsulctl wait
+# The server is ready once it has its roots, which need no token.
+timeout 120 bash -c 'until konsulctl ca roots >/dev/null; do sleep 1; done'
 save_once "$secrets/server/token" secret_id bootstrap
 export KONSUL_TOKEN_FILE=$secrets/server/token
 save_once "$secrets/redis/redis.conf" redis_config

@@ -36,11 +36,14 @@ internal static class InitClusterCommand
         var files = new GeneratedFiles(run, ServerOptions, ServerSecrets, AdminVariables);
         var managementToken = Guid.NewGuid();
         var wildcard = hosts.Any(IsIPv6) ? "::" : "0.0.0.0";
+
+        // A lone server that is told to join a host name waits for further servers under that name.
+        var peers = hosts.Length == 1 ? [] : hosts.Select(host => WithPort(host, RaftPort));
         files.WritePublic(ServerOptions, $"""
             # /etc/konsul/server.yaml, the same on every server. Every flag of konsul-server is a key here.
             datacenter: '{datacenter}'
             bootstrap_expect: {hosts.Length}
-            retry_join: {GeneratedFiles.ListOf(hosts.Select(host => WithPort(host, RaftPort)))}
+            retry_join: {GeneratedFiles.ListOf(peers)}
             tls_san: {GeneratedFiles.ListOf(hosts)}
             acl_enabled: true
             acl_default_policy: deny

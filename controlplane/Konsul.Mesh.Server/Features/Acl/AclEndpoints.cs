@@ -4,7 +4,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Commands;
@@ -13,7 +12,7 @@ namespace Konsul.Mesh.Server.Features.Acl;
 
 /// <summary><c>/v1/acl/bootstrap</c>, <c>/v1/acl/replication</c>, and <c>/v1/internal/acl/authorize</c>.</summary>
 internal sealed class AclEndpoints(
-    AclApi api, ReplicatedState state, ApiSettings settings, PrimaryReplicator replicator, ServerSettings server, TimeProvider time)
+    AclApi api, ReplicatedState state, ApiSettings settings, PrimaryReplicator replicator, string dataDirectory, TimeProvider time)
     : IEndpoints
 {
     /// <summary>
@@ -32,7 +31,7 @@ internal sealed class AclEndpoints(
     private async Task BootstrapAsync(ApiContext context)
     {
         api.RequireEnabled();
-        RequireLocalForFirstToken(context);
+        RequireLocal(context);
         var body = await context.BodyAsync();
         var chosen = body.IsEmpty ? "" : BootstrapRequest.Shape.Decode(body.Span).BootstrapSecret;
         var token = InitialToken.Management(SecretIds.New(), AclApi.IdOrNew(chosen, "BootstrapSecret"), "Bootstrap Token (Global Management)", time.GetUtcNow());
@@ -46,16 +45,16 @@ internal sealed class AclEndpoints(
     }
 
     /// <summary>The first caller gets the management token, so it must not be whichever host is fastest.</summary>
-    private void RequireLocalForFirstToken(ApiContext context)
+    private static void RequireLocal(ApiContext context)
     {
         // A Unix socket has no address. A node agent on this host may be relaying for any other.
         var isOnLoopback = context.Http.Connection.RemoteIpAddress is not { } address || IPAddress.IsLoopback(address);
         var isLocal = isOnLoopback && !context.Http.Request.Headers.ContainsKey(ApiContext.AgentHeader);
-        if (state.View.Acl.BootstrapIndex == 0 && !isLocal && !server.IsInsecure)
+        if (!isLocal)
         {
             throw new ApiException(
                 403,
-                "Permission denied: only a client on a server's own host may create the first token. Run \"konsulctl acl bootstrap\" "
+                "Permission denied: only a client on a server's own host may bootstrap the ACLs. Run \"konsulctl acl bootstrap\" "
                 + "there, or start the servers with --initial-management-token");
         }
     }
@@ -63,7 +62,7 @@ internal sealed class AclEndpoints(
     /// <summary>0 without a file. The file is single-use: if kept, it would allow another bootstrap after a restore.</summary>
     private ulong TakeResetIndex()
     {
-        var path = Path.Combine(server.DataDirectory, ResetFile);
+        var path = Path.Combine(dataDirectory, ResetFile);
         if (state.View.Acl.BootstrapIndex == 0 || !File.Exists(path))
             return 0;
         try

@@ -11,7 +11,7 @@ internal static class AclModule
     {
         var acl = new AclApi(server.State, server.Queries, server.Acl);
         server.Map(
-            new AclEndpoints(acl, server.State, api, links.Replication.Records, server.Settings, server.Time),
+            new AclEndpoints(acl, server.State, api, links.Replication.Records, server.Settings.DataDirectory, server.Time),
             new AclTokenEndpoints(acl, server.Acl, api, server.State.NodeName, server.Time),
             new AclPolicyEndpoints(acl),
             new AclRoleEndpoints(acl));

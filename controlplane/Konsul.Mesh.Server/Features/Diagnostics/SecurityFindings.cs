@@ -17,8 +17,9 @@ internal static class SecurityFindings
                 var cause = cluster.Acl == AclMode.Off ? "ACLs are off" : "ACLs allow by default";
                 yield return Finding.Warning(
                     $"{cause}, so any host that reaches the server can change the mesh and take any service's identity.",
-                    "Give each client a token, and replace `--insecure-no-acl` with `--acl-enabled --acl-default-policy deny`.")
-                    .About(server);
+                    cluster.Acl == AclMode.Off
+                        ? "Run `konsulctl security set --acl allow`, bootstrap the ACLs, and give each client a token."
+                        : "Once each client has a token, run `konsulctl security set --acl deny`.").About(server);
             }
 
             foreach (var overridden in options.OverriddenBy(cluster))

@@ -111,12 +111,13 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
     private IEnumerable<Finding> RedisSetup(IReadOnlyList<ServiceInstance> proxies)
     {
         var limits = (facts.View.Config.Find(RateLimit.KindWord, MeshFacts.ServiceOf(proxies[0])) as RateLimit)?.Limits ?? [];
-        if (proxies.Count > 1 && limits.Any(l => l.Mode != "local")
-            && proxies.Where(p => !p.IsProxyless() && facts.ReportOf(p) is { Status.Redis: null }).ToList() is [_, ..] alone)
+        var alone = proxies.Where(p => !p.IsProxyless() && facts.ReportOf(p) is { Status.Redis: null }).ToList();
+        var othersShare = proxies.Any(p => facts.ReportOf(p)?.Status.Redis is not null);
+        if (alone.Count > 0 && othersShare && limits.Any(l => l.Mode != "local"))
         {
             yield return Finding.Warning(
-                $"{facts.Names(alone)} has no Redis, so it admits the service's whole rate limit by itself.",
-                "Start the proxies with `--redis`, or set the limit's Mode to local.");
+                $"{facts.Names(alone)} has no Redis, so it admits its share of the rate limit on top of what the other proxies admit.",
+                "Start all of the service's proxies with `--redis`.");
         }
 
         if (proxies.Where(p => facts.ReportOf(p)?.Status.Redis is { Error: "" } r && r.LatencyUs > SlowRedis.TotalMicroseconds).ToList()

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.EndToEnd.Tests.Deployments;
 using Konsul.Mesh.TestKit.Network;
 using Konsul.Mesh.TestKit.Processes;
@@ -97,10 +98,12 @@ internal sealed class Machines(Hosts hosts) : IAsyncDisposable
         return [.. found.Where(file => file.UnixFileMode.HasFlag(UnixFileMode.OtherRead)).Select(file => file.Name)];
     }
 
-    public async Task<string> CreateTokenAsync(string grants, string managementToken = Root)
+    public async Task<string> CreateWeakestTokenAsync(string managementToken = Root)
     {
-        var created = await RunAsync($"konsulctl acl token create --description test {grants} --token {managementToken}");
-        return created.Split('\n').Single(line => line.StartsWith("SecretID:", StringComparison.Ordinal)).Split(' ')[^1];
+        var created = await RunAsync($"konsulctl acl token create --description test --token {managementToken} -o json");
+        var token = (string)JsonNode.Parse(created)!["SecretID"]!;
+        Assert.Equal(200, await AskAsync(Own, "GET", "http://127.0.0.1:8500/v1/acl/token/self", token));
+        return token;
     }
 
     public ValueTask DisposeAsync() => hosts.DisposeAsync();

@@ -1,3 +1,4 @@
+using Konsul.Mesh.EndToEnd.Tests.Deployments;
 using static Konsul.Mesh.EndToEnd.Tests.Defaults.Machines;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Defaults;
@@ -20,7 +21,7 @@ public sealed class ProxyDefaultsTests
     {
         await using var machines = await CreateAsync();
         await machines.StartServerAsync(Server);
-        machines.Start($"{command} --token {Root} --admin-addr 0.0.0.0:9090 --cache-dir ~/cache --access-log ~/cache/access.log");
+        machines.Start($"{command} --token {Root} --admin-addr 0.0.0.0:9090 --cache-dir ~/cache");
         await machines.UntilReadyAsync("9090/ready");
 
         Assert.Equal(200, await machines.AskAsync(Other, "GET", "http://own.test:9090/metrics"));
@@ -32,6 +33,24 @@ public sealed class ProxyDefaultsTests
     }
 
     [Fact]
+    public async Task Sidecar_ItsAccessLog_IsPrivate()
+    {
+        await using var machines = await CreateAsync();
+        await machines.StartServerAsync("konsul-server --dev");
+        var log = machines.Hosts.PathOf("logs/access.log");
+        var entry = $$"""{"Kind":"proxy-defaults","Name":"global","AccessLogs":{"Enabled":true,"Type":"file","Path":"{{log}}"} }""";
+        await File.WriteAllTextAsync(machines.Hosts.PathOf("logs.json"), entry, TestContext.Current.CancellationToken);
+        await machines.RunAsync("mkdir ~/logs");
+        await machines.RunAsync("konsulctl config write ~/logs.json");
+        machines.Hosts.StartApp(Own, "return 200");
+
+        machines.Start($"{Sidecar} --protocol http --upstream api:9191");
+        await machines.UntilReadyAsync("9191/");
+
+        await Deployment.UntilAsync("the log is private", () => Task.Run(() => Assert.Empty(machines.ReadableFiles("logs"))));
+    }
+
+    [Fact]
     public async Task Sidecar_AskedByAnotherLocalUser_DoesNotLendItsTokenForKeys()
     {
         await using var machines = await CreateAsync();
@@ -40,7 +59,7 @@ public sealed class ProxyDefaultsTests
         machines.Start($"{Sidecar} --token {Root}");
         await machines.UntilReadyAsync("9090/ready");
 
-        await machines.AssertRefusesAsync(Own, "http://127.0.0.1:8502", await machines.CreateTokenAsync(""));
+        await machines.AssertRefusesAsync(Own, "http://127.0.0.1:8502", await machines.CreateWeakestTokenAsync());
 
         Assert.Equal(200, await machines.AskAsync(Own, "GET", "http://127.0.0.1:8502/v1/agent/connect/ca/leaf/api", Root));
     }
@@ -51,7 +70,7 @@ public sealed class ProxyDefaultsTests
         await using var machines = await CreateAsync();
         await machines.StartServerAsync(Server);
         machines.Start(
-            $"konsul-proxy agent --node host --token {Root} --default-token {Root} "
+            $"konsul-proxy agent --server 127.0.0.1:8503 --node host --token {Root} --default-token {Root} "
             + "--agent-addr 127.0.0.1:8510 --dns-addr off --grpc-addr off");
         await machines.UntilReadyAsync("8510/v1/catalog/nodes");
 

@@ -55,11 +55,23 @@ public sealed class ServerDefaultsTests
     }
 
     [Fact]
+    public async Task Server_ThatIsBeingClosed_DoesNotLetAnotherHostTakeTheFirstToken()
+    {
+        await using var machines = await CreateAsync();
+        await machines.StartServerAsync($"{Server} --insecure-no-acl");
+
+        await machines.RunAsync("konsulctl security set --acl allow");
+
+        Assert.Equal(403, await machines.AskAsync(Other, "PUT", "http://own.test:8500/v1/acl/bootstrap"));
+        await machines.RunAsync("konsulctl acl bootstrap");
+    }
+
+    [Fact]
     public async Task Server_WithAcls_RefusesTheWeakestToken_AndAnotherUsersServer()
     {
         await using var machines = await CreateAsync();
         await machines.StartServerAsync($"{Server} --acl-enabled --initial-management-token {Root}");
-        var weakest = await machines.CreateTokenAsync("");
+        var weakest = await machines.CreateWeakestTokenAsync();
 
         await machines.AssertRefusesAsync(Own, "http://127.0.0.1:8500", weakest);
         await machines.AssertRefusesAsync(Other, "https://own.test:8503", weakest);

@@ -33,7 +33,7 @@ public sealed partial class ShippedFilesTests
             $"env {string.Join(' ', variables)} konsul-server --config ~/init/server/server.yaml --data-dir ~/data");
 
         Assert.Equal(new[] { 7000, 8503 }, await machines.PublicPortsAsync());
-        await machines.AssertRefusesAsync(Other, "https://own.test:8503", await machines.CreateTokenAsync("", token));
+        await machines.AssertRefusesAsync(Other, "https://own.test:8503", await machines.CreateWeakestTokenAsync(token));
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed partial class ShippedFilesTests
 
         await machines.StartServerAsync($"konsul-server --config ~/server.yaml --data-dir ~/data --initial-management-token {Token}");
 
-        var weakest = await machines.CreateTokenAsync("", Token);
+        var weakest = await machines.CreateWeakestTokenAsync(Token);
         await machines.AssertRefusesAsync(Other, "http://own.test:8500", weakest);
         await machines.AssertRefusesAsync(Other, "https://own.test:8503", weakest);
     }
@@ -62,16 +62,18 @@ public sealed partial class ShippedFilesTests
         machines.Start($"konsul-server {options.Replace(",", "").Replace("/home/app", "~")}");
 
         await machines.RunAsync("env SECRETS=~ bash ~/setup.sh");
-        var first = File.ReadAllText(machines.Hosts.PathOf("api/sidecar.yaml"));
-        await machines.RunAsync("env SECRETS=~ bash ~/setup.sh");
 
-        Assert.Equal(first, File.ReadAllText(machines.Hosts.PathOf("api/sidecar.yaml")));
         await machines.AssertRefusesAsync(Other, "http://own.test:8500");
         await machines.RunAsync("env CONSUL_HTTP_TOKEN_FILE=~/server/token konsulctl intention create --allow web api");
         machines.Start(
             "konsul-proxy sidecar --config ~/api/sidecar.yaml --ca-cert ~/api/ca.pem --server own.test:8503 --redis 127.0.0.1:6379 "
             + "--service api --service-port 8080");
         await machines.UntilReadyAsync("9090/ready");
+
+        // Every later "docker compose up" runs it again.
+        var first = File.ReadAllText(machines.Hosts.PathOf("api/sidecar.yaml"));
+        await machines.RunAsync("env SECRETS=~ bash ~/setup.sh");
+        Assert.Equal(first, File.ReadAllText(machines.Hosts.PathOf("api/sidecar.yaml")));
     }
 
     private static void Write(Machines machines, string name, string text) => File.WriteAllText(machines.Hosts.PathOf(name), text);
