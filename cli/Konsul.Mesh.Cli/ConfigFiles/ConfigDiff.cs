@@ -6,7 +6,7 @@ using Konsul.Mesh.Model.ConfigFiles;
 
 namespace Konsul.Mesh.Cli.ConfigFiles;
 
-/// <summary>Field-by-field diff of two versions of a config entry.</summary>
+/// <summary>Field-by-field diff of two versions of a config entry. It masks credentials, because it ends up in the logs of CI.</summary>
 internal static class ConfigDiff
 {
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -14,7 +14,8 @@ internal static class ConfigDiff
     /// <returns>Lines such as <c>~ Routes[0].Destination.Service: "a" -> "b"</c>; empty when both say the same.</returns>
     public static IReadOnlyList<string> Of(ConfigEntry? before, ConfigEntry? after)
     {
-        var (old, now) = (Members(before), Members(after));
+        var credentials = new RemovedCredentials(current: null);
+        var (old, now) = (Members(before, credentials), Members(after, credentials));
         var lines = new List<string>();
         foreach (var path in old.Keys.Concat(now.Keys).Distinct())
         {
@@ -33,12 +34,12 @@ internal static class ConfigDiff
         return lines;
     }
 
-    private static Dictionary<string, string> Members(ConfigEntry? entry)
+    private static Dictionary<string, string> Members(ConfigEntry? entry, RemovedCredentials credentials)
     {
         var members = new Dictionary<string, string>(StringComparer.Ordinal);
         if (entry is not null)
         {
-            Walk(JsonNode.Parse(EntryContent.Of(entry)), "", members);
+            Walk(credentials.HideIn(JsonNode.Parse(EntryContent.Of(entry))!.AsObject()), "", members);
         }
 
         return members;

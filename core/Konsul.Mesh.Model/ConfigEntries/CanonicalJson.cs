@@ -151,7 +151,7 @@ internal sealed class CanonicalJson(Utf8JsonWriter writer, string? entryName = n
             var isNull = reader.TokenType == JsonTokenType.Null;
             if (IsNew && (isNull || LenientJson.IsEmptyContainer(reader)))
             {
-                OpenSettings.RefuseEmptyList(type.Type, member.Name, full, isNull);
+                OpenSettings.RefuseEmptyMember(type.Type, member.Name, full, isNull);
             }
 
             if (!isNull)

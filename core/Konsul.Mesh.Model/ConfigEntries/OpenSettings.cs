@@ -36,19 +36,24 @@ public static class OpenSettings
         }
     }
 
-    /// <summary>Refuses an empty list that only the input shows, because an entry does not tell it from one that was left out.</summary>
-    /// <exception cref="ConfigEntryException">The member is an allowlist.</exception>
-    internal static void RefuseEmptyList(Type owner, string member, string path, bool isNull)
+    /// <summary>Refuses a null or empty member that only the input shows, because an entry does not tell it from one left out.</summary>
+    /// <exception cref="ConfigEntryException">The member is an allowlist, or holds one.</exception>
+    internal static void RefuseEmptyMember(Type owner, string member, string path, bool isNull)
     {
         if (owner == typeof(EdgePolicy) && member == nameof(EdgePolicy.AllowedSources))
         {
             throw new ConfigEntryException(path, $"{path} must not be empty: {AnyClient}");
         }
 
-        // Consul's clients send null for a list that was left out.
-        if (owner == typeof(IntentionHttpMatch) && member == nameof(IntentionHttpMatch.Methods) && !isNull)
+        // Consul's Go client, which Terraform uses too, omits an unset list of methods, so a null is a list that someone emptied.
+        if (owner == typeof(IntentionHttpMatch) && member == nameof(IntentionHttpMatch.Methods))
         {
             throw new ConfigEntryException(path, $"{path} must not be empty: list the methods, or leave it out for any method");
+        }
+
+        if (owner == typeof(IngressService) && member == nameof(IngressService.Edge) && isNull)
+        {
+            throw new ConfigEntryException(path, $"{path} is empty, so it admits every client: in AllowedSources, {AnyClient}");
         }
     }
 

@@ -102,8 +102,13 @@ public static class Redactor
     private static (int Start, int End) Parameter(string text, int separator, int start)
     {
         var name = NameBefore(text, separator);
-        var isQuery = text[separator] == '%' || text.AsSpan(0, separator - name.Length) is [.., '?' or '&'];
-        if (start == text.Length || !CredentialNames.Contains(name, isQuery))
+        var before = text.AsSpan(0, separator - name.Length);
+        var nestedName = AfterEncodedDelimiter(name);
+
+        // A semicolon separates parameters in some queries, but also the settings of a connection string, whose values end differently.
+        var isQuery = text[separator] == '%' || nestedName.Length < name.Length || before is [.., '?' or '&']
+            || (before is [.., ';'] && !IsSecretName(name));
+        if (start == text.Length || !CredentialNames.Contains(nestedName, isQuery))
         {
             return default;
         }
@@ -115,6 +120,20 @@ public static class Redactor
 
         var end = Find(text, start, isQuery ? QueryValueEnd : SettingEnd);
         return (start, text.AsSpan(end - 1) is [':' or ',', ' ', ..] ? end - 1 : end);
+    }
+
+    /// <summary>In a URL that is the value of a parameter, a name follows a percent-encoded <c>?</c>, <c>&amp;</c> or <c>;</c>.</summary>
+    private static ReadOnlySpan<char> AfterEncodedDelimiter(ReadOnlySpan<char> name)
+    {
+        for (var at = name.LastIndexOf('%'); at >= 0; at = name[..at].LastIndexOf('%'))
+        {
+            if (name[at..] is ['%', '3', 'F' or 'f' or 'B' or 'b', ..] or ['%', '2', '6', ..])
+            {
+                return name[(at + 3)..];
+            }
+        }
+
+        return name;
     }
 
     /// <summary>A header line as an HTTP parser quotes it. Prose such as "invalid token: expired" is not one.</summary>

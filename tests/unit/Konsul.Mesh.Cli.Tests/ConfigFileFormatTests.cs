@@ -182,6 +182,12 @@ public sealed class ConfigFileFormatTests
         Assert.Throws<CliException>(() => Read(name, start + string.Concat(Enumerable.Repeat("1,", 501_000)))).Message,
         StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("Kind: service-intentions\nName: a\nSources:\n- Name: b\n  Permissions:\n  - HTTP:\n      Methods:\n", "7: .*Methods must")]
+    [InlineData("Kind: ingress-gateway\nName: a\nListeners:\n- Port: 80\n  Services:\n  - Name: b\n    Edge:\n", "7: .*Edge is empty")]
+    public void Read_RestrictionWithoutAValue_IsRejected(string text, string message) =>
+        Assert.Matches(message, Assert.Throws<CliException>(() => Read("a.yaml", text)).Message);
+
     [Fact]
     public void Read_OversizedFile_IsRejected()
     {

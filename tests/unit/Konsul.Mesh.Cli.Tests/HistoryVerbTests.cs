@@ -75,6 +75,25 @@ public sealed class HistoryVerbTests
         Assert.Contains("revisions 1 to 3 are kept", run.Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("", "- ")]
+    [InlineData("\"Authorization\":\"****\"", "~ ")]
+    public async Task Rollback_OfACredential_ShowsTheChangeButNotTheValue(string earlier, string sign)
+    {
+        var history = $"[{Revision(2, "\"Authorization\":\"Bearer SEKRET1\"")},{Revision(1, earlier)}]";
+        using var cli = new ScriptedCli(history, """{"Revision":3}""");
+
+        var run = await cli.RunAsync("config rollback service-router api");
+
+        Assert.Contains($"{sign}Routes[0].Destination.RequestHeaders.Set.Authorization: \"****\"", run.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("SEKRET", run.Out, StringComparison.Ordinal);
+
+        static string Revision(int number, string header) => $$"""
+            {"Kind":"service-router","Name":"api","Revision":{{number}},"Entry":{"Kind":"service-router","Name":"api",
+             "Routes":[{"Destination":{"RequestHeaders":{"Set":{ {{header}} } } } }]} }
+            """;
+    }
+
     [Fact]
     public async Task Rollback_ManagedByKubernetes_Warns()
     {

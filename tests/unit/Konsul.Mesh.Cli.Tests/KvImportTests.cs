@@ -17,6 +17,7 @@ public sealed class KvImportTests : IAsyncLifetime
     [InlineData("staging", "app/color", "staging/app/color")]
     [InlineData("/staging/", "app/color", "staging/app/color")]
     [InlineData("staging", "app/", "staging/app/")]
+    [InlineData("staging", "/lead", "staging/lead")]
     [InlineData("/", "app/color", "app/color")]
     public async Task Prefix_IsAFolder(string prefix, string key, string written)
     {

@@ -197,6 +197,25 @@ public sealed class VerbTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Intention_AllowOverADeny_NamesTheJwtAndTheWayBack()
+    {
+        _server.On("GET /v1/connect/intentions/exact?source=web&destination=api", """{"Action":"deny"}""");
+
+        Assert.Matches("delete it to restore .* JWT", (await RunAsync("intention create --allow web api")).Error);
+    }
+
+    [Fact]
+    public async Task Kv_PurgeOfNothing_Fails()
+    {
+        _server.On("POST /v1/kv/app/?purge", "false");
+
+        var run = await RunAsync("kv purge app/");
+
+        Assert.Equal(1, run.Code);
+        Assert.Matches("nothing was purged.*--recurse", run.Error);
+    }
+
+    [Fact]
     public async Task Kv_Purge_PostsThePrefix()
     {
         _server.On("POST /v1/kv/app/?purge&recurse", "true");

@@ -38,7 +38,7 @@ internal static class IntentionCreateCommand
         var existing = before.IsFound ? before.Object() : [];
         if (!run.Value(Replace) && RestrictionLost(existing, action) is { } restriction)
         {
-            throw new CliException(CliExit.Failed, $"the intention {source} => {destination} {restriction}; pass --replace to replace it");
+            throw new CliException(CliExit.Failed, $"the intention {source} => {destination} {restriction}");
         }
 
         var body = new JsonObject { ["SourceType"] = "consul", ["Action"] = action };
@@ -65,9 +65,12 @@ internal static class IntentionCreateCommand
     {
         if (existing["Permissions"] is JsonArray { Count: > 0 })
         {
-            return "has permissions";
+            return "has permissions; pass --replace to replace it";
         }
 
-        return action == "allow" && existing.Text("Action") == "deny" ? "is a deny" : null;
+        return action == "allow" && existing.Text("Action") == "deny"
+            ? "is a deny; delete it to restore what applied before it, or pass --replace to allow the source, which also frees it from "
+                + "any JWT that a wildcard entry requires"
+            : null;
     }
 }

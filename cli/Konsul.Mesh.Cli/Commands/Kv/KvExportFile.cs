@@ -17,8 +17,9 @@ internal static class KvExportFile
     private static readonly string[] ListingFields = ["CreateIndex", "ModifyIndex", "LockIndex", "Session"];
 
     /// <param name="chosenNamespace">That of <c>--namespace</c>, if any.</param>
+    /// <param name="folder">Where the keys go: empty, or with a slash at its end.</param>
     /// <exception cref="CliException">Names the entry and its fault.</exception>
-    public static List<Entry> Parse(byte[] json, string? chosenNamespace)
+    public static List<Entry> Parse(byte[] json, string? chosenNamespace, string folder)
     {
         List<Entry> entries = [];
         Dictionary<string, Entry> byKey = new(StringComparer.Ordinal);
@@ -27,6 +28,11 @@ internal static class KvExportFile
             try
             {
                 var entry = ReadEntry(item, chosenNamespace);
+                if (folder.Length > 0)
+                {
+                    entry = entry with { Key = folder + entry.Key.TrimStart('/') };
+                }
+
                 var key = NamespacedKey.Of(entry.Namespace ?? chosenNamespace ?? "", entry.Key);
                 if (byKey.TryAdd(key, entry))
                 {

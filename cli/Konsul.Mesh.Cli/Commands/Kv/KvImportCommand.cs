@@ -23,8 +23,7 @@ internal static class KvImportCommand
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var folder = KvCommands.FolderOf(run.Value(Prefix));
-        var entries = KvExportFile.Parse(run.ReadJson(run.Required(Source), MaxInput), run.Settings.Namespace)
-            .ConvertAll(entry => entry with { Key = folder + entry.Key });
+        var entries = KvExportFile.Parse(run.ReadJson(run.Required(Source), MaxInput), run.Settings.Namespace, folder);
         await WriteAsync(run, entries);
         return new CommandResult
         {

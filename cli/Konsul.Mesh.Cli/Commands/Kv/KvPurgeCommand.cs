@@ -17,12 +17,19 @@ internal static class KvPurgeCommand
     {
         var key = KvCommands.KeyOf(run);
         var query = run.Value(Recurse) ? "?purge&recurse" : "?purge";
-        (await run.Api.PostAsync($"/v1/kv/{ApiPath.Key(key)}{query}", run.Cancellation)).Found("kv purge");
+        var response = (await run.Api.PostAsync($"/v1/kv/{ApiPath.Key(key)}{query}", run.Cancellation)).Found("kv purge");
+        var subject = run.Value(Recurse) ? $"{key}*" : key;
+        if (response.Text != "true")
+        {
+            var advice = run.Value(Recurse) ? "check the prefix and --namespace" : "check the key and --namespace, or add --recurse";
+            throw new CliException(CliExit.Failed, $"nothing was purged, because {subject} has no past values; {advice}");
+        }
+
         return new CommandResult
         {
             Data = new JsonObject { ["Key"] = key, ["Purged"] = true },
             Names = [key],
-            Message = $"Purged the past values of {key}{(run.Value(Recurse) ? "*" : "")}.",
+            Message = $"Purged the past values of {subject}.",
         };
     }
 }

@@ -224,8 +224,8 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
             throw ApiException.BadRequest("POST requires the parameter purge; write a value with PUT");
         if (!recurse)
             RequireKey(context);
-        await state.WriteAsync(context.Access, new KvPurge { Key = KeyOf(context), Recurse = recurse }, context.Aborted);
-        await context.BoolAsync(true);
+        var result = await state.WriteAsync(context.Access, new KvPurge { Key = KeyOf(context), Recurse = recurse }, context.Aborted);
+        await context.BoolAsync(result.Changed);
     }
 
     private static void RefusePurge(ApiContext context)

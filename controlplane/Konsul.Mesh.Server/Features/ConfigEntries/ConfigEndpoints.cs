@@ -50,7 +50,32 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
     {
         var namespaced = entries.Where(entry => ConfigEntryReader.IsNamespaced(entry.Kind));
         NameWarnings.Add(context, view, namespaced.SelectMany(entry => EntryNamespaces.LocalReferences(entry).Prepend(entry.Name)));
-        var warnings = entries.SelectMany(entry => SettingWarnings.Of(entry, view.Config), (entry, warning) => (entry, warning));
+        Send(context, entries.SelectMany(entry => SettingWarnings.Of(entry, view.Config), (entry, warning) => (entry, $"{warning}")));
+    }
+
+    /// <summary>A rollback must work in an emergency, so it only warns of what a write would refuse.</summary>
+    /// <param name="restored">Null stands for an entry that the rollback deletes.</param>
+    public static void WarnOfRestored(ApiContext context, IEnumerable<ConfigEntry?> restored)
+    {
+        var warnings = new List<(ConfigEntry, string)>();
+        foreach (var entry in restored.OfType<ConfigEntry>())
+        {
+            try
+            {
+                OpenSettings.Refuse(entry);
+                SupportedSettings.Require(entry);
+            }
+            catch (ConfigEntryException e)
+            {
+                warnings.Add((entry, $"a write would refuse this revision: {e.Message}"));
+            }
+        }
+
+        Send(context, warnings);
+    }
+
+    private static void Send(ApiContext context, IEnumerable<(ConfigEntry Entry, string Warning)> warnings)
+    {
         foreach (var (i, (entry, warning)) in warnings.Take(MaxWarnings + 1).Index())
         {
             // A map key may have characters that a header cannot.

@@ -10,6 +10,7 @@ using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
@@ -102,6 +103,7 @@ internal sealed class HistoryEndpoints(
             throw new ApiException(409, $"{kind}/{name} was modified concurrently");
 
         var view = state.View;
+        ConfigEndpoints.WarnOfRestored(context, [target.Entry]);
         ConfigEndpoints.Warn(context, view, target.Entry is null ? [] : [target.Entry]);
         emptySubsets.Warn(context, [name], view);
         await context.JsonAsync(WithEntry(context, view, RevisionsOf(view, kind, name)[^1]), MeshJson.Default.EntryRevision);

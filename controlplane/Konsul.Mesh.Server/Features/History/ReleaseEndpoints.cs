@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Contracts.Routes;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
@@ -85,6 +86,7 @@ internal sealed class ReleaseEndpoints(ReplicatedState state, EmptySubsets empty
 
         var changes = ChangesOf(restorations, time.GetUtcNow());
         var (_, after) = await _writes.WriteAsync(context, new() { Changes = changes, Stamp = stamp }, isDryRun);
+        ConfigEndpoints.WarnOfRestored(context, restorations.Select(restoration => restoration.Previous));
         emptySubsets.Warn(context, restorations.Select(restoration => restoration.Name), after);
         await context.JsonAsync(restorations.ConvertAll(r => ResponseOf(r, isDryRun)), MeshJson.Default.IReadOnlyListRestoredEntry);
     }

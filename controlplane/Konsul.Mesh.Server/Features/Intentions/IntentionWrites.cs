@@ -17,23 +17,35 @@ internal sealed class IntentionWrites(ReplicatedState state, TimeProvider time)
     private readonly EntryWrites _entries = new(state, time);
 
     /// <summary>An entry's JWT requirement does not extend to the intentions of a more specific entry.</summary>
-    /// <exception cref="ApiException">409: a new intention would free its source from the requirement of a wildcard entry.</exception>
+    /// <exception cref="ApiException">409: it would free a new or denied source from the JWT of a wildcard entry.</exception>
     public static void RefuseExemption(ApiContext context, StateView view, Intention intention)
     {
-        var isDeny = intention is { Action: IntentionAction.Deny, Permissions.IsEmpty: true };
-        if (isDeny || context.Query.Has("replace") || view.Intentions.Get(intention.SourceName, intention.DestinationName) is not null)
+        var existing = view.Intentions.Get(intention.SourceName, intention.DestinationName);
+        var isFreeAlready = existing is not null && !IsDeny(existing);
+        if (IsDeny(intention) || isFreeAlready)
         {
             return;
         }
 
         var requiring = Intention.PatternsOf(intention.DestinationName).FirstOrDefault(name => EntryWithJwt(view, name) is not null);
-        if (requiring is not null && requiring != intention.DestinationName)
+        if (requiring is null || requiring == intention.DestinationName)
         {
-            throw new ApiException(
-                409,
-                $"The intention {PairOf(intention)} would free its source from the JWT that a wildcard entry requires. Write a "
-                + "service-intentions entry with that JWT instead, or add the parameter replace (--replace) to free it");
+            return;
         }
+
+        if (context.Query.Has("replace"))
+        {
+            context.Warn("The intention frees its source from the JWT that a wildcard entry requires. Delete the intention to undo that");
+            return;
+        }
+
+        var advice = existing is null
+            ? "Write a service-intentions entry with that JWT instead"
+            : "Delete the deny to restore what applied before it";
+        throw new ApiException(
+            409,
+            $"The intention {PairOf(intention)} would free its source from the JWT that a wildcard entry requires. {advice}, or add the "
+            + "parameter replace (--replace) to free it");
     }
 
     /// <param name="intention">With the ID of an existing intention, it moves that one to its own source and destination.</param>
@@ -103,6 +115,8 @@ internal sealed class IntentionWrites(ReplicatedState state, TimeProvider time)
 
     private static ServiceIntentions? EntryWithJwt(StateView view, string destination) =>
         view.Config.Find(ServiceIntentions.KindWord, destination) is ServiceIntentions { Jwt: not null } entry ? entry : null;
+
+    private static bool IsDeny(Intention intention) => intention is { Action: IntentionAction.Deny, Permissions.IsEmpty: true };
 
     private static string PairOf(Intention intention) => $"{intention.SourceName} => {intention.DestinationName}";
 

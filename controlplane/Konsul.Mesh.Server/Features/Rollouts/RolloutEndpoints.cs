@@ -126,6 +126,7 @@ internal sealed class RolloutEndpoints(
         }
 
         await _state.ProposeAsync(command with { Stamp = context.Access.Attribute(command.Stamp) }, context.Aborted);
+        ConfigEndpoints.WarnOfRestored(context, (command.Changes?.Writes ?? []).Select(write => write.Entry));
         emptySubsets.Warn(context, rollout.Entries.Select(entry => entry.Name), _state.View);
         await RespondAsync(context, command.Rollout);
     }

@@ -7,6 +7,10 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 /// <summary>The rate limits of one service or ingress gateway that apply to a call.</summary>
 internal sealed class LimitFindings(MeshFacts facts, string service, ServiceProtocol protocol)
 {
+    private const string DivisionAdvice =
+        "Without Redis the limit is divided among all healthy instances, even those that get no calls. To let one instance admit more "
+        + "than its share, give the proxies `--redis`, or set the limit's Mode to local. ";
+
     /// <param name="requests">The forms in which the request arrives; null for a TCP connection.</param>
     /// <param name="rejected">The source's calls that the service's limits rejected in the last minute.</param>
     public Finding Of(IEnumerable<SimulatedRequest?> requests, double rejected)
@@ -46,7 +50,15 @@ internal sealed class LimitFindings(MeshFacts facts, string service, ServiceProt
         return new Finding(
             isPerUser ? Outcome.Warning : Outcome.Error,
             $"A rate limit of {service} rejected {rejected} calls of this source in the last minute.",
-            "Raise the limit, or slow the caller down. `konsulctl ratelimit top --admin-addr HOST:9090` shows who uses it.");
+            (IsDivided(enforced) ? DivisionAdvice : "")
+            + "Raise the limit, or slow the caller down. `konsulctl ratelimit top --admin-addr HOST:9090` shows who uses it.");
+    }
+
+    private bool IsDivided(List<RateLimitRule> enforced)
+    {
+        var receivers = facts.ReceiversOf(service);
+        return receivers.Count > 1 && enforced.Exists(limit => limit.Mode != "local")
+            && receivers.Exists(proxy => facts.ReportOf(proxy) is { Status.Redis: null });
     }
 
     private static string UnitOf(RateLimitRule limit) => limit.Unit.Length > 0 ? limit.Unit : "requests";

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using System.Text.Json;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.ConfigEntries;
@@ -69,18 +70,27 @@ public sealed class ClosedByDefaultTests(AclServer acl) : IClassFixture<AclServe
 
         Assert.Equal("""{"Allowed":false}""", (await SendAsync("GET", $"{Intentions}/check?{Pair}")).Text);
         Assert.Equal(HttpStatusCode.Conflict, (await SendAsync("PUT", $"{Intentions}/exact?{Pair}", "{'Action':'allow'}")).Status);
-        await SendAsync("PUT", $"{Intentions}/exact?{Pair}&replace", "{'Action':'allow'}");
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync("PUT", $"{Intentions}/exact?{Pair}", "{'Action':'deny'}")).Status);
+        var overDeny = await SendAsync("PUT", $"{Intentions}/exact?{Pair}", "{'Action':'allow'}");
+        Assert.Equal(HttpStatusCode.Conflict, overDeny.Status);
+        Assert.Matches("JWT.*Delete the deny", overDeny.Text);
+        var replaced = await SendAsync("PUT", $"{Intentions}/exact?{Pair}&replace", "{'Action':'allow'}");
+        Assert.Contains("JWT", replaced.Headers["X-Konsul-Warning"]);
         Assert.Equal("""{"Allowed":true}""", (await SendAsync("GET", $"{Intentions}/check?{Pair}")).Text);
     }
 
     [Theory]
     [InlineData("/v1/config", Gateway + "{'AllowedSources':[],'Compress':true}}]}]}", "0.0.0.0/0")]
     [InlineData("/v1/config", Gateway + "{'AllowedSources':null,'Compress':true}}]}]}", "0.0.0.0/0")]
+    [InlineData("/v1/config", Gateway + "null}]}]}", "Edge is empty")]
     [InlineData("/v1/config", Gateway + "{}}]}]}", "Edge is empty")]
     [InlineData("/v1/config", "{'Kind':'jwt-provider','Name':'open'," + Keys + "}", "Audiences is required")]
     [InlineData("/v1/config", "{'Kind':'jwt-provider','Name':'open','Audiences':['*','a']," + Keys + "}", "Audiences")]
     [InlineData(
         Intentions + "/exact?source=a&destination=marked", "{'Permissions':[{'Action':'allow','HTTP':{'PathExact':'/','Methods':[]}}]}",
+        "Methods")]
+    [InlineData(
+        Intentions + "/exact?source=a&destination=marked", "{'Permissions':[{'Action':'allow','HTTP':{'PathExact':'/','Methods':null}}]}",
         "Methods")]
     [InlineData("/v1/acl/policy", "{'Name':'blank','Rules':''}", "no rules")]
     [InlineData("/v1/acl/policy", "{'Name':'blank','Rules':'# Cut off here'}", "no rules")]
@@ -120,6 +130,21 @@ public sealed class ClosedByDefaultTests(AclServer acl) : IClassFixture<AclServe
             .Where(finding => finding.Text("Status") == "error").Select(finding => finding.Text("Subject")).ToList();
         Assert.Superset(new HashSet<string> { "jwt-provider/stored", "blanked", "cut" }, errors.ToHashSet());
         Assert.DoesNotContain("none", errors);
+    }
+
+    [Theory]
+    [InlineData("single", "/v1/mesh/rollback/jwt-provider/single")]
+    [InlineData("released", "/v1/mesh/release/rollback?name=released")]
+    public async Task Rollback_ToWhatAWriteWouldRefuse_WorksAndWarns(string name, string path)
+    {
+        var open = $"{{'Kind':'jwt-provider','Name':'{name}',{Keys}}}";
+        await StoreAsync(new SetConfigEntry { Entry = ConfigEntryReader.Read(Encoding.UTF8.GetBytes(open.Replace('\'', '"'))) });
+        await SendAsync("PUT", $"/v1/config?revision-name={name}", open.Insert(1, "'Audiences':['api'],"));
+
+        var reply = await SendAsync("POST", path);
+
+        Assert.Equal(HttpStatusCode.OK, reply.Status);
+        Assert.Contains($"{name}: a write would refuse this revision: Audiences is required", reply.Headers["X-Konsul-Warning"]);
     }
 
     private async Task StoreAsync(Command command) =>

@@ -39,7 +39,9 @@ public sealed class RemovedValueTests(AclServer acl) : IClassFixture<AclServer>
         Assert.Equal(HttpStatusCode.Forbidden, (await acl.AsAsync(partial, "POST", "/v1/kv/purged/b?purge")).Status);
         Assert.Equal(HttpStatusCode.BadRequest, (await acl.AsAsync(partial, "DELETE", "/v1/kv/purged/a?purge")).Status);
 
-        await acl.MustAsync("POST", "/v1/kv/purged/a?purge");
+        Assert.Equal("false", (await acl.MustAsync("POST", "/v1/kv/purged/?purge")).Text);
+        Assert.Equal("false", (await acl.MustAsync("POST", "/v1/kv/purged/a?purge&ns=other")).Text);
+        Assert.Equal("true", (await acl.MustAsync("POST", "/v1/kv/purged/a?purge")).Text);
         Assert.Equal(["new"], await VersionsAsync("purged/a"));
         Assert.Equal(["new", "old"], await VersionsAsync("purged/ab"));
 

@@ -27,6 +27,23 @@ public sealed class RefusedCallTests
     }
 
     [Fact]
+    public async Task Explain_RejectedByADividedLimit_NamesTheDivisionAndItsRemedies()
+    {
+        await using var mesh = await LiveMesh.StartAsync();
+        await mesh.ApplyAsync("{'Kind':'rate-limit','Name':'edge','Limits':[{'Name':'one','Limit':1,'Window':'1h'}]}");
+        var call = new MeshCall("edge", "GET", "/", Role: "ops");
+        Assert.Equal(200, (await mesh.SendAsync(call)).Status);
+        Assert.Equal(429, (await mesh.SendAsync(call)).Status);
+        const string Explain = "/v1/mesh/explain?source=edge&destination=api&path=/";
+        var alone = await mesh.Server.UntilAsync(Explain, reply => reply.Text.Contains("Raise the limit", StringComparison.Ordinal));
+
+        await mesh.Server.MustPutAsync("/v1/agent/service/register", """{"Kind":"ingress-gateway","Name":"edge","ID":"idle"}""");
+
+        Assert.DoesNotContain("divided", alone.Text, StringComparison.Ordinal);
+        Assert.Matches("divided among all healthy instances.*--redis.*Mode to local", (await mesh.Server.GetAsync(Explain)).Text);
+    }
+
+    [Fact]
     public async Task Explain_CorsPreflight_SucceedsLikeTheRealOne()
     {
         await using var mesh = await LiveMesh.StartAsync();

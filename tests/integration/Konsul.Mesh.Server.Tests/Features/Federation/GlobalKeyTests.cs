@@ -44,6 +44,8 @@ public sealed class GlobalKeyTests(TwoDatacenters datacenters) : IClassFixture<T
         await Two.MustPutAsync("/v1/kv/apart/a", "of dc2");
         await One.MustPutAsync("/v1/kv/apart/local", "of dc1");
         await Two.MustPutAsync("/v1/kv/apart/a?global&ns=prod&flags=7", "of prod");
+        await Two.MustPutAsync("/v1/txn?global", """[{"KV":{"Verb":"set","Key":"imported","Namespace":"prod","Value":"eA=="}}]""");
+        await Two.UntilAsync("/v1/kv/imported?raw&global&stale&ns=prod", r => r.Text == "x");
         await Two.MustPutAsync("/v1/txn?global", """[{"KV":{"Verb":"set","Key":"apart/a","Value":"Z2xvYmFs"}}]""");
 
         await Two.UntilAsync("/v1/kv/apart/a?raw&global&stale", r => r.Text == "global");

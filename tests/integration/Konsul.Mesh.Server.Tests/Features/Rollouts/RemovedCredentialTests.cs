@@ -1,6 +1,5 @@
 using System.Text;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Server.Features.History;
 
 namespace Konsul.Mesh.Server.Tests.Features.Rollouts;
 

@@ -1,26 +1,27 @@
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Text;
 
-namespace Konsul.Mesh.Server.Features.History;
+namespace Konsul.Mesh.Model.ConfigEntries;
 
 /// <summary>Shows the earlier versions of one config entry without the credentials that it no longer has.</summary>
 /// <remarks>
 /// The reader can get the current entry anyway, so a credential that is still in it stays, and a diff does not take it for a change. For
 /// the same reason each removed credential gets its own mask: <c>****</c>, <c>**** (2)</c> and so on.
 /// </remarks>
-/// <param name="current">Null if the entry was deleted.</param>
-internal sealed class RemovedCredentials(ConfigEntry? current)
+/// <param name="current">Null hides every credential, as for an entry that was deleted.</param>
+public sealed class RemovedCredentials(ConfigEntry? current)
 {
     /// <summary>The members that hold the value of the header or parameter that their object names.</summary>
     private static readonly string[] ValueMembers = ["Value", "Exact", "Prefix", "Suffix", "Contains", "Regex"];
 
-    private readonly HashSet<string> _kept = [.. CredentialsIn(EntryJson.Of(current), isSecret: false).Select(found => found.Text)];
+    private readonly HashSet<string> _kept = [.. CredentialsIn(JsonOf(current), isSecret: false).Select(found => found.Text)];
     private readonly Dictionary<string, int> _numbers = [];
 
-    public JsonObject? Hide(ConfigEntry? entry)
+    public JsonObject? Hide(ConfigEntry? entry) => HideIn(JsonOf(entry));
+
+    /// <summary>Masks an entry's JSON in place, and returns it.</summary>
+    public JsonObject? HideIn(JsonObject? json)
     {
-        var json = EntryJson.Of(entry);
         foreach (var (node, text, masked) in CredentialsIn(json, isSecret: false).Where(found => !_kept.Contains(found.Text)).ToList())
         {
             _numbers.TryAdd(text, _numbers.Count + 1);
@@ -51,9 +52,15 @@ internal sealed class RemovedCredentials(ConfigEntry? current)
             default:
                 var text = TextOf(node);
                 var masked = isSecret ? Redactor.Mask : Redactor.Redact(text);
-                return text.Length == 0 || masked == text ? [] : [new(node!, text, masked)];
+
+                // A mask from the history is numbered too, or a diff would take it for the credential that gets the same mask here.
+                var isCredential = masked != text || text.Contains(Redactor.Mask, StringComparison.Ordinal);
+                return text.Length > 0 && isCredential ? [new(node!, text, masked)] : [];
         }
     }
+
+    private static JsonObject? JsonOf(ConfigEntry? entry) =>
+        entry is null ? null : JsonNode.Parse(ConfigEntryWriter.ToBytes(entry))!.AsObject();
 
     /// <summary>Some names, such as <c>key</c>, are secret only in a query.</summary>
     private static bool IsSecretName(string name) => Redactor.IsSecretName(name) || Redactor.Redact($"/?{name}=x") != $"/?{name}=x";
