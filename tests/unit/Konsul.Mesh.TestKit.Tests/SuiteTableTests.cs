@@ -42,7 +42,7 @@ public sealed class SuiteTableTests
     [InlineData($"{Features}/Rollouts/Judge.cs", "gate simulation cluster", "")]
     [InlineData(
         "proxy/Konsul.Mesh.Proxy.Core/Gateways/Ingress/IngressPipeline.cs",
-        "gate long e2e library framework replacements neighbors workloads",
+        "gate long e2e defaults library framework replacements neighbors workloads",
         "k8s-chart k8s-gateway k8s-library")]
     [InlineData($"{Controller}/Cni/Daemon.cs", "gate manifests", "k8s-cni")]
     [InlineData("cli/Konsul.Mesh.Cli/Konsul.Mesh.Cli.csproj", "gate e2e smoke", "e2e smoke package")]

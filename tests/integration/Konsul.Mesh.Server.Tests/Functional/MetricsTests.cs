@@ -29,7 +29,9 @@ public sealed class MetricsTests
 
         Assert.Contains("konsul_raft_leader 1\n", page, StringComparison.Ordinal);
         Assert.Contains("konsul_raft_members{role=\"voter\"} 1\n", page, StringComparison.Ordinal);
-        Assert.Contains("konsul_state_apply_duration_seconds_count{command=\"kv_set\"} 1\n", page, StringComparison.Ordinal);
+
+        // The other write is the record of the server's security options.
+        Assert.Contains("konsul_state_apply_duration_seconds_count{command=\"kv_set\"} 2\n", page, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -17,6 +17,7 @@ namespace Konsul.Mesh.Server.Tests.Functional;
 internal sealed class ThreeServers : IAsyncDisposable
 {
     private const int RaftPort = 7000;
+    private static readonly JoinToken TokenForAcls = JoinToken.Create("a-join-token-for-these-tests");
     private readonly List<Site> _sites = [.. Site.OnLoopback(3)];
     private readonly List<string> _directories = [TestServer.NewDirectory(), TestServer.NewDirectory(), TestServer.NewDirectory()];
     private readonly List<TestServer?> _servers = [null, null, null];
@@ -44,11 +45,11 @@ internal sealed class ThreeServers : IAsyncDisposable
                 NodeName = $"node-{i}",
                 Raft = new HostPort(_sites[i].Address, RaftPort),
                 BootstrapExpect = 3,
-                JoinToken = JoinToken.Create("a-join-token-for-these-tests"),
                 RetryJoin = [.. _sites.Select(s => new PeerAddress(s.Address, RaftPort))],
                 TuneLog = log => WaitsForLeader ? log with { Timing = LongTimeouts } : log,
             };
-            return change?.Invoke(settings) ?? settings;
+            settings = change?.Invoke(settings) ?? settings;
+            return settings is { AclEnabled: true, JoinToken: null } ? settings with { JoinToken = TokenForAcls } : settings;
         });
         return (_servers[i] = server)!;
     }

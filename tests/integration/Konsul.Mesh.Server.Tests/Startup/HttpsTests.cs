@@ -183,10 +183,12 @@ public sealed class HttpsTests : IDisposable
         StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("", "ACLs are disabled and the API listens on 0.0.0.0:8500 (HTTP), 0.0.0.0:8503 (gRPC).")]
-    [InlineData("--dev --etcd-addr [::]:2379", "ACLs are disabled and the API listens on [::]:2379 (etcd).")]
-    [InlineData("--dev --http-also 192.0.2.1:80", "192.0.2.1:80 (HTTP)")]
-    [InlineData("--dev --https-addr :1", "0.0.0.0:1 (HTTPS)")]
+    [InlineData("--insecure-no-acl", "ACLs are disabled and the API listens on 0.0.0.0:8500 (HTTP), 0.0.0.0:8503 (gRPC).")]
+    [InlineData("--dev --insecure-no-acl --etcd-addr [::]:2379", "ACLs are disabled and the API listens on [::]:2379 (etcd).")]
+    [InlineData("--dev --insecure-no-acl --http-also 192.0.2.1:80", "192.0.2.1:80 (HTTP)")]
+    [InlineData("--dev --insecure-no-acl --https-addr :1", "0.0.0.0:1 (HTTPS)")]
+    [InlineData("--advertise-addr 192.0.2.1", "Other hosts cannot reach this server")]
+    [InlineData("", null)]
     [InlineData("--dev --https-addr 127.0.0.1:1 --tls-ca-file c", "has no effect without --tls-verify-incoming")]
     [InlineData("--acl-enabled --https-only --https-addr :1 --tls-ca-file c --tls-verify-incoming", "; 0.0.0.0:8503 (gRPC) can be used")]
     [InlineData("--dev --https-addr :1 --tls-ca-file c --tls-verify-incoming", null)]

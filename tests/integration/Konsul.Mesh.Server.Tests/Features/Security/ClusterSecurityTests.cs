@@ -98,10 +98,10 @@ public sealed class ClusterSecurityTests : IDisposable
     public async Task Restart_OneServerWithAclsThatAllow_KeepsClientsWithoutTokensWorkingAtTheOthers()
     {
         await using var cluster = new ThreeServers();
-        await cluster.StartAsync();
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(i => cluster.StartAsync(i, s => s with { JoinToken = Join })));
 
         await cluster.StopAsync(2);
-        await cluster.StartAsync(2, s => s with { ManagementToken = AclServer.Root, AclAllowsByDefault = true });
+        await cluster.StartAsync(2, s => Closed(s) with { AclAllowsByDefault = true });
 
         await cluster[0].UntilAsync(Security, reply => reply.Json.GetProperty("Acl").GetString() == "allow");
         await cluster.WriteAsync(0, "/v1/kv/x");
