@@ -5,8 +5,9 @@ namespace Konsul.Mesh.Net;
 
 /// <summary>
 /// Creates the policies by which .NET builds a peer's certificate chain. A handshake without one fetches a missing issuer from the URL in
-/// the peer's certificate (RFC 5280 section 4.2.2.1), before any verification, so whoever answers chooses the URL. These policies fetch
-/// nothing: the peer must send its intermediates, and revocation lists, which private CAs rarely publish, are not checked.
+/// the peer's certificate (RFC 5280 section 4.2.2.1), before any verification, so an unverified peer chooses the URL.
+/// These policies fetch nothing, so the peer must send its intermediates.
+/// They do not check revocation lists, which private CAs rarely publish.
 /// </summary>
 #if STANDALONE_PACKAGE
 internal

@@ -5,8 +5,8 @@ using Konsul.Mesh.Hosting.Options;
 namespace Konsul.Mesh.Server.Configuration;
 
 /// <summary>
-/// Decides who can reach a server. Unless ACLs deny by default, whoever reaches an API gets every service's key, so the APIs then stay on
-/// loopback. The ports for metrics, Raft and other datacenters' servers are no such APIs: they hold no secret or authenticate every peer.
+/// Keeps a server's APIs on loopback unless ACLs deny by default, because any client of an API could otherwise get every service's key.
+/// The ports for metrics, Raft and other datacenters' servers are exempt: they hold no secret or authenticate every peer.
 /// </summary>
 internal static class Exposure
 {

@@ -5,9 +5,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Konsul.Mesh.Proxy.Control.AgentApi;
 
 /// <summary>
-/// The requests for which an agent API lends a token to whoever can reach it. None of them returns a private key, a certificate, a secret
-/// or a token, or changes who may do what. A route that is not listed here gets no token, and neither does an unusual spelling of one that
-/// is: the servers also route on the path as it was sent.
+/// The routes on which the agent API adds its own token to a request that has none. No such route returns a private key, a certificate,
+/// a secret or a token, or changes who may do what. An unlisted route gets no token. Neither does an unusual spelling of a listed one,
+/// because the servers also route on the path as it was sent.
 /// </summary>
 internal static class LentRoutes
 {

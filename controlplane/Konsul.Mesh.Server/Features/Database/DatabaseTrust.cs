@@ -12,6 +12,6 @@ internal enum DatabaseTrust
     /// <summary>Nothing, because the connection names a TLS mode that does not verify.</summary>
     Waived,
 
-    /// <summary>Nothing, although nobody chose that. Releases up to 0.5.0 stored such connections.</summary>
+    /// <summary>The database's certificate is not verified, which was the default of connections stored up to 0.5.0.</summary>
     Unverified,
 }
