@@ -163,15 +163,16 @@ public sealed class OperatorVerbTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Save_AnotherIsWriting_LeavesItsFileAlone()
+    public async Task Save_AnotherIsWritingOrWasKilled_SucceedsAndLeavesItsFileAlone()
     {
-        _server.On("GET /v1/snapshot", TestSnapshot.Whole);
+        var snapshot = TestSnapshot.Whole;
+        _server.On("GET /v1/snapshot", snapshot);
         await File.WriteAllTextAsync(SnapshotPath + ".new", "another's", TestContext.Current.CancellationToken);
 
         var run = await RunAsync("snapshot", "save", SnapshotPath);
 
-        Assert.Equal(1, run.Code);
-        Assert.Empty(_server.Requests);
+        Assert.Equal(0, run.Code);
+        Assert.Equal(snapshot, await File.ReadAllBytesAsync(SnapshotPath, TestContext.Current.CancellationToken));
         Assert.Equal("another's", await File.ReadAllTextAsync(SnapshotPath + ".new", TestContext.Current.CancellationToken));
     }
 

@@ -56,10 +56,10 @@ internal static class SnapshotSaveCommand
 
     private static async Task<SnapshotMeta> SaveAsync(Invocation run, string path)
     {
-        var partial = path + ".new";
+        // Each save has its own partial file, so neither a concurrent save nor the remains of a killed one are in its way.
+        var partial = $"{path}.{Guid.NewGuid():N}.new";
         var options = new FileStreamOptions
         {
-            // Never overwrite: another save may be writing the file.
             Mode = FileMode.CreateNew,
             Access = FileAccess.ReadWrite,
             Share = FileShare.None,
