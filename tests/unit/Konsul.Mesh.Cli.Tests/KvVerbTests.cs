@@ -31,6 +31,50 @@ public sealed class KvVerbTests : IAsyncLifetime
         Assert.Equal([request], _server.Requests);
     }
 
+    [Theory]
+    [InlineData("""["app/", "apple/"]""")]
+    [InlineData("""["apple/"]""")]
+    public async Task Delete_FolderNameThatAlsoStartsOtherKeys_DeletesNothing(string keys)
+    {
+        _server.On("GET /v1/kv/app?keys&separator=/", keys);
+
+        var run = await RunAsync("kv delete app --recurse");
+
+        Assert.Equal(64, run.Code);
+        Assert.Contains("\"apple/\"", run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain(_server.Requests, request => request.StartsWith("DELETE", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Delete_FolderNameThatStartsNoOtherKey_DeletesTheKeyAndTheFolder()
+    {
+        _server.On("GET /v1/kv/app?keys&separator=/", """["app", "app/"]""");
+        _server.On("DELETE /v1/kv/app?recurse", "true");
+
+        Assert.Equal(0, (await RunAsync("kv delete app --recurse")).Code);
+    }
+
+    [Theory]
+    [InlineData("kv delete tmp-* --recurse", "DELETE /v1/kv/tmp-?recurse")]
+    [InlineData("kv purge tmp-* --recurse", "POST /v1/kv/tmp-?purge&recurse")]
+    [InlineData("kv delete tmp-*", "DELETE /v1/kv/tmp-%2A")]
+    public async Task Recurse_PrefixWithAStar_CoversEveryKeyThatStartsSo(string commandLine, string request)
+    {
+        await RunAsync(commandLine);
+
+        Assert.Equal([request], _server.Requests);
+    }
+
+    [Theory]
+    [InlineData("kv purge app --recurse")]
+    [InlineData("kv purge * --recurse")]
+    [InlineData("kv delete * --recurse")]
+    public async Task Recurse_UnclearOrEmptyPrefix_SendsNothing(string commandLine)
+    {
+        Assert.Equal(64, (await RunAsync(commandLine)).Code);
+        Assert.Empty(_server.Requests);
+    }
+
     [Fact]
     public async Task Kv_Global_AsksThePrimaryDatacenter()
     {

@@ -8,7 +8,10 @@ namespace Konsul.Mesh.Cli.Commands.Kv;
 
 internal static class KvDeleteCommand
 {
-    private static readonly Option<bool> Recurse = new("--recurse") { Description = "Delete all keys with this prefix" };
+    private static readonly Option<bool> Recurse = new("--recurse")
+    {
+        Description = "Delete a folder, as in app/, or all keys with a prefix, as in 'app*'",
+    };
     private static readonly Option<string?> Cas = new("--cas")
     {
         Description = "Check-and-set: require this ModifyIndex",
@@ -25,6 +28,13 @@ internal static class KvDeleteCommand
         if (run.Value(Recurse) && run.Number(Cas) is not null)
         {
             throw new CliException(CliExit.Usage, "--cas cannot be combined with --recurse");
+        }
+
+        if (run.Value(Recurse))
+        {
+            var prefix = KvPrefix.Parse(key);
+            await prefix.RequireUnambiguousAsync(run);
+            key = prefix.Text;
         }
 
         var query = run.Value(Recurse) ? "?recurse" : run.Number(Cas) is { } index ? string.Create(CultureInfo.InvariantCulture, $"?cas={index}") : "";
