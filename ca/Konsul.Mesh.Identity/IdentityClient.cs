@@ -248,10 +248,9 @@ public sealed class IdentityClient : IIdentitySource
     {
         try
         {
-            using var timeout = new CancellationTokenSource(_options.AttemptTimeout, _time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+            using var deadline = new Deadline(_options.AttemptTimeout, _time, cancellationToken);
             using var request = new LeafRequest();
-            var signed = await _signer.SignAsync(request.Encode(), either.Token).WaitAsync(either.Token);
+            var signed = await _signer.SignAsync(request.Encode(), deadline.Token).WaitAsync(deadline.Token);
             Accept(request.Complete(signed, _time.GetUtcNow()));
             return true;
         }

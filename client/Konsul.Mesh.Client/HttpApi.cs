@@ -67,12 +67,11 @@ internal sealed class HttpApi : IDisposable
             message.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body));
         if (HasToken)
             message.Headers.Add("X-Consul-Token", _settings.Token);
-        using var timeout = new CancellationTokenSource(limit, Time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(limit, Time, cancellation);
         try
         {
-            using var response = await _http.SendAsync(message, ended.Token).ConfigureAwait(false);
-            var content = await response.Content.ReadAsByteArrayAsync(ended.Token).ConfigureAwait(false);
+            using var response = await _http.SendAsync(message, deadline.Token).ConfigureAwait(false);
+            var content = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
             return response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.NotFound
                 ? new ApiResponse(request, response, content)
                 : throw Refusal($"{method} {request.Path}", response.StatusCode, content);
@@ -81,7 +80,7 @@ internal sealed class HttpApi : IDisposable
         {
             cancellation.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(_isDisposed, typeof(KonsulClient));
-            var reason = timeout.IsCancellationRequested ? $"no response within {limit.TotalSeconds:0.###} s" : e.Message;
+            var reason = deadline.HasExpired ? $"no response within {limit.TotalSeconds:0.###} s" : e.Message;
             var server = message.RequestUri!.GetLeftPart(UriPartial.Authority);
             throw new KonsulException($"Cannot reach Konsul at {server}/: {reason}", null, e);
         }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Client;
@@ -82,11 +83,10 @@ internal sealed class Session : IAsyncDisposable
     /// <summary>One request that hangs must leave time for another.</summary>
     private async Task<bool> TryRenewAsync()
     {
-        using var timeout = new CancellationTokenSource(_ttl / 3, _api.Time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, Lost);
+        using var deadline = new Deadline(_ttl / 3, _api.Time, Lost);
         try
         {
-            return (await _api.PutAsync(new($"/v1/session/renew/{Id}"), "", ended.Token).ConfigureAwait(false)).IsFound;
+            return (await _api.PutAsync(new($"/v1/session/renew/{Id}"), "", deadline.Token).ConfigureAwait(false)).IsFound;
         }
         catch (OperationCanceledException e) when (!Lost.IsCancellationRequested)
         {

@@ -1,5 +1,6 @@
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.ApiClient;
 
@@ -29,12 +30,11 @@ public static class ApiCall
     public static async Task<ServerResponse> SendAsync(
         Func<CancellationToken, Task<HttpResponseMessage>> send, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(timeout, time, cancellation);
         try
         {
-            using var response = await send(either.Token);
-            return new ServerResponse(response, await response.Content.ReadAsByteArrayAsync(either.Token));
+            using var response = await send(deadline.Token);
+            return new ServerResponse(response, await response.Content.ReadAsByteArrayAsync(deadline.Token));
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {

@@ -1,3 +1,5 @@
+using Konsul.Mesh.Net;
+
 namespace Konsul.Mesh.ApiClient;
 
 /// <summary>
@@ -56,14 +58,13 @@ internal sealed class FailoverHandler(IReadOnlyList<Uri> servers, HttpMessageHan
 
     private async Task<Health> ProbeAsync(Uri server, string? host, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(ProbeTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(ProbeTimeout, time, cancellation);
         using var probe = new HttpRequestMessage(HttpMethod.Get, new Uri(server, "/v1/status/leader")) { Headers = { Host = host } };
         try
         {
-            using var response = await base.SendAsync(probe, either.Token).ConfigureAwait(false);
-            await response.Content.LoadIntoBufferAsync(4096, either.Token).ConfigureAwait(false);
-            var leader = await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
+            using var response = await base.SendAsync(probe, deadline.Token).ConfigureAwait(false);
+            await response.Content.LoadIntoBufferAsync(4096, deadline.Token).ConfigureAwait(false);
+            var leader = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
             return response.IsSuccessStatusCode && leader is [(byte)'"', not (byte)'"', ..] ? Health.Ready : Health.Leaderless;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Wire.Streaming;
 using Microsoft.Extensions.Logging;
@@ -121,12 +122,11 @@ internal sealed class AclLogin(LoginOptions options, ServerPool servers, ServerA
     {
         if (secret is null)
             return;
-        using var deadline = new CancellationTokenSource(LogoutTimeout, servers.TransportTime);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(LogoutTimeout, servers.TransportTime, cancellation);
         try
         {
             // 403: the token has expired or was deleted.
-            if (await api.LogoutAsync(secret, either.Token) is { IsSuccess: false, Status: not HttpStatusCode.Forbidden } failed)
+            if (await api.LogoutAsync(secret, deadline.Token) is { IsSuccess: false, Status: not HttpStatusCode.Forbidden } failed)
                 log.LogWarning("Logout failed: {Reason}", failed.Reason);
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)

@@ -186,11 +186,10 @@ internal sealed class ServerLink : IDisposable
     {
         var endpoints = await HappyEyeballs.ResolveAsync(server.Host, server.Port, cancellation);
         RandomNumberGenerator.Shuffle(endpoints.AsSpan());
-        using var timeout = new CancellationTokenSource(TcpConnectTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(TcpConnectTimeout, time, cancellation);
         try
         {
-            return new NetworkStream(await HappyEyeballs.ConnectAsync(endpoints, either.Token), ownsSocket: true);
+            return new NetworkStream(await HappyEyeballs.ConnectAsync(endpoints, deadline.Token), ownsSocket: true);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

@@ -138,13 +138,12 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
     private async Task<Health> CheckAsync(ServerLink link, bool hasStream, CancellationToken cancellation)
     {
         var started = servers.TransportTime.GetTimestamp();
-        using var deadline = new CancellationTokenSource(servers.Timeouts.Scale(ServerLink.SilenceTimeout), servers.TransportTime);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(servers.Timeouts.Scale(ServerLink.SilenceTimeout), servers.TransportTime, cancellation);
         try
         {
             // A 0.1.0 server's echo does not say whether it has a leader.
-            var hasLeader = (hasStream ? await discovery.ProbeAsync().WaitAsync(either.Token) : null)
-                ?? await link.HasLeaderAsync(either.Token);
+            var hasLeader = (hasStream ? await discovery.ProbeAsync().WaitAsync(deadline.Token) : null)
+                ?? await link.HasLeaderAsync(deadline.Token);
             var failsHeartbeats = link.LastServerError > link.LastHeartbeat && time.GetElapsedTime(link.LastServerError) < ErrorValidity;
             return hasLeader && !failsHeartbeats ? Health.Healthy : Health.Unhealthy;
         }

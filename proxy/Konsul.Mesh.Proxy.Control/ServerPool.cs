@@ -11,6 +11,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Control;
@@ -327,13 +328,12 @@ internal sealed class ServerPool(IReadOnlyList<HostPort> servers, ServerTrust tr
             return null;
         }
 
-        using var timeout = new CancellationTokenSource(ServerLink.ConnectTimeout, TransportTime);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(ServerLink.ConnectTimeout, TransportTime, cancellation);
         try
         {
             var endPoint = new DnsEndPoint(local.Host, local.Port);
-            await using var connection = await ServerLink.ConnectAsync(endPoint, SocketPath, TransportTime, either.Token);
-            return await NodeAgentRoots.AskAsync(connection, either.Token);
+            await using var connection = await ServerLink.ConnectAsync(endPoint, SocketPath, TransportTime, deadline.Token);
+            return await NodeAgentRoots.AskAsync(connection, deadline.Token);
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Grpc.Core;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Wire.Streaming;
 using Konsul.Mesh.Wire.V1;
 
@@ -44,13 +45,12 @@ internal sealed class StreamRebalancer(ServerPool servers, DiscoveryClient disco
 
     private async Task<bool> HasRoomAsync(ServerLink link, CancellationToken cancellation)
     {
-        using var deadline = new CancellationTokenSource(ServerLink.ConnectTimeout, transportTime);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(ServerLink.ConnectTimeout, transportTime, cancellation);
         try
         {
-            using var call = new Traffic.TrafficClient(link.Invoker).Report(servers.Headers, cancellationToken: either.Token);
-            await call.RequestStream.WriteAsync(new ProxyReport { Node = node, Keepalive = new Keepalive() }, either.Token);
-            return await call.ResponseStream.MoveNext(either.Token)
+            using var call = new Traffic.TrafficClient(link.Invoker).Report(servers.Headers, cancellationToken: deadline.Token);
+            await call.RequestStream.WriteAsync(new ProxyReport { Node = node, Keepalive = new Keepalive() }, deadline.Token);
+            return await call.ResponseStream.MoveNext(deadline.Token)
                 && call.ResponseStream.Current.Keepalive is { HasLeader: true, HasRoom: true };
         }
         catch (Exception e) when (e is RpcException or IOException or HttpRequestException or InvalidOperationException

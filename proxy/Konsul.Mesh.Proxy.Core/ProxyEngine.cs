@@ -186,15 +186,14 @@ public sealed class ProxyEngine : IAsyncDisposable
     /// <summary>Stops accepting, notifies peers and clients, and waits for in-flight traffic. Aborts the rest at the deadline.</summary>
     public async Task DrainAsync(TimeSpan limit, CancellationToken cancellation = default)
     {
-        using var deadline = new CancellationTokenSource(limit, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(limit, _time, cancellation);
         await StopAcceptingAsync();
-        await _paths.Http.StopAsync(either.Token);
+        await _paths.Http.StopAsync(deadline.Token);
         try
         {
             while (_parts.Relays.Count > 0 || _parts.Authorization.Intentions.OpenConnections > 0)
             {
-                await Task.Delay(DrainPoll, _time, either.Token);
+                await Task.Delay(DrainPoll, _time, deadline.Token);
             }
         }
         catch (OperationCanceledException)

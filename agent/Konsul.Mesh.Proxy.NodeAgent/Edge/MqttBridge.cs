@@ -1,5 +1,6 @@
 using System.Buffers;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.NodeAgent.Configuration;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.Telemetry.Conditions;
@@ -90,14 +91,13 @@ internal sealed class MqttBridge(
             connect.WithStreamProvider(new MqttTlsStreams(options.Broker.Host, options.Broker.Port));
         if (options.Username is not null)
             connect.WithCredentials(options.Username, options.Password);
-        using var timeout = new CancellationTokenSource(ServerClient.Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-        if (await client.ConnectAsync(connect.Build(), either.Token) is { ResultCode: not MqttClientConnectResultCode.Success } refused)
+        using var deadline = new Deadline(ServerClient.Timeout, time, cancellation);
+        if (await client.ConnectAsync(connect.Build(), deadline.Token) is { ResultCode: not MqttClientConnectResultCode.Success } refused)
             throw new IOException($"it refused the connection: {refused.ResultCode}");
         var subscribe = new MqttClientSubscribeOptionsBuilder();
         foreach (var action in DeviceRegistry.Actions)
             subscribe.WithTopicFilter($"{options.Topic}/+/{action}", (MqttQualityOfServiceLevel)options.Qos);
-        var result = await client.SubscribeAsync(subscribe.Build(), either.Token);
+        var result = await client.SubscribeAsync(subscribe.Build(), deadline.Token);
         if (result.Items.Any(item => item.ResultCode > MqttClientSubscribeResultCode.GrantedQoS2))
             throw new IOException("it refused the subscription");
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Commands;
 
@@ -46,9 +47,8 @@ internal static class CommandHandler
         ParseResult parse, CliEnvironment environment, Func<Invocation, Task<CommandResult>> work, CancellationToken cancellation)
     {
         var settings = Settings.From(parse, environment);
-        using var timeout = new CancellationTokenSource(settings.Timeout, environment.Time);
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
-        void Progress() => timeout.CancelAfter(settings.Timeout);
+        using var deadline = new Deadline(settings.Timeout, environment.Time, cancellation);
+        void Progress() => deadline.CancelAfter(settings.Timeout);
         using var api = new HttpApi(settings.Addresses, settings, environment);
         CommandResult result;
         try

@@ -1,5 +1,6 @@
 using Konsul.Mesh.AspNetCore.Configuration;
 using Konsul.Mesh.Hosting.Admin;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.AspNetCore.Membership;
 
@@ -37,17 +38,16 @@ internal sealed class AppHealth(ChosenChecks? checks, MeshSettings settings, Rea
     /// <summary>Names the failing checks but not their exceptions, because the catalog and the probe port show the text.</summary>
     private async Task<string?> CheckAsync(ChosenChecks chosen, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(settings.CheckTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(settings.CheckTimeout, time, cancellation);
         var names = chosen.ListNames();
         var hasPassed = new bool[names.Count];
         try
         {
-            var runs = names.Select(async (name, i) => hasPassed[i] = await chosen.PassesAsync(name, either.Token));
-            await Task.WhenAll(runs).WaitAsync(either.Token);
+            var runs = names.Select(async (name, i) => hasPassed[i] = await chosen.PassesAsync(name, deadline.Token));
+            await Task.WhenAll(runs).WaitAsync(deadline.Token);
             return hasPassed.Contains(false) ? $"Unhealthy: {NotPassed()}." : null;
         }
-        catch (OperationCanceledException) when (either.IsCancellationRequested)
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
             return cancellation.IsCancellationRequested ? Problem : $"The app's health checks timed out: {NotPassed()}.";
         }

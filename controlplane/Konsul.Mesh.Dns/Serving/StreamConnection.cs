@@ -21,16 +21,15 @@ internal sealed class StreamConnection(Socket socket, DnsHandler handler, TimeSp
     public async Task RunAsync(CancellationToken stop)
     {
         socket.NoDelay = true;
-        using var idling = new CancellationTokenSource(idle, time);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, idling.Token);
+        using var idling = new Deadline(idle, time, stop);
         var writer = handler.NewWriter();
         var source = DualStack.Unmap((socket.RemoteEndPoint as IPEndPoint)?.Address);
         try
         {
-            while (await ReadAsync(end.Token) is { } packet)
+            while (await ReadAsync(idling.Token) is { } packet)
             {
                 idling.CancelAfter(idle);
-                await AnswerAsync(packet, writer, source, end.Token);
+                await AnswerAsync(packet, writer, source, idling.Token);
                 idling.CancelAfter(idle);
             }
         }

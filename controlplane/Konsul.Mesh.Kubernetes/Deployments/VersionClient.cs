@@ -4,6 +4,7 @@ using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Deployments;
@@ -31,13 +32,12 @@ internal sealed class VersionClient(ServerClient server, TimeProvider time, ILog
     private async Task<VersionAnswer> QueryAsync(
         string service, string version, string consistency, TimeSpan timeout, CancellationToken cancellation)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(timeout, time, cancellation);
         var path = $"{RolloutRoutes.Versions.Path}?ns=*&version={Uri.EscapeDataString(version)}{consistency}";
         try
         {
             // Servers that lack the route respond with 404.
-            var versions = (await server.GetAsync(path, linked.Token))?.Deserialize(MeshJson.Default.IReadOnlyListGuardedVersion);
+            var versions = (await server.GetAsync(path, deadline.Token))?.Deserialize(MeshJson.Default.IReadOnlyListGuardedVersion);
             return versions is null
                 ? new(IsUnsupported: true)
                 : new(versions.FirstOrDefault(found => found.Service == service && found.Version == version));

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using k8s;
 using k8s.Autorest;
 using k8s.Models;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
@@ -145,11 +146,10 @@ internal sealed class Informer<T>(IKubernetes client, ResourceType type, Resourc
     private async Task WatchAsync(CancellationToken cancellationToken)
     {
         // The server ends the watch in time, unless the connection died silently.
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(WatchSeconds + 30), time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var deadline = new Deadline(TimeSpan.FromSeconds(WatchSeconds + 30), time, cancellationToken);
         var events = client.CustomObjects.WatchListClusterCustomObjectAsync(
             type.Group, cache.ApiVersion, type.Plural, allowWatchBookmarks: true, resourceVersion: _version, timeoutSeconds: WatchSeconds,
-            fieldSelector: _selector, onError: e => throw e, cancellationToken: linked.Token);
+            fieldSelector: _selector, onError: e => throw e, cancellationToken: deadline.Token);
         await foreach (var (kind, value) in events)
         {
             var item = Trim(KubernetesJson.Deserialize<T>((JsonElement)value));

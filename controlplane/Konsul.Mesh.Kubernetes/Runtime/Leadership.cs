@@ -1,4 +1,5 @@
 using k8s;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
 
@@ -29,9 +30,8 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
 
     private async Task RunTermAsync(CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(RenewDeadline, time);
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        if (await TryHoldAsync(deadline, term.Token) is not true)
+        using var term = new Deadline(RenewDeadline, time, cancellationToken);
+        if (await TryHoldAsync(term) is not true)
             return;
         log.LogInformation("Acquired the lease; starting the reconcilers");
         var work = Task.WhenAll(reconcilers.Select(r => Task.Run(() => SuperviseAsync(r, term.Token), CancellationToken.None)));
@@ -39,7 +39,7 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
         {
             await Task.Delay(RetryPeriod, time, term.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        while (!term.IsCancellationRequested && await TryHoldAsync(deadline, term.Token) is not false);
+        while (!term.IsCancellationRequested && await TryHoldAsync(term) is not false);
 
         await term.CancelAsync();
         await work;
@@ -48,14 +48,14 @@ internal sealed class Leadership(IKubernetes client, string ns, IReadOnlyList<IR
 
     /// <summary>Extends the deadline, from the start of the attempt: other replicas may see the write before its response.</summary>
     /// <returns>Null if the attempt failed.</returns>
-    private async Task<bool?> TryHoldAsync(CancellationTokenSource deadline, CancellationToken cancellationToken)
+    private async Task<bool?> TryHoldAsync(Deadline term)
     {
         var began = time.GetTimestamp();
         try
         {
-            var isHeld = await _lease.TryHoldAsync(cancellationToken);
+            var isHeld = await _lease.TryHoldAsync(term.Token);
             if (isHeld && RenewDeadline - time.GetElapsedTime(began) is { Ticks: > 0 } left)
-                deadline.CancelAfter(left);
+                term.CancelAfter(left);
             _failures = 0;
             _election.Clear();
             return isHeld;

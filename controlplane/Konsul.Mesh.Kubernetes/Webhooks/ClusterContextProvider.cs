@@ -5,6 +5,7 @@ using k8s.Autorest;
 using k8s.Models;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Webhooks;
@@ -62,11 +63,10 @@ internal sealed class ClusterContextProvider(IKubernetes client, ClusterCache ca
     private async Task<T?> TryAsync<T>(string what, Func<CancellationToken, Task<T>> read, CancellationToken cancellation)
         where T : class
     {
-        using var deadline = new CancellationTokenSource(ReadTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(ReadTimeout, time, cancellation);
         try
         {
-            return await read(linked.Token);
+            return await read(deadline.Token);
         }
         catch (Exception e) when (e is HttpOperationException or HttpRequestException or IOException or OperationCanceledException)
         {

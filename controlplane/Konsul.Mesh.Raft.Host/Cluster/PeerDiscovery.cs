@@ -1,4 +1,5 @@
 using Konsul.Mesh.Log;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Peers;
 
 namespace Konsul.Mesh.Raft.Host.Cluster;
@@ -46,9 +47,8 @@ internal sealed class PeerDiscovery(ClusterNode self, ClusterOptions options, IC
     /// </summary>
     public async Task EnsureUniqueIdAsync(CancellationToken cancellationToken)
     {
-        using var soon = new CancellationTokenSource(DuplicateProbeTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, soon.Token);
-        var twins = await Task.WhenAll(options.Join.Select(address => IsDuplicateAsync(address, either.Token)));
+        using var soon = new Deadline(DuplicateProbeTimeout, time, cancellationToken);
+        var twins = await Task.WhenAll(options.Join.Select(address => IsDuplicateAsync(address, soon.Token)));
         cancellationToken.ThrowIfCancellationRequested();
         if (Array.IndexOf(twins, true) is var at and >= 0)
         {

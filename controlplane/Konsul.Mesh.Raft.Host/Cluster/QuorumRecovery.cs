@@ -1,4 +1,5 @@
 using Konsul.Mesh.Log;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Core;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
@@ -145,11 +146,10 @@ public sealed class QuorumRecovery : IDisposable
 
     private async Task<bool> IsReachableAsync(PeerAddress address, CancellationToken cancellationToken)
     {
-        using var soon = new CancellationTokenSource(ProbeTimeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, soon.Token);
+        using var soon = new Deadline(ProbeTimeout, _time, cancellationToken);
         try
         {
-            using var connection = await new SocketPeerNetwork().ConnectAsync(address, either.Token);
+            using var connection = await new SocketPeerNetwork().ConnectAsync(address, soon.Token);
             return true;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Log;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Raft.Host.Storage;
 
@@ -58,9 +59,8 @@ internal sealed class ProposalForwarder(
         var outcome = ForwardOutcome.Unknown;
         try
         {
-            using var limit = new CancellationTokenSource(ForwardTimeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, log.Closing);
-            var answer = await peers.CallAsync(leader, CallKind.Forward, ForwardCodec.Encode(term, proposals), either.Token);
+            using var deadline = new Deadline(ForwardTimeout, time, log.Closing);
+            var answer = await peers.CallAsync(leader, CallKind.Forward, ForwardCodec.Encode(term, proposals), deadline.Token);
             outcome = answer.Length == 1 ? (ForwardOutcome)answer.Span[0] : ForwardOutcome.Unknown;
         }
         catch (PeerCallException e) when (!e.MayHaveRun)

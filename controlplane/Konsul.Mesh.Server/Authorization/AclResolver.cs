@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.Extensions.Logging;
 
@@ -56,11 +57,10 @@ internal sealed class AclResolver(
     {
         if (state.View.Acl.TokenBySecret(secret) is not null || state.Log.Status.Leader.Length == 0)
             return;
-        using var timeout = new CancellationTokenSource(CatchUpTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(CatchUpTimeout, time, cancellation);
         try
         {
-            await state.BarrierAsync(either.Token);
+            await state.BarrierAsync(deadline.Token);
         }
         catch (Exception e) when (e is ApiException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {

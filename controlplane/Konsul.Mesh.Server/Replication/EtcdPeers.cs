@@ -2,6 +2,7 @@ using System.Globalization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Etcd;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Replication;
@@ -49,15 +50,14 @@ internal sealed class EtcdPeers(
     public async Task<ReadOnlyMemory<byte>> CallAsync(
         ServerMember server, ushort kind, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(CallTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(CallTimeout, time, cancellation);
         try
         {
             var address = server.GrpcAddress;
             var url = string.Create(CultureInfo.InvariantCulture, $"https://{address}{Path}{kind}?body={Convert.ToHexString(body.Span)}");
             using var request = new HttpRequestMessage(HttpMethod.Get, url);
-            using var response = await send(request, either.Token);
-            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(either.Token);
+            using var response = await send(request, deadline.Token);
+            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(deadline.Token);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or ApiException or UriFormatException)
         {

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Identity;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
@@ -54,12 +55,11 @@ internal sealed class HealthChecker : IDisposable
             return;
         }
 
-        using var limit = new CancellationTokenSource(_check.Timeout, endpoint.TransportTime);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
+        using var deadline = new Deadline(_check.Timeout, endpoint.TransportTime, stop);
         bool healthy;
         try
         {
-            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, either.Token);
+            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, deadline.Token);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or OperationCanceledException or ObjectDisposedException)
         {

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Telemetry.Families;
@@ -22,8 +23,7 @@ internal sealed class BodyBuffers(BufferBudget budget, TimeProvider time)
     /// <summary>Reads <paramref name="count"/> bytes, or all if there are fewer, and leaves them to be read again.</summary>
     public async Task<(ReadOnlyMemory<byte> Bytes, LocalReply? Failure)> PeekAsync(RequestContext request, int count)
     {
-        using var timeout = new CancellationTokenSource(ReadTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, request.Aborted);
+        using var deadline = new Deadline(ReadTimeout, time, request.Aborted);
         var (buffer, length, reserved) = (Array.Empty<byte>(), 0, 0);
         try
         {
@@ -37,7 +37,7 @@ internal sealed class BodyBuffers(BufferBudget budget, TimeProvider time)
                     Array.Resize(ref buffer, reserved);
                 }
 
-                read = await request.Body.ReadAsync(buffer.AsMemory(length), either.Token);
+                read = await request.Body.ReadAsync(buffer.AsMemory(length), deadline.Token);
             }
 
             request.Body.Unread(new Lease(this, buffer, length));
@@ -50,7 +50,7 @@ internal sealed class BodyBuffers(BufferBudget budget, TimeProvider time)
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            var status = timeout.IsCancellationRequested ? StatusCodes.Status408RequestTimeout : StatusCodes.Status400BadRequest;
+            var status = deadline.HasExpired ? StatusCodes.Status408RequestTimeout : StatusCodes.Status400BadRequest;
             var flag = request.Aborted.IsCancellationRequested ? ResponseFlag.DC : ResponseFlag.DPE;
             return (default, new(status, flag, "incomplete request body"));
         }

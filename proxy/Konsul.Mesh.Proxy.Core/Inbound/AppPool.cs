@@ -68,11 +68,10 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
         for (var attempt = 1; ; attempt++)
         {
             var connectedBefore = Volatile.Read(ref _connected);
-            using var limit = new CancellationTokenSource(ConnectTimeout, options.TransportTime);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+            using var deadline = new Deadline(ConnectTimeout, options.TransportTime, cancellation);
             try
             {
-                var app = await ConnectEitherFamilyAsync(target, isHttp, either.Token);
+                var app = await ConnectEitherFamilyAsync(target, isHttp, deadline.Token);
                 Interlocked.Increment(ref _connected);
                 SocketTuning.Apply(app);
                 Report(port, "");
@@ -81,10 +80,10 @@ internal sealed class AppPool(ProxyEngineOptions options, SocketTransport socket
             catch (Exception e) when (e is SocketException or OperationCanceledException)
             {
                 cancellation.ThrowIfCancellationRequested();
-                var isBusy = limit.IsCancellationRequested && Volatile.Read(ref _connected) != connectedBefore;
+                var isBusy = deadline.HasExpired && Volatile.Read(ref _connected) != connectedBefore;
                 if (!isBusy || attempt == MaxConnectAttempts)
                 {
-                    var reason = $"Cannot connect to the app at {target}: {(limit.IsCancellationRequested ? "timeout" : e.Message)}";
+                    var reason = $"Cannot connect to the app at {target}: {(deadline.HasExpired ? "timeout" : e.Message)}";
                     Report(port, reason);
                     throw new DialException(reason, e);
                 }

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Net;
 using StackExchange.Redis;
 
 namespace Konsul.Mesh.Proxy.Core.Redis;
@@ -20,13 +21,12 @@ internal static class RedisDiagnosis
     public static async Task<string> ExplainAsync(
         ConnectionMultiplexer connection, ConfigurationOptions options, TimeProvider time, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(Timeout, time, cancellation);
 
         // A cluster node that has met no other lists itself without a host.
         var down = connection.GetServers().Where(s => s is { IsConnected: false, EndPoint: not DnsEndPoint { Host: "" } });
         var reasons = await Task.WhenAll(down.Select(async server =>
-            await ExplainAsync(server.EndPoint, options, either.Token) is { } reason
+            await ExplainAsync(server.EndPoint, options, deadline.Token) is { } reason
                 ? $"{EndPointCollection.ToString(server.EndPoint)}: {reason}"
                 : null));
         return string.Join("; ", reasons.OfType<string>().Order(StringComparer.Ordinal));

@@ -32,15 +32,14 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
     /// <returns>Null on success, else the reason. It never includes the app's response, since anyone may ask.</returns>
     public async Task<string?> RunAsync(ProbeOptions probe, string userAgent, TimeProvider time, CancellationToken cancellation)
     {
-        using var deadline = new CancellationTokenSource(probe.Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(probe.Timeout, time, cancellation);
         try
         {
             return await (probe.Kind switch
             {
-                ProbeOptions.Http => GetAsync(probe, userAgent, either.Token),
-                ProbeOptions.Grpc => CheckAsync(probe, either.Token),
-                _ => ConnectAsync(probe, either.Token),
+                ProbeOptions.Http => GetAsync(probe, userAgent, deadline.Token),
+                ProbeOptions.Grpc => CheckAsync(probe, deadline.Token),
+                _ => ConnectAsync(probe, deadline.Token),
             });
         }
         catch (Exception e) when (e.GetBaseException() is AppNotListeningException notListening)
@@ -51,7 +50,7 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
         catch (Exception e) when (e is HttpRequestException or SocketException or RpcException or OperationCanceledException
             or FormatException)
         {
-            return deadline.IsCancellationRequested ? $"timed out after {probe.Timeout.TotalSeconds:0} s"
+            return deadline.HasExpired ? $"timed out after {probe.Timeout.TotalSeconds:0} s"
                 : e is RpcException failure ? $"gRPC status {failure.StatusCode}"
                 : e is HttpRequestException { InnerException: not SocketException } http ? $"HTTP request failed: {http.HttpRequestError}"
                 : e.Message;

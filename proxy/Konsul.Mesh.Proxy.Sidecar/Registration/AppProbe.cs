@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Registration;
@@ -19,12 +20,11 @@ internal static class AppProbe
 
         for (var isLast = false; ; isLast = true)
         {
-            using var limit = new CancellationTokenSource(ConnectTimeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+            using var deadline = new Deadline(ConnectTimeout, time, cancellation);
             using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             try
             {
-                await socket.ConnectAsync(new IPEndPoint(IPAddress.Loopback, port), either.Token);
+                await socket.ConnectAsync(new IPEndPoint(IPAddress.Loopback, port), deadline.Token);
                 return null;
             }
             catch (SocketException e)

@@ -35,8 +35,7 @@ internal sealed class HandshakeProbe(Func<WorkloadIdentity?> identity)
     /// <summary>A refusal is an answer too. Nothing is sent after the handshake, so any certificate will do.</summary>
     private static async Task<bool> AnswersAsync(HostPort server, WorkloadIdentity own, TimeProvider time, CancellationToken cancellation)
     {
-        using var limit = new CancellationTokenSource(Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        using var deadline = new Deadline(Timeout, time, cancellation);
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = "",
@@ -45,14 +44,14 @@ internal sealed class HandshakeProbe(Func<WorkloadIdentity?> identity)
         }.SkippingVerification();
         try
         {
-            using var socket = await HappyEyeballs.ConnectAsync(server.Host, server.Port, either.Token);
+            using var socket = await HappyEyeballs.ConnectAsync(server.Host, server.Port, deadline.Token);
             await using var tls = new SslStream(new NetworkStream(socket));
-            await tls.AuthenticateAsClientAsync(options, either.Token);
+            await tls.AuthenticateAsClientAsync(options, deadline.Token);
             return true;
         }
         catch (Exception e) when (e is SocketException or IOException or AuthenticationException or OperationCanceledException)
         {
-            return !limit.IsCancellationRequested;
+            return !deadline.HasExpired;
         }
     }
 }

@@ -60,18 +60,17 @@ internal sealed class ProxylessProbe(ServiceOptions service, HostAddress address
     private static async Task<(string? Problem, bool WasClosed)> ConnectOnceAsync(
         string host, int port, TimeProvider time, CancellationToken cancellation)
     {
-        using var limit = new CancellationTokenSource(ConnectTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        using var deadline = new Deadline(ConnectTimeout, time, cancellation);
         var target = new HostPort(host, port);
         var isConnected = false;
         try
         {
-            using var socket = await HappyEyeballs.ConnectAsync(host, port, either.Token);
+            using var socket = await HappyEyeballs.ConnectAsync(host, port, deadline.Token);
             isConnected = true;
-            limit.CancelAfter(PrefaceTimeout);
+            deadline.CancelAfter(PrefaceTimeout);
 
             // An HTTP/2 server speaks first, and a TLS server never does.
-            return await socket.ReceiveAsync(new byte[1], either.Token) > 0
+            return await socket.ReceiveAsync(new byte[1], deadline.Token) > 0
                 ? ($"Port {port} accepts plaintext without intentions. Restart the app with xDS credentials and GRPC_XDS_BOOTSTRAP.", false)
                 : ($"{target} closed the connection.", true);
         }

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Runtime.Versioning;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Restart;
 
@@ -36,14 +37,13 @@ internal sealed class HotRestartClient : IDisposable
 
         var channel = new DescriptorChannel(socket);
         var sockets = new Dictionary<string, Socket>(StringComparer.Ordinal);
-        using var limit = new CancellationTokenSource(ResponseTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        using var deadline = new Deadline(ResponseTimeout, time, cancellation);
         try
         {
             while (true)
             {
                 channel.Send(HotRestartMessages.Next);
-                var (name, listening) = await channel.ReceiveAsync(either.Token) ?? throw new IOException("connection closed");
+                var (name, listening) = await channel.ReceiveAsync(deadline.Token) ?? throw new IOException("connection closed");
                 if (listening is null)
                 {
                     return new HotRestartClient(channel, sockets);

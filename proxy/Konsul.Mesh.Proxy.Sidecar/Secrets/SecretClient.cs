@@ -94,16 +94,15 @@ internal sealed class SecretClient(ServerPool servers, DiscoveryClient discovery
     private async Task<(JsonDocument Body, string? Index)> SendAsync(
         ServerLink link, string target, JsonObject? body, TimeSpan timeout, CancellationToken cancellation)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(timeout, time, cancellation);
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Put, (Uri?)null);
         request.Content = body is null ? null : new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
         try
         {
-            using var response = await servers.SendAsync(link, request, target, either.Token);
+            using var response = await servers.SendAsync(link, request, target, deadline.Token);
             if (!response.IsSuccessStatusCode)
             {
-                var text = DisplayText.Of((await response.Content.ReadAsStringAsync(either.Token)).Trim(), MaxReason);
+                var text = DisplayText.Of((await response.Content.ReadAsStringAsync(deadline.Token)).Trim(), MaxReason);
                 throw new HttpRequestException(
                     $"{link.Address} responded with {(int)response.StatusCode} {text}", null, response.StatusCode);
             }
@@ -112,7 +111,8 @@ internal sealed class SecretClient(ServerPool servers, DiscoveryClient discovery
 
             // A secret may be nested as deeply as the server's own parser allows, and the response wraps it.
             var options = new JsonDocumentOptions { MaxDepth = 128 };
-            return (await JsonDocument.ParseAsync(await response.Content.ReadAsStreamAsync(either.Token), options, either.Token), index);
+            var content = await response.Content.ReadAsStreamAsync(deadline.Token);
+            return (await JsonDocument.ParseAsync(content, options, deadline.Token), index);
         }
         catch (JsonException)
         {

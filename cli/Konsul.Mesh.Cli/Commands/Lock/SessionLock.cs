@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Commands.Lock;
 
@@ -106,14 +107,14 @@ internal sealed class SessionLock(Invocation run, string key, string value, Time
 
     private async Task<bool> TryAsync(CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(run.Settings.Timeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-        if ((await run.Api.PutAsync($"{Path}?acquire={_session}", System.Text.Encoding.UTF8.GetBytes(value), either.Token)).Text != "true")
+        using var deadline = new Deadline(run.Settings.Timeout, _time, cancellation);
+        var acquired = await run.Api.PutAsync($"{Path}?acquire={_session}", System.Text.Encoding.UTF8.GetBytes(value), deadline.Token);
+        if (acquired.Text != "true")
         {
             return false;
         }
 
-        var response = await run.Api.GetAsync($"{Path}?consistent", either.Token);
+        var response = await run.Api.GetAsync($"{Path}?consistent", deadline.Token);
         Fence = response.IsFound && ulong.TryParse((response.Array() is [{ } pair, ..] ? pair : null).Text("LockIndex"), out var fence)
             ? fence
             : 0;
@@ -178,11 +179,10 @@ internal sealed class SessionLock(Invocation run, string key, string value, Time
     {
         while (true)
         {
-            using var timeout = new CancellationTokenSource(attemptTimeout, _time);
-            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+            using var deadline = new Deadline(attemptTimeout, _time, cancellation);
             try
             {
-                return await send(attempt.Token);
+                return await send(deadline.Token);
             }
             catch (Exception e) when (e is OperationCanceledException or CliException { Code: CliExit.Unreachable or CliExit.Failed })
             {

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts.Errors;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Commands.Login;
 
@@ -73,11 +74,10 @@ internal sealed class LoginApi(Invocation run, string? token = null) : IDisposab
 
     private async Task<ApiResponse> SendAsync(Func<CancellationToken, Task<ApiResponse>> send)
     {
-        using var timeout = new CancellationTokenSource(run.Settings.Timeout, Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, Interrupt);
+        using var deadline = new Deadline(run.Settings.Timeout, Time, Interrupt);
         try
         {
-            return (await send(either.Token)).Found(Feature);
+            return (await send(deadline.Token)).Found(Feature);
         }
         catch (RequestCanceledException e) when (!Interrupt.IsCancellationRequested)
         {

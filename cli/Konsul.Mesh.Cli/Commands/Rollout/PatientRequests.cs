@@ -1,6 +1,7 @@
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Commands.Rollout;
 
@@ -63,11 +64,10 @@ internal sealed class PatientRequests(Invocation run, RolloutProgress progress)
 
     private async Task<ApiResponse> SendOnceAsync(Func<CancellationToken, Task<ApiResponse>> send)
     {
-        using var timeout = new CancellationTokenSource(run.Settings.Timeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, run.Interrupt);
+        using var deadline = new Deadline(run.Settings.Timeout, _time, run.Interrupt);
         try
         {
-            return await send(either.Token);
+            return await send(deadline.Token);
         }
         catch (RequestCanceledException e) when (!run.Interrupt.IsCancellationRequested)
         {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Commands.Wait;
 
@@ -60,13 +61,12 @@ internal static class WaitCommand
     {
         var time = run.Environment.Time;
         var began = time.GetTimestamp();
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, run.Interrupt);
+        using var deadline = new Deadline(timeout, time, run.Interrupt);
         var obstacle = "no server has responded";
         string? shown = null;
         try
         {
-            while (await PollAsync(poll, time, stop.Token) is { } found)
+            while (await PollAsync(poll, time, deadline.Token) is { } found)
             {
                 obstacle = found;
                 var elapsed = time.GetElapsedTime(began);
@@ -78,7 +78,7 @@ internal static class WaitCommand
 
                 // The pause adds at most a quarter to the wait, and a long wait puts little load on the servers.
                 var pause = TimeSpan.FromTicks(Math.Clamp(elapsed.Ticks / 4, ShortestPause.Ticks, LongestPause.Ticks));
-                await Task.Delay(pause, time, stop.Token);
+                await Task.Delay(pause, time, deadline.Token);
             }
         }
         catch (OperationCanceledException) when (!run.Interrupt.IsCancellationRequested)
@@ -90,11 +90,10 @@ internal static class WaitCommand
     /// <summary>A server that is down, starting or overloaded is one more thing to wait for. A refusal of the request is not.</summary>
     private static async Task<string?> PollAsync(ReadinessPoll poll, TimeProvider time, CancellationToken stop)
     {
-        using var limit = new CancellationTokenSource(PollTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
+        using var deadline = new Deadline(PollTimeout, time, stop);
         try
         {
-            return await poll.FindObstacleAsync(either.Token);
+            return await poll.FindObstacleAsync(deadline.Token);
         }
         catch (CliException e) when (e.Code == CliExit.Unreachable || e.Status is 429 or >= 500)
         {

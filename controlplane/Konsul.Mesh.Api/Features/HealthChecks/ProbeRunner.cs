@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
@@ -97,11 +98,10 @@ internal sealed class ProbeRunner(
     private async Task<ProbeResult> ProbeOnceAsync(HealthCheck check)
     {
         var timeout = check.Definition.Timeout > TimeSpan.Zero ? check.Definition.Timeout : check.Type == CheckKind.Script ? DefaultScriptTimeout : DefaultTimeout;
-        using var overdue = new CancellationTokenSource(timeout, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(overdue.Token, stopping);
+        using var deadline = new Deadline(timeout, time, stopping);
         try
         {
-            return await probes[check.Type].RunAsync(check, stop.Token);
+            return await probes[check.Type].RunAsync(check, deadline.Token);
         }
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
         {

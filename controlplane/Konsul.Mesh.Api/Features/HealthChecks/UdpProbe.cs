@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Api.Features.HealthChecks;
 
@@ -16,8 +17,7 @@ internal sealed class UdpProbe(TimeProvider time) : IProbe
     {
         var target = TargetAddress.Parse(check.Definition.Udp!);
         var timeout = check.Definition.Timeout > TimeSpan.Zero ? check.Definition.Timeout : ProbeRunner.DefaultTimeout;
-        using var silence = new CancellationTokenSource(timeout / 2 < IcmpTimeout ? timeout / 2 : IcmpTimeout, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, cancellationToken);
+        using var silence = new Deadline(timeout / 2 < IcmpTimeout ? timeout / 2 : IcmpTimeout, time, cancellationToken);
         using var socket = new Socket(SocketType.Dgram, ProtocolType.Udp);
         try
         {
@@ -25,10 +25,10 @@ internal sealed class UdpProbe(TimeProvider time) : IProbe
             var allowed = await ProbeDialer.ResolveAsync(check.Definition, target.Host, target.Port, cancellationToken);
             await socket.ConnectAsync([.. allowed.Select(a => a.Address)], target.Port, cancellationToken);
             await socket.SendAsync(ReadOnlyMemory<byte>.Empty, cancellationToken);
-            await socket.ReceiveAsync(new byte[64], stop.Token);
+            await socket.ReceiveAsync(new byte[64], silence.Token);
             return new ProbeResult(CheckStatus.Passing, $"UDP connect {target}: Success");
         }
-        catch (OperationCanceledException) when (silence.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (silence.HasExpired)
         {
             return new ProbeResult(CheckStatus.Passing, $"UDP connect {target}: Success");
         }

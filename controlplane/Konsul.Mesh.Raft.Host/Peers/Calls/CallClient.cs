@@ -1,3 +1,4 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Peers.Streams;
 
 namespace Konsul.Mesh.Raft.Host.Peers.Calls;
@@ -24,13 +25,12 @@ internal sealed class CallClient(PeerContext context, ulong node, PeerAddress ad
         }
 
         var started = context.Time.GetTimestamp();
-        using var deadline = new CancellationTokenSource(timeout, context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        using var deadline = new Deadline(timeout, context.Time, cancellationToken);
         CallConnection? connection = null;
         try
         {
-            connection = await ConnectAsync().WaitAsync(either.Token);
-            return await connection.CallAsync(kind, body, timeout - context.Time.GetElapsedTime(started), either.Token);
+            connection = await ConnectAsync().WaitAsync(deadline.Token);
+            return await connection.CallAsync(kind, body, timeout - context.Time.GetElapsedTime(started), deadline.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
 using Konsul.Mesh.Raft.Host.Peers.Streams;
@@ -84,11 +85,10 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
     private async Task<(PeerCallError Error, ReadOnlyMemory<byte> Answer)> InvokeHandlerAsync(
         PeerCall call, TimeSpan left, CancellationToken ended)
     {
-        using var deadline = new CancellationTokenSource(left, context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ended, deadline.Token);
+        using var deadline = new Deadline(left, context.Time, ended);
         try
         {
-            var answer = await context.Handler.OnCallAsync(call, either.Token);
+            var answer = await context.Handler.OnCallAsync(call, deadline.Token);
             return answer.Length <= context.Options.MaxCallBytes
                 ? (0, answer)
                 : (PeerCallError.TooLarge, CallFrames.Text(
@@ -98,7 +98,7 @@ internal sealed class CallServer(PeerContext context, PeerSession session) : IDi
         {
             return (e.Error, CallFrames.Text(e.Message));
         }
-        catch (OperationCanceledException) when (either.IsCancellationRequested)
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
             return (PeerCallError.Timeout, CallFrames.Text("The RPC timed out."));
         }

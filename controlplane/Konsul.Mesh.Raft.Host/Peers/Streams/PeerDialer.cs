@@ -1,3 +1,4 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
 using Konsul.Mesh.Raft.Host.Peers.Network;
 
@@ -12,14 +13,13 @@ internal sealed class PeerDialer(IPeerNetwork network, PeerHandshake handshake, 
     /// </exception>
     public async Task<PeerSession> DialAsync(PeerAddress address, ulong expected, StreamClass stream, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        using var deadline = new Deadline(timeout, time, cancellationToken);
         try
         {
-            var connection = await network.ConnectAsync(address, either.Token);
-            return await handshake.DialAsync(connection, expected, stream, either.Token);
+            var connection = await network.ConnectAsync(address, deadline.Token);
+            return await handshake.DialAsync(connection, expected, stream, deadline.Token);
         }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (deadline.HasExpired)
         {
             throw new IOException($"Connecting to {address} timed out after {timeout.TotalSeconds:0.###} s.");
         }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Format;
 using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
@@ -131,9 +132,8 @@ internal sealed class TransferReceiver(PeerContext context) : IDisposable
     private async Task GiveUpAsync(FrameReader reader, FrameWriter writer, CancellationToken cancellationToken)
     {
         await writer.WriteAsync(FrameKind.TransferDone, [(byte)TransferResult.Failed]);
-        using var deadline = new CancellationTokenSource(context.Options.SendTimeout, context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        while (await reader.ReadAsync(context.Options.Messages.MaxFrameBytes, either.Token))
+        using var deadline = new Deadline(context.Options.SendTimeout, context.Time, cancellationToken);
+        while (await reader.ReadAsync(context.Options.Messages.MaxFrameBytes, deadline.Token))
         {
             cancellationToken.ThrowIfCancellationRequested();
         }

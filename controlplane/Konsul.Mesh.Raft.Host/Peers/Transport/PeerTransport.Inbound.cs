@@ -1,3 +1,4 @@
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
 using Konsul.Mesh.Raft.Host.Peers.Network;
@@ -96,12 +97,11 @@ public sealed partial class PeerTransport
     /// <returns>Null if authentication failed, in which case the connection is closed.</returns>
     private async Task<PeerSession?> AuthenticateAsync(IPeerConnection connection, CancellationToken stopping)
     {
-        using var deadline = new CancellationTokenSource(_options.HandshakeTimeout, _parts.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stopping, deadline.Token);
-        using var place = _gate.Enter(connection.RemoteEndPoint.Address, either);
+        using var deadline = new Deadline(_options.HandshakeTimeout, _parts.Time, stopping);
+        using var place = _gate.Enter(connection.RemoteEndPoint.Address, deadline);
         try
         {
-            return await _handshake.AcceptAsync(connection, either.Token);
+            return await _handshake.AcceptAsync(connection, deadline.Token);
         }
         catch (PeerRefusedException e)
         {

@@ -14,6 +14,7 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Platforms;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
@@ -263,11 +264,10 @@ internal sealed class DiagnosticsEndpoints(
     /// <summary>Also catches up with the leader, so that a write just before the request counts.</summary>
     private async Task<bool> HasLeaderAsync(ApiContext context)
     {
-        using var timeout = new CancellationTokenSource(Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.Aborted);
+        using var deadline = new Deadline(Timeout, time, context.Aborted);
         try
         {
-            await state.BarrierAsync(either.Token);
+            await state.BarrierAsync(deadline.Token);
             return true;
         }
         catch (Exception e) when (e is ApiException or OperationCanceledException && !context.Aborted.IsCancellationRequested)

@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Federation;
@@ -58,15 +59,14 @@ internal sealed class DatacenterProber(
 
     private async Task ProbeAsync(string datacenter, string server, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(ProbeTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var deadline = new Deadline(ProbeTimeout, time, cancellationToken);
         var started = time.GetTimestamp();
         try
         {
             using var request =
                 new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}") { Content = new ByteArrayContent(Write()) };
-            using var answer = await client.SendToAsync(datacenter, request, either.Token);
-            var announcement = await DatacenterClient.ReadAsync(answer, either.Token);
+            using var answer = await client.SendToAsync(datacenter, request, deadline.Token);
+            var announcement = await DatacenterClient.ReadAsync(answer, deadline.Token);
             Take(datacenter, announcement);
             if (datacenter.Length == 0)
                 _datacenterOfSeed[server] = DatacenterAnnouncement.Read(announcement)[0].Datacenter;

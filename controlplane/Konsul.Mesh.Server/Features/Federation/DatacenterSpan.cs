@@ -2,6 +2,7 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 
@@ -30,9 +31,8 @@ internal sealed class DatacenterSpan(DatacenterDirectory directory, RequestForwa
         var items = Items(local);
         if (!isAll && items.Count > 0)
             return local;
-        using var timeout = new CancellationTokenSource(Timeout, time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, context.Aborted);
-        var calls = directory.Names.Skip(1).Select(name => (Name: name, List: FetchAsync(context, name, ended.Token))).ToList();
+        using var deadline = new Deadline(Timeout, time, context.Aborted);
+        var calls = directory.Names.Skip(1).Select(name => (Name: name, List: FetchAsync(context, name, deadline.Token))).ToList();
         var missing = new List<string>();
         foreach (var (name, list) in calls.TakeWhile(_ => isAll || items.Count == 0))
         {
@@ -42,7 +42,7 @@ internal sealed class DatacenterSpan(DatacenterDirectory directory, RequestForwa
                 missing.Add(name);
         }
 
-        await ended.CancelAsync();
+        await deadline.CancelAsync();
         await Task.WhenAll(calls.Select(c => c.List));
         if (missing.Count > 0)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -114,13 +115,12 @@ internal sealed class RequestForwarder(
             timeout = TimeoutOf(context.Query, hasBody ? context.Http.Request.ContentLength : 0);
         }
 
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(timeout, time, cancellation);
         try
         {
-            return await client.SendAsync(datacenter, make, either.Token);
+            return await client.SendAsync(datacenter, make, deadline.Token);
         }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        catch (OperationCanceledException) when (deadline.HasExpired)
         {
             throw ApiException.DatacenterUnreachable("the request got no response");
         }

@@ -38,8 +38,7 @@ internal sealed class SignedClient(string datacenter, TrustProof proof, TimeProv
         using (var writer = new Utf8JsonWriter(bytes))
             trustRequest.Write(writer);
 
-        using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var deadline = new Deadline(timeout, time, cancellation);
         var asked = proof.OfRequest(bytes.WrittenSpan);
         using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{server}{path}")
         {
@@ -48,10 +47,10 @@ internal sealed class SignedClient(string datacenter, TrustProof proof, TimeProv
             Content = new ReadOnlyMemoryContent(bytes.WrittenMemory),
             Headers = { { TrustProof.Header, asked }, { "Host", ServiceSni.Servers } },
         };
-        using var response = await _invoker.SendAsync(request, either.Token);
+        using var response = await _invoker.SendAsync(request, deadline.Token);
         if (response.StatusCode == HttpStatusCode.NotFound)
             return null;
-        var body = await DatacenterClient.ReadAsync(response, either.Token);
+        var body = await DatacenterClient.ReadAsync(response, deadline.Token);
         var proven = response.Headers.TryGetValues(TrustProof.Header, out var values) ? values.First() : "";
         return TrustProof.AreSame(proven, proof.OfResponse(asked, body))
             ? body

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 
 namespace Konsul.Mesh.Server.Features.Keys;
@@ -18,11 +19,10 @@ internal sealed partial class KeyCommand(KekCommandSettings settings, TimeProvid
 
     public async Task<ImmutableArray<KeyEncryptionKey>> LoadAsync(CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(settings.Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(settings.Timeout, time, cancellation);
         try
         {
-            return KeyEncryptionKey.Parse(await RunAsync(either.Token));
+            return KeyEncryptionKey.Parse(await RunAsync(deadline.Token));
         }
         catch (FormatException e)
         {

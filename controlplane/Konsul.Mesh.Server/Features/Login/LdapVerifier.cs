@@ -64,17 +64,16 @@ internal sealed class LdapVerifier(TimeProvider time, ILogger log)
 
     private async Task<JsonObject?> TryAsync(Uri url, LdapConfig config, Func<int, JsonObject> session, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(config.Timeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(config.Timeout, time, cancellation);
         try
         {
-            return await LdapTunnel.RunAsync(url, config, session, linked.Token);
+            return await LdapTunnel.RunAsync(url, config, session, deadline.Token);
         }
         catch (Exception e) when (e is DirectoryException or SocketException or IOException or AuthenticationException
             or AsnContentException or OperationCanceledException)
         {
             cancellation.ThrowIfCancellationRequested();
-            var reason = timeout.IsCancellationRequested
+            var reason = deadline.HasExpired
                 ? $"no response within {DurationText.Format(config.Timeout)}"
                 : TlsFailure.ReasonOf(e);
             log.LogWarning("Request to LDAP server {Url} failed: {Reason}", url, reason);

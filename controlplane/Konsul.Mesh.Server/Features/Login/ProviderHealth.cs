@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Wire.V1;
 using Microsoft.Extensions.Logging;
 
@@ -39,11 +40,10 @@ internal sealed class ProviderHealth(ReplicatedState state, TimeProvider time, I
     /// <returns>Why the provider's keys cannot be downloaded; null if they can.</returns>
     public async Task<string?> ProbeAsync(JwksLocation location, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(ProbeTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(ProbeTimeout, time, cancellation);
         try
         {
-            await Keys.GetAsync(location, refresh: true, either.Token);
+            await Keys.GetAsync(location, refresh: true, deadline.Token);
             return null;
         }
         catch (IdentityProviderException e)

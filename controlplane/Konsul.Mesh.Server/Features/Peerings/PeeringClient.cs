@@ -68,12 +68,11 @@ internal sealed class PeeringClient(PeerMesh mesh, TimeProvider time)
     /// <summary>Whether a TLS handshake at this address ends at one of the peer's servers.</summary>
     public async Task<bool> LeadsToPeerAsync(IPEndPoint address, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(ConnectTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(ConnectTimeout, time, cancellation);
         try
         {
-            await using var tls = new SslStream(new NetworkStream(await HappyEyeballs.ConnectAsync([address], either.Token), true));
-            await tls.AuthenticateAsClientAsync(Tls(), either.Token);
+            await using var tls = new SslStream(new NetworkStream(await HappyEyeballs.ConnectAsync([address], deadline.Token), true));
+            await tls.AuthenticateAsClientAsync(Tls(), deadline.Token);
             return true;
         }
         catch (Exception e) when (e is SocketException or IOException or AuthenticationException or OperationCanceledException)

@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Queries;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.State;
@@ -97,15 +98,14 @@ internal sealed class RemoteQueries(DatacenterLinks links, ServerContext server)
     {
         if (links.Directory.Find(datacenter) is not { MayBeReachable: true })
             return [];
-        using var timeout = new CancellationTokenSource(Timeout, server.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(Timeout, server.Time, cancellation);
         try
         {
             using var response = await links.Client.SendAsync(
                 datacenter, server =>
                     new HttpRequestMessage(HttpMethod.Post, $"https://{server}{Path}") { Content = new ByteArrayContent(query) },
-                either.Token);
-            var list = JsonElement.Parse(await DatacenterClient.ReadAsync(response, either.Token));
+                deadline.Token);
+            var list = JsonElement.Parse(await DatacenterClient.ReadAsync(response, deadline.Token));
             var instances = list.EnumerateArray().Select(item => CommandCodec.Decode(item.GetBytesFromBase64())).OfType<Register>();
             return [.. instances.Select(found => new QueryInstance(found.Node, found.Services[0], found.Checks))];
         }

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Federation;
@@ -68,14 +69,13 @@ internal sealed class ForecastCollector(
             [], [$"The peers and proxyless apps of {datacenter} were not checked: it is unreachable, behind or runs an older version."]);
         if (links.Directory.Find(datacenter) is not { MayBeReachable: true })
             return missing;
-        using var timeout = new CancellationTokenSource(DatacenterTimeout, server.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(DatacenterTimeout, server.Time, cancellation);
         var body = JsonSerializer.SerializeToUtf8Bytes(request, ForecastJson.Default.ForecastRequest);
         try
         {
             using var response = await links.Client.SendAsync(
-                datacenter, host => new(HttpMethod.Post, $"https://{host}{Path}") { Content = new ByteArrayContent(body) }, either.Token);
-            return JsonSerializer.Deserialize(await DatacenterClient.ReadAsync(response, either.Token), ForecastJson.Default.Forecast)
+                datacenter, host => new(HttpMethod.Post, $"https://{host}{Path}") { Content = new ByteArrayContent(body) }, deadline.Token);
+            return JsonSerializer.Deserialize(await DatacenterClient.ReadAsync(response, deadline.Token), ForecastJson.Default.Forecast)
                 ?? missing;
         }
         catch (Exception e) when (e is ApiException or HttpRequestException or IOException or OperationCanceledException or JsonException)

@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Versioning;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Rehearsal;
@@ -136,14 +137,13 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
         };
         if (links.Directory.Find(datacenter) is not { MayBeReachable: true })
             return missing;
-        using var timeout = new CancellationTokenSource(DatacenterTimeout, server.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using var deadline = new Deadline(DatacenterTimeout, server.Time, cancellation);
         var body = JsonSerializer.SerializeToUtf8Bytes(request, SampleJson.Default.SampleRequest);
         try
         {
             using var response = await links.Client.SendAsync(
-                datacenter, host => new(HttpMethod.Post, $"https://{host}{Path}") { Content = new ByteArrayContent(body) }, either.Token);
-            var sample = JsonSerializer.Deserialize(await DatacenterClient.ReadAsync(response, either.Token), SampleJson.Default.Sample);
+                datacenter, host => new(HttpMethod.Post, $"https://{host}{Path}") { Content = new ByteArrayContent(body) }, deadline.Token);
+            var sample = JsonSerializer.Deserialize(await DatacenterClient.ReadAsync(response, deadline.Token), SampleJson.Default.Sample);
             return sample switch
             {
                 null => missing,

@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Http.Overload;
@@ -40,9 +41,8 @@ internal sealed class LoadShedder(PoolAccess pool, SheddingRecord record, TimePr
     public async Task<bool> WaitForReadAsync(IPAddress? client, CancellationToken aborted)
     {
         var started = time.GetTimestamp();
-        using var deadline = new CancellationTokenSource(MaxReadWait, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, aborted);
-        var turn = _reads.WaitAsync(client ?? IPAddress.None, either.Token);
+        using var deadline = new Deadline(MaxReadWait, time, aborted);
+        var turn = _reads.WaitAsync(client ?? IPAddress.None, deadline.Token);
         await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (time.GetElapsedTime(started) > PoolDelay.Limit)
             Note(ShedWork.Read, isRefused: turn.IsCanceled);

@@ -95,12 +95,13 @@ internal sealed class MeshDialer(
     {
         var sidecar = target with { Outside = null, IsTunneled = false };
         var tunnel = await DialAsync(sidecar, credentials, TlsRules.KonsulTcp, preferred: null, cancellation);
-        using var limit = new CancellationTokenSource(target.ConnectTimeout, TransportTime);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        using var deadline = new Deadline(target.ConnectTimeout, TransportTime, cancellation);
         try
         {
-            await ConnectReply.ReceiveAsync(tunnel, TransportTime, either.Token);
-            return target.Outside!.UsesTls() ? await outside!.SecureAsync(tunnel, sockets.Budget, target, protocol, either.Token) : tunnel;
+            await ConnectReply.ReceiveAsync(tunnel, TransportTime, deadline.Token);
+            return target.Outside!.UsesTls()
+                ? await outside!.SecureAsync(tunnel, sockets.Budget, target, protocol, deadline.Token)
+                : tunnel;
         }
         catch (Exception e) when (e is DialException or OperationCanceledException)
         {
@@ -115,18 +116,17 @@ internal sealed class MeshDialer(
         GatewayState? gateway, CancellationToken cancellation)
     {
         var isPlaintext = target.Outside?.UsesTls() == false;
-        using var limit = new CancellationTokenSource(target.ConnectTimeout, isPlaintext ? TransportTime.OnCurrentLoop() : TransportTime);
-        using var linked = cancellation.CanBeCanceled ? CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation) : null;
-        var either = linked ?? limit;
+        var timers = isPlaintext ? TransportTime.OnCurrentLoop() : TransportTime;
+        using var deadline = new Deadline(target.ConnectTimeout, timers, cancellation);
         SocketStream? plain = null;
         PeerStream? tls = null;
         PeerCertificateValidator? validator = null;
         try
         {
-            var connecting = target.Outside is { IsRemoteOnly: true } ? ConnectRemoteAsync(target, either.Token)
+            var connecting = target.Outside is { IsRemoteOnly: true } ? ConnectRemoteAsync(target, deadline.Token)
                 : sendsFirst && target.Address is IPEndPoint to && !sockets.ControlPorts.WouldTrust(to) && EventLoop.Current is { } loop
-                ? LoopStream.ConnectAsync(loop, target.Address, sockets.Budget, either.Token, sendsFirst)
-                : sockets.ConnectAsync(target.Address, either.Token);
+                ? LoopStream.ConnectAsync(loop, target.Address, sockets.Budget, deadline.Token, sendsFirst)
+                : sockets.ConnectAsync(target.Address, deadline.Token);
             plain = await connecting;
             if (target.Peering.Length > 0 && plain.RemoteEndPoint is IPEndPoint remote && IsOwnListener(remote))
             {
@@ -135,7 +135,7 @@ internal sealed class MeshDialer(
 
             if (target.HandshakeTimeout is { } handshakeTimeout)
             {
-                limit.CancelAfter(handshakeTimeout);
+                deadline.CancelAfter(handshakeTimeout);
             }
 
             gateway?.Track(plain);
@@ -154,7 +154,7 @@ internal sealed class MeshDialer(
 
             if (target.Outside is not null)
             {
-                var secured = await outside!.SecureAsync(plain, plain.Budget, target, protocol, either.Token);
+                var secured = await outside!.SecureAsync(plain, plain.Budget, target, protocol, deadline.Token);
                 LoopAffinity.Stay(plain);
                 return secured;
             }
@@ -169,7 +169,7 @@ internal sealed class MeshDialer(
 
             var rules = TlsRules.Client(credentials, target.Sni, Offer(protocol, preferred), validator.Validate);
             using var context = SharesTlsContexts ? SharedTlsContext.Lease(rules, Warn) : null;
-            await tls.AuthenticateAsClientAsync(rules, either.Token);
+            await tls.AuthenticateAsClientAsync(rules, deadline.Token);
 
             // Envoy and Consul's built-in proxy select no protocol for a TCP service.
             if (tls.NegotiatedApplicationProtocol != default)
@@ -200,9 +200,9 @@ internal sealed class MeshDialer(
                 cancellation.ThrowIfCancellationRequested();
             }
 
-            throw new DialException(Explain(e, target, validator, limit.IsCancellationRequested), e)
+            throw new DialException(Explain(e, target, validator, deadline.HasExpired), e)
             {
-                Reason = target.Outside is null ? "" : limit.IsCancellationRequested ? "connect timeout" : "connection failed",
+                Reason = target.Outside is null ? "" : deadline.HasExpired ? "connect timeout" : "connection failed",
             };
         }
     }
