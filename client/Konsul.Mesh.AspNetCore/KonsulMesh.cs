@@ -40,7 +40,7 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
         _services = services;
         _log = loggers.CreateLogger<KonsulMesh>();
         var routes = new MeshRoutes(() => shared.Dialer, JoinAsync, TimeProvider.System);
-        var connector = new MeshConnector(routes, () => shared.UsesUnframedGrpc, TimeProvider.System);
+        var connector = new MeshConnector(routes, TimeProvider.System);
         Handlers = new MeshHandlers(routes, connector, loggers.CreateLogger<MeshHandlers>());
     }
 

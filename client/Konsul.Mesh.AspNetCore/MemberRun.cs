@@ -54,9 +54,6 @@ internal sealed class MemberRun : IAsyncDisposable
     /// <summary>Null unless it has started.</summary>
     public InProcessMember? Member => Starting.IsCompletedSuccessfully ? Starting.GetAwaiter().GetResult() : null;
 
-    /// <summary>Is known before it has joined.</summary>
-    public bool UsesUnframedGrpc { get; private set; }
-
     /// <summary>Null unless it has joined.</summary>
     public InProcessDialer? Dialer => _joined.IsCompletedSuccessfully ? _joined.GetAwaiter().GetResult() : null;
 
@@ -91,7 +88,11 @@ internal sealed class MemberRun : IAsyncDisposable
                 _log.LogWarning("Joining the mesh, because {Setting} was not false yet in Build().", SettingNames.Spelling["enabled"]);
             }
 
-            UsesUnframedGrpc = settings.UsesUnframedGrpc;
+            foreach (var key in Settings.Options.Settings.Keys.Where(SettingNames.IsObsolete))
+            {
+                _log.LogWarning("The setting Konsul:Mesh:{Key} is obsolete and has no effect. Remove it.", key);
+            }
+
             upstreams.Open(Settings.UpstreamPortsOf(settings));
             var app = _services.GetRequiredService<MemoryTransport>();
             var checks = ChosenChecks.Of(_services, settings.HealthCheckTags, Settings.Options.HealthCheckPredicate, _log);

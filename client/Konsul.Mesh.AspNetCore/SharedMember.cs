@@ -26,8 +26,6 @@ internal sealed class SharedMember
     /// <summary>Null until it has joined.</summary>
     public InProcessDialer? Dialer => _run?.Dialer;
 
-    public bool UsesUnframedGrpc => _run?.UsesUnframedGrpc == true;
-
     /// <param name="replaces">Whether the member of another container must give way.</param>
     public MemberRun Start(AppSettings settings, IServiceProvider services, bool replaces)
     {

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using Konsul.Mesh.AspNetCore.Runtime;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
@@ -20,7 +19,6 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
     private const string NominalPort = "80";
 
     private const string HealthCheckTagsOption = "health-check-tags";
-    private const string UnframedGrpcOption = "unframed-grpc";
 
     private static readonly string[] OfAdminPort = [AdminAccess.ReadOption, AdminAccess.WriteOption, "allowed-hosts"];
 
@@ -29,15 +27,12 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
     [
         OptionSpec.Flag("enabled", "Whether the app joins the mesh", isOn: true),
         OptionSpec.List(HealthCheckTagsOption, "Tags of the health checks that decide whether the app gets calls"),
-        OptionSpec.Flag(UnframedGrpcOption, "Whether gRPC calls pass to the mesh as messages", isOn: RuntimeSelfTest.IsTestedRuntime),
     ];
 
     private static OptionSpelling Spelling => SettingNames.Spelling;
 
     /// <summary>Empty for all checks.</summary>
     public IReadOnlyList<string> HealthCheckTags => Values.List(HealthCheckTagsOption);
-
-    public bool UsesUnframedGrpc => Values.Flag(UnframedGrpcOption);
 
     /// <param name="settings">By configuration key.</param>
     /// <param name="applicationName">The default name of the service.</param>
@@ -84,6 +79,11 @@ internal sealed record MeshSettings(OptionValues Values, SidecarOptions Sidecar,
         var options = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (key, value) in settings)
         {
+            if (SettingNames.IsObsolete(key))
+            {
+                continue;
+            }
+
             if (!byKey.TryGetValue(key, out var option))
             {
                 throw Usage($"Konsul:Mesh:{key} is not a setting{Suggestion.For(key, byKey.Keys)}");

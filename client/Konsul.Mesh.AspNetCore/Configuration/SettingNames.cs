@@ -13,6 +13,9 @@ internal static class SettingNames
     public static string KeyOf(string option) =>
         string.Concat(option.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
 
+    /// <summary>Whether the key is a released setting that no longer has an effect. Such a key draws a warning, not an error.</summary>
+    public static bool IsObsolete(string key) => key.Equals("UnframedGrpc", StringComparison.OrdinalIgnoreCase);
+
     /// <returns>Null if the option applies to the library.</returns>
     public static string? WhyNotApplicable(string option) => option switch
     {

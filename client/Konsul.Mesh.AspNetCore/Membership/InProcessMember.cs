@@ -31,7 +31,7 @@ internal sealed class InProcessMember : IAsyncDisposable
     private readonly AppHealth _health;
     private readonly OptionReload _reload;
     private readonly PeerConnection _peers;
-    private readonly Func<Task> _testRuntime;
+    private readonly ILogger _runtimeLog;
     private volatile string? _obstacle;
 
     public InProcessMember(
@@ -45,8 +45,7 @@ internal sealed class InProcessMember : IAsyncDisposable
         _peers = app.Peers;
         var conditions = new ConditionRegistry(_metrics, time);
         var context = new MemberContext(new ConditionLoggers(loggers, conditions), new MeshMetrics(_metrics), readiness, time);
-        var runtimeLog = context.Loggers.CreateLogger(typeof(RuntimeSelfTest).FullName!);
-        _testRuntime = () => RuntimeSelfTest.ReportAsync(runtimeLog, settings.UsesUnframedGrpc);
+        _runtimeLog = context.Loggers.CreateLogger(typeof(RuntimeSelfTest).FullName!);
         _member = new MeshMember(options with { InstanceId = instanceId }, context with { Conditions = conditions });
         _plane = new ProxyDataPlane(_member) { OnApplying = snapshot => _peers.Use(snapshot.TrustBundle) };
         _ports = new OwnPorts(settings, _member, _plane.Engine, _drain);
@@ -76,7 +75,7 @@ internal sealed class InProcessMember : IAsyncDisposable
             BeforeDrain = WaitForAppAsync,
         };
         Running = _member.RunAsync(_plane, hooks, _drain.Draining, _forced.Token);
-        _ = _testRuntime();
+        _ = RuntimeSelfTest.ReportAsync(_runtimeLog);
     }
 
     public async Task<InProcessDialer> JoinedAsync()

@@ -4,12 +4,11 @@ using Konsul.Mesh.AspNetCore.Runtime;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Outbound;
-using Konsul.Mesh.Proxy.Core.Requests;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
 /// <summary>Opens the connections of every <see cref="MeshPool"/>. They lead into the engine, in memory.</summary>
-internal sealed class MeshConnector(MeshRoutes routes, Func<bool> usesUnframedGrpc, TimeProvider time)
+internal sealed class MeshConnector(MeshRoutes routes, TimeProvider time)
 {
     private const int MaxMeshedEndPoints = 4096;
 
@@ -17,22 +16,18 @@ internal sealed class MeshConnector(MeshRoutes routes, Func<bool> usesUnframedGr
     private readonly ConcurrentDictionary<(string Host, int Port), bool> _meshed = new();
     private readonly Lazy<TlsStandIn> _tls = new(() => new TlsStandIn(time));
 
-    public bool UsesUnframedGrpc => usesUnframedGrpc();
-
     /// <summary>Whether the engine will read a request to a target that the app has called before.</summary>
     public bool ReadsRequestsTo(Uri target) => _meshed.ContainsKey((ServiceHosts.Of(target), target.Port));
 
     /// <param name="usesDns">See <see cref="MeshRoutes.FindAsync"/>.</param>
-    /// <param name="unframed">Lists the connection if it speaks HTTP/2.</param>
     /// <exception cref="OutsideHostException">The host is not in the mesh.</exception>
-    public async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context, bool usesDns, UnframedSenders? unframed, CancellationToken cancellation)
+    public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, bool usesDns, CancellationToken cancellation)
     {
         var (host, port) = (HostName.Of(context.DnsEndPoint.Host), context.DnsEndPoint.Port);
         var isHttp = CarriesPlainHttp(context);
         var dialer = await routes.GetDialerAsync(cancellation).ConfigureAwait(false);
         var isLoopback = host == "localhost" || (IPAddress.TryParse(host, out var literal) && IPAddress.IsLoopback(literal));
-        if (!isLoopback && await dialer.ConnectAsync(host, port, isHttp, unframed).ConfigureAwait(false) is { } named)
+        if (!isLoopback && await dialer.ConnectAsync(host, port, isHttp).ConfigureAwait(false) is { } named)
         {
             var stream = Remember(host, port, named);
             return named.StandsInForTls ? await _tls.Value.WrapAsync(stream, cancellation).ConfigureAwait(false) : stream;
@@ -41,7 +36,7 @@ internal sealed class MeshConnector(MeshRoutes routes, Func<bool> usesUnframedGr
         var addresses = usesDns ? await OwnLookups.ResolveAsync(context.DnsEndPoint.Host, cancellation).ConfigureAwait(false) : [];
         foreach (var address in addresses)
         {
-            if (await dialer.ConnectAsync(new IPEndPoint(address, port), isHttp, unframed).ConfigureAwait(false) is { } addressed)
+            if (await dialer.ConnectAsync(new IPEndPoint(address, port), isHttp).ConfigureAwait(false) is { } addressed)
             {
                 return Remember(host, port, addressed);
             }

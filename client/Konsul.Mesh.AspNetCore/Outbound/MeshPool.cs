@@ -14,9 +14,6 @@ internal sealed class MeshPool : IDisposable
     /// <summary>For the app's own TLS to a Destination or a service, whose certificate callback is given the request.</summary>
     private readonly ConditionalWeakTable<Stream, HttpRequestMessage> _openedFor = [];
 
-    /// <summary>Inserted at the first HTTP/2 connection, because the handler builds its stages only when it sends.</summary>
-    private readonly Lazy<UnframedStage?> _unframed;
-
     /// <param name="own">Supplies the settings. See <see cref="HandlerCopy.IsPossible"/>.</param>
     public MeshPool(HttpMessageHandler own, bool usesDns, MeshRoutes routes, MeshConnector connector)
     {
@@ -31,7 +28,6 @@ internal sealed class MeshPool : IDisposable
             _handler.Proxy = new MeshBypass(proxy, routes.IsService) { Credentials = credentials };
         }
 
-        _unframed = new(() => connector.UsesUnframedGrpc ? UnframedStage.TryInsertInto(_handler) : null);
         Client = new HttpMessageInvoker(_handler, disposeHandler: false);
     }
 
@@ -61,8 +57,7 @@ internal sealed class MeshPool : IDisposable
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
         var request = context.InitialRequestMessage;
-        var unframed = request.Version.Major == 2 ? _unframed.Value?.SendersFor(context) : null;
-        var stream = await _connector.ConnectAsync(context, _usesDns, unframed, cancellation).ConfigureAwait(false);
+        var stream = await _connector.ConnectAsync(context, _usesDns, cancellation).ConfigureAwait(false);
         if (stream is not SslStream && request.RequestUri is { Scheme: "https" or "wss" })
         {
             _openedFor.Add(stream, request);

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using System.Net;
 using System.Net.Security;
 using Konsul.Mesh.Telemetry.Conditions;
 using Microsoft.Extensions.Logging;
@@ -14,12 +13,9 @@ internal static class RuntimeSelfTest
 {
     private const string Fix = "Upgrade Konsul.Mesh.AspNetCore, or run the app on a version of .NET that it was tested on.";
 
-    /// <summary>Whether the library's suites run on this major version of .NET.</summary>
-    public static bool IsTestedRuntime => Environment.Version.Major == 11;
-
-    public static async Task ReportAsync(ILogger log, bool usesUnframedGrpc)
+    public static async Task ReportAsync(ILogger log)
     {
-        if (await Task.Run(() => RunAsync(usesUnframedGrpc)).ConfigureAwait(false) is [_, ..] faults)
+        if (await Task.Run(RunAsync).ConfigureAwait(false) is [_, ..] faults)
         {
             var message = $"On .NET {Environment.Version}, {string.Join("; ", faults)}.";
             log.LogError("{Message} {Fix}", message, Fix);
@@ -28,7 +24,7 @@ internal static class RuntimeSelfTest
     }
 
     /// <returns>The consequence of each failure.</returns>
-    public static async Task<List<string>> RunAsync(bool usesUnframedGrpc)
+    public static async Task<List<string>> RunAsync()
     {
         (Func<Task<bool>> Holds, string Otherwise)[] assumptions =
         [
@@ -37,7 +33,6 @@ internal static class RuntimeSelfTest
             (() => Task.FromResult(ReadsHandlerOfClient()), "YARP cannot forward"),
             (() => Task.FromResult(ReadsTransportOfTls()), "an HttpClientHandler's certificate callback refuses TLS through the mesh"),
             (SkipsHandshakeAsync, "calls to https://SERVICE fail"),
-            (() => usesUnframedGrpc ? InsertsStageAsync() : Task.FromResult(true), "UnframedGrpc has no effect"),
         ];
 
         List<string> faults = [];
@@ -79,48 +74,26 @@ internal static class RuntimeSelfTest
         return HiddenMembers.TransportOf(tls) == transport;
     }
 
-    /// <summary>The connection records what the handler writes, and ends when it reads.</summary>
+    /// <summary>
+    /// Sends a request that the app's telemetry does not see. Its connection records what the handler writes, and ends when it reads.
+    /// </summary>
     private static async Task<bool> SkipsHandshakeAsync()
     {
         var written = new MemoryStream();
-        await SendAsync("https", (_, cancellation) => new TlsStandIn(TimeProvider.System).WrapAsync(written, cancellation))
-            .ConfigureAwait(false);
-        return written.ToArray().AsSpan().StartsWith("GET /"u8);
-    }
-
-    private static async Task<bool> InsertsStageAsync()
-    {
-        var isInserted = false;
-        await SendAsync("http", Connect).ConfigureAwait(false);
-        return isInserted;
-
-        ValueTask<Stream> Connect(SocketsHttpHandler handler, CancellationToken cancellation)
-        {
-            // The handler tries further connections, by which time the stage is in place.
-            isInserted |= HandlerStages.TryInsert(handler, new EmptyStage());
-            return new(new MemoryStream());
-        }
-    }
-
-    /// <summary>Sends a request that gets no response, and that the app's telemetry does not see.</summary>
-    private static async Task SendAsync(string scheme, Func<SocketsHttpHandler, CancellationToken, ValueTask<Stream>> connect)
-    {
         using var meters = new PrivateMeters();
         using var handler = new SocketsHttpHandler
         {
             UseProxy = false,
-            AutomaticDecompression = DecompressionMethods.GZip,
             ActivityHeadersPropagator = null,
             MeterFactory = meters,
+            ConnectCallback = (_, cancellation) => new TlsStandIn(TimeProvider.System).WrapAsync(written, cancellation),
         };
-        handler.ConnectCallback = (_, cancellation) => connect(handler, cancellation);
         using var client = new HttpMessageInvoker(handler, disposeHandler: false);
-        using var request = new HttpRequestMessage(HttpMethod.Get, $"{scheme}://self-test.invalid/");
+        using var request = new HttpRequestMessage(HttpMethod.Get, "https://self-test.invalid/");
         Task sending = client.SendAsync(request, CancellationToken.None);
         await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return written.ToArray().AsSpan().StartsWith("GET /"u8);
     }
-
-    private sealed class EmptyStage : DelegatingHandler;
 
     private sealed class PrivateMeters : IMeterFactory
     {

@@ -79,10 +79,9 @@ public sealed class InProcessDialer
 
     /// <summary>Connects to the service or the Destination that has this host.</summary>
     /// <param name="isHttp">Whether the app sends plain HTTP, rather than its own TLS.</param>
-    /// <param name="unframed">Lists the connection while it speaks HTTP/2 to the engine.</param>
     /// <returns>Null if there is none.</returns>
     /// <exception cref="IOException">The host belongs to the mesh, but cannot be served.</exception>
-    public async ValueTask<InProcessConnection?> ConnectAsync(string host, int port, bool isHttp, UnframedSenders? unframed = null)
+    public async ValueTask<InProcessConnection?> ConnectAsync(string host, int port, bool isHttp)
     {
         if (!await LoadAsync(host))
         {
@@ -100,22 +99,19 @@ public sealed class InProcessDialer
             // Another port, or a service whose protocol is tcp, means that the app behind it speaks TLS itself.
             var standsInForTls = !isHttp && port == HttpsPort && protocol != ServiceProtocol.Tcp;
             var target = new InProcessTarget(host, Address: null, isHttp || standsInForTls) { StandsInForTls = standsInForTls };
-            return Open(target with { Unframed = unframed }, protocol);
+            return Open(target, protocol);
         }
 
         return !ExternalHost.IsAddress(host) && capture?.FindDestination(host, port) is { } route
-            ? Open(
-                new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp) { Unframed = unframed },
-                capture.ClusterOf(route)?.Model.Config.Protocol)
+            ? Open(new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp), capture.ClusterOf(route)?.Model.Config.Protocol)
             : null;
     }
 
     /// <summary>Connects to the service, the instance or the Destination that has this address, such as a Kubernetes cluster IP.</summary>
     /// <param name="isHttp">Whether the app sends plain HTTP, rather than its own TLS.</param>
-    /// <param name="unframed">Lists the connection while it speaks HTTP/2 to the engine.</param>
     /// <returns>Null if the app may dial the address itself. If the mesh forbids that, the connection is reported and reset.</returns>
     /// <exception cref="IOException">The address belongs to the mesh, but cannot be served.</exception>
-    public async ValueTask<InProcessConnection?> ConnectAsync(IPEndPoint address, bool isHttp, UnframedSenders? unframed = null)
+    public async ValueTask<InProcessConnection?> ConnectAsync(IPEndPoint address, bool isHttp)
     {
         ArgumentNullException.ThrowIfNull(address);
         if (IPAddress.IsLoopback(address.Address))
@@ -128,9 +124,7 @@ public sealed class InProcessDialer
             throw new IOException($"The mesh's configuration for {address.Address} is invalid.");
         }
 
-        return IsCaptured(address, out var protocol)
-            ? Open(new InProcessTarget(Host: null, address, isHttp) { Unframed = unframed }, protocol)
-            : null;
+        return IsCaptured(address, out var protocol) ? Open(new InProcessTarget(Host: null, address, isHttp), protocol) : null;
     }
 
     /// <summary>Reports a call that the app has made outside the mesh, as a sidecar reports a connection that passes through.</summary>

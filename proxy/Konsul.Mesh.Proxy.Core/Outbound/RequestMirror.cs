@@ -28,7 +28,7 @@ internal sealed class RequestMirror(IdentityState identity, BufferBudget buffers
     /// </summary>
     /// <param name="mirrors">Null for a rule without any.</param>
     public static bool NeedsGeneralPath(MirrorSet? mirrors, ProxyRequest request) =>
-        mirrors is not null && (request.IsResentIfDeclined || mirrors.Copies(SampleOf(request, mirrors)));
+        mirrors is not null && mirrors.Copies(SampleOf(request, mirrors));
 
     /// <summary>A request that has stayed on the fast path was found not to be copied.</summary>
     public static bool Copies(MirrorSet mirrors, ProxyRequest request) =>

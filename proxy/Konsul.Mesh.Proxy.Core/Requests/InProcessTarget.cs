@@ -11,9 +11,6 @@ internal sealed record InProcessTarget(string? Host, IPEndPoint? Address, bool I
     /// <summary>Whether the app asked for HTTPS, and the mesh's TLS takes its place.</summary>
     public bool StandsInForTls { get; init; }
 
-    /// <summary>Where to list the connection if it speaks HTTP/2; null if its client hands over no calls.</summary>
-    public UnframedSenders? Unframed { get; init; }
-
     /// <returns>Null for a real socket.</returns>
     public static InProcessTarget? Of(SocketStream client) => (client as MemorySocket)?.State as InProcessTarget;
 }

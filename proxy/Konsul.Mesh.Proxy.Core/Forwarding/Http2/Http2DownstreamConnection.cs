@@ -1,7 +1,6 @@
 using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
-using Konsul.Mesh.Proxy.Core.Forwarding.Unframed;
 using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Transport.Loops;
@@ -24,7 +23,6 @@ internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificatio
     private readonly Http2ServerConnection _connection;
     private readonly Http2Fallback _fallback;
     private readonly FastPathStreams _fastPath;
-    private readonly UnframedCalls? _unframed;
     private int _turn;
     private int _streamsInTurn;
 
@@ -39,7 +37,6 @@ internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificatio
         var limits = state.Listener.Model.Ingress is null ? Http2Host.LimitsOf(options) : Http2Host.PublicLimitsOf(options);
         _connection = new Http2ServerConnection(socket, limits, time, Accept);
         state.Drain = RequestClose;
-        _unframed = UnframedCalls.TryOpen(state, pipeline, RequestClose);
     }
 
     /// <summary>Canceled when the proxy drains.</summary>
@@ -59,28 +56,15 @@ internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificatio
         // The connection still discards input. Closing with requests on their way would reset it, and the client might never see the
         // GOAWAY that lets it retry them.
         await LingeringClose.WaitAsync(_socket.InputEnded, _connection.HasFailed ? null : _socket.Client, _time);
-
-        // Unframed calls leave a connection idle, so either side may end it. They go on until the client has left, because it would
-        // otherwise send them here before it has read the GOAWAY.
-        if (_unframed is not null)
-        {
-            _unframed.Close();
-            await _unframed.Ended;
-        }
     }
 
     /// <summary>Sends GOAWAY. The connection ends after its last stream.</summary>
-    public void RequestClose()
-    {
-        _connection.Shutdown();
-        _unframed?.Close();
-    }
+    public void RequestClose() => _connection.Shutdown();
 
     /// <summary>Aborts the connection if it is still open.</summary>
     public void Dispose()
     {
         _socket.Abort();
-        _unframed?.Abort();
         _connection.Dispose();
         _fastPath.Dispose();
         _fallback.Dispose();

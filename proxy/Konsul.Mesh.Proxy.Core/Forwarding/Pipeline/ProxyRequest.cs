@@ -48,9 +48,6 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Decides which mirrors get a copy; null until it is drawn. A request that falls back takes it along.</summary>
     public int? MirrorSample { get; set; }
 
-    /// <summary>Whether the request, if declined, is sent anew and loses its <see cref="MirrorSample"/>.</summary>
-    public bool IsResentIfDeclined { get; init; }
-
     /// <summary>Set once the request has been routed; null for a request to the local app.</summary>
     public ClusterState? Cluster { get; set; }
 

@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.EndToEnd.Tests.InProcess;
 
-/// <summary>What a gRPC client sees. Each test runs with the library, whose calls are unframed, and without it.</summary>
+/// <summary>What a gRPC client sees. Each test runs with the library and without it.</summary>
 [Collection(nameof(InProcessMesh))]
 public sealed class GrpcCallTests(InProcessFixture fixture)
 {
@@ -40,7 +40,6 @@ public sealed class GrpcCallTests(InProcessFixture fixture)
         Assert.Equal("a, b|", (await call.ResponseHeadersAsync).GetValue("seen"));
         Assert.Equal([0, 255, 10], call.GetTrailers().GetValueBytes("key-bin"));
         Assert.Equal(["1", "2"], call.GetTrailers().GetAll("twice").Select(entry => entry.Value));
-        Assert.Equal(isMeshed, grpc.WasUnframed);
     }
 
     [Theory]
@@ -58,7 +57,6 @@ public sealed class GrpcCallTests(InProcessFixture fixture)
 
         Assert.Equal(new Status(StatusCode.NotFound, "no such café"), failure.Status);
         Assert.Equal("42", failure.Trailers.GetValue("item"));
-        Assert.Equal(isMeshed, grpc.WasUnframed);
     }
 
     [Theory]
@@ -87,7 +85,6 @@ public sealed class GrpcCallTests(InProcessFixture fixture)
         Assert.Equal("goodbye", await NextAsync(stream));
         Assert.Null(await NextAsync(stream));
         Assert.Equal(StatusCode.OK, stream.GetStatus().StatusCode);
-        Assert.Equal(isMeshed, grpc.WasUnframed);
     }
 
     [Theory]
@@ -287,7 +284,6 @@ public sealed class GrpcCallTests(InProcessFixture fixture)
         var tags = Assert.Single(durations);
         Assert.Equal(grpc.Address.Host, tags["server.address"]);
         Assert.Equal("2", tags["network.protocol.version"]);
-        Assert.Equal(isMeshed, grpc.WasUnframed);
     }
 
     [Theory]
@@ -301,8 +297,6 @@ public sealed class GrpcCallTests(InProcessFixture fixture)
                 response.Cookies.Append("session", "s1");
                 return Results.Redirect(ScriptedGrpc.Path, preserveMethod: true);
             }));
-        await grpc.Call("");
-        Assert.Equal(isMeshed, grpc.WasUnframed);
         grpc.OnCall = (_, output, call) => output.WriteAsync(call.GetHttpContext().Request.Cookies["session"] ?? "no cookie");
 
         var reply = await grpc.Invoker.AsyncUnaryCall(ScriptedGrpc.MethodOf(MethodType.Unary, "Moved"), null, default, "");

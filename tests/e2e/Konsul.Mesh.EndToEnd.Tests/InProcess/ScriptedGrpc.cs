@@ -18,7 +18,6 @@ public sealed class ScriptedGrpc : IAsyncDisposable
 
     public static readonly Marshaller<string> Text = Marshallers.Create(Encoding.UTF8.GetBytes, Encoding.UTF8.GetString);
 
-    private readonly ResponseWatcher _watcher = new();
     private GrpcChannel _channel = null!;
 
     public delegate Task Script(IAsyncStreamReader<string> input, IServerStreamWriter<string> output, ServerCallContext call);
@@ -27,14 +26,11 @@ public sealed class ScriptedGrpc : IAsyncDisposable
 
     public Uri Address { get; private set; } = null!;
 
-    public HttpMessageHandler Handler => _watcher;
+    public HttpMessageHandler Handler { get; private set; } = null!;
 
     public CallInvoker Invoker => _channel.CreateCallInvoker();
 
     public Script OnCall { get; set; } = EchoAsync;
-
-    /// <summary>Whether the latest response came from the engine without a connection.</summary>
-    public bool WasUnframed => _watcher.WasUnframed;
 
     /// <summary>Returns after a first call, which opens the connection.</summary>
     public static async Task<ScriptedGrpc> StartAsync(
@@ -57,9 +53,9 @@ public sealed class ScriptedGrpc : IAsyncDisposable
             });
         sockets ??= new SocketsHttpHandler();
         sockets.UseProxy = false;
-        grpc._watcher.InnerHandler = isMeshed ? grpc.Apps.WebMesh.CreateHandler(sockets) : sockets;
+        grpc.Handler = isMeshed ? grpc.Apps.WebMesh.CreateHandler(sockets) : sockets;
         grpc.Address = new Uri(isMeshed ? $"{scheme}://{grpc.Apps.ApiName}" : $"http://127.0.0.1:{port}");
-        grpc._channel = GrpcChannel.ForAddress(grpc.Address, new() { HttpHandler = grpc._watcher, MaxReceiveMessageSize = null });
+        grpc._channel = GrpcChannel.ForAddress(grpc.Address, new() { HttpHandler = grpc.Handler, MaxReceiveMessageSize = null });
         await grpc.Call("first");
         return grpc;
     }
@@ -83,7 +79,7 @@ public sealed class ScriptedGrpc : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _channel.Dispose();
-        _watcher.Dispose();
+        Handler.Dispose();
         await Apps.DisposeAsync();
     }
 
@@ -92,18 +88,5 @@ public sealed class ScriptedGrpc : IAsyncDisposable
     {
         public void OnServiceMethodDiscovery(ServiceMethodProviderContext<Service> context) => context.AddDuplexStreamingMethod(
             MethodOf(MethodType.DuplexStreaming), [], (_, input, output, call) => grpc.OnCall(input, output, call));
-    }
-
-    /// <summary>The connections of <see cref="SocketsHttpHandler"/> have a content type of their own.</summary>
-    private sealed class ResponseWatcher : DelegatingHandler
-    {
-        public bool WasUnframed { get; private set; }
-
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-            WasUnframed = response.Content is StreamContent;
-            return response;
-        }
     }
 }

@@ -142,6 +142,19 @@ public sealed class SetupTests(InProcessFixture fixture)
         Assert.True(log.Contains("No health check has the tag redy of Konsul:Mesh:HealthCheckTags."), $"{log}");
     }
 
+    [Theory]
+    [InlineData("UnframedGrpc", "true")]
+    [InlineData("UNFRAMEDGRPC", "false")]
+    public async Task Setting_ThatIsObsolete_DrawsAWarning(string key, string value)
+    {
+        var log = new RecordingLogger(LogLevel.Warning);
+
+        await using var app = await fixture.StartAsync(
+            fixture.NewName("api"), configure: builder => builder.Configuration[$"Konsul:Mesh:{key}"] = value, log: log);
+
+        Assert.True(log.Contains($"The setting Konsul:Mesh:{key} is obsolete and has no effect."), $"{log}");
+    }
+
     [Fact]
     public async Task HealthCheck_ThatHangs_IsNamed()
     {

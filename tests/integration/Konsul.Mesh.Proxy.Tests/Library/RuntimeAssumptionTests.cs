@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Proxy.Tests.Library;
 public sealed class RuntimeAssumptionTests
 {
     [Fact]
-    public async Task SelfTest_OnThisRuntime_FindsNoFault() => Assert.Empty(await RuntimeSelfTest.RunAsync(usesUnframedGrpc: true));
+    public async Task SelfTest_OnThisRuntime_FindsNoFault() => Assert.Empty(await RuntimeSelfTest.RunAsync());
 
     [Fact]
     public void CallerAddress_OnARuntimeThatTakesItForLocal_IsAnotherOne()

@@ -5,22 +5,18 @@ using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.EndToEnd.Tests.InProcess;
 
-/// <summary>Which gRPC calls skip HTTP/2 in memory, and how they follow the mesh's rules and their connection.</summary>
+/// <summary>How the library's gRPC calls follow the mesh's rules, their handler's settings and their app's life.</summary>
 [Collection(nameof(InProcessMesh))]
-public sealed class UnframedCallTests(InProcessFixture fixture)
+public sealed class MeshedGrpcCallTests(InProcessFixture fixture)
 {
-    /// <summary>It fails if a new runtime has changed the stages of <see cref="SocketsHttpHandler"/>.</summary>
     [Theory]
     [InlineData("http")]
     [InlineData("https")]
-    public async Task Call_AfterTheFirst_IsUnframed(string scheme)
+    public async Task Call_OnAnOpenConnection_GetsItsReply(string scheme)
     {
         await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed: true, scheme: scheme);
-        Assert.False(grpc.WasUnframed);
 
         Assert.Equal("second", await grpc.Call("second"));
-
-        Assert.True(grpc.WasUnframed);
     }
 
     [Theory]
@@ -28,7 +24,7 @@ public sealed class UnframedCallTests(InProcessFixture fixture)
     [InlineData("encoding")]
     [InlineData("credentials")]
     [InlineData("limit")]
-    public async Task Handler_WithASettingOfItsConnections_KeepsUsingThem(string setting)
+    public async Task Handler_WithASettingOfItsConnections_CallsThroughTheMesh(string setting)
     {
         SocketsHttpHandler sockets = setting switch
         {
@@ -40,12 +36,10 @@ public sealed class UnframedCallTests(InProcessFixture fixture)
         await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed: true, sockets);
 
         Assert.Equal("second", await grpc.Call("second"));
-
-        Assert.False(grpc.WasUnframed);
     }
 
     [Fact]
-    public async Task Route_RetriesAnUnframedCallWithItsMessage()
+    public async Task Route_RetriesACallWithItsMessage()
     {
         await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed: true);
         var attempts = 0;
@@ -59,18 +53,20 @@ public sealed class UnframedCallTests(InProcessFixture fixture)
             attempts = 0;
             return await OutcomeOfAsync(grpc.Call("again")) == "again";
         });
-        Assert.True(grpc.WasUnframed);
     }
 
     /// <summary>Only the general path edits the Date header.</summary>
     [Fact]
-    public async Task Route_ThatNeedsTheGeneralPath_SendsCallsOnTheConnection()
+    public async Task Route_ThatNeedsTheGeneralPath_AppliesToCalls()
     {
         await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed: true);
+        grpc.OnCall = (_, output, call) => output.WriteAsync(call.RequestHeaders.GetValue("date") ?? "no date");
+        var dated = new CallOptions(new Metadata { { "date", "today" } });
+        Assert.Equal("today", await grpc.Call("", dated));
 
         await RouteAsync(grpc, new { RequestHeaders = new { Remove = (string[])["date"] } });
 
-        await Eventually.HoldsAsync("calls are framed", async () => await grpc.Call("hello") == "hello" && !grpc.WasUnframed);
+        await Eventually.HoldsAsync("the route removes the header", async () => await grpc.Call("", dated) == "no date");
     }
 
     [Fact]
@@ -81,28 +77,15 @@ public sealed class UnframedCallTests(InProcessFixture fixture)
         await fixture.Mesh.Server.DeleteIntentionAsync(grpc.Apps.WebName, grpc.Apps.ApiName);
 
         await Eventually.HoldsAsync("calls are denied", async () => await OutcomeOfAsync(grpc.Call("")) == "PermissionDenied");
-        Assert.True(grpc.WasUnframed);
-    }
-
-    [Fact]
-    public async Task Stream_OutlivesTheConnectionThatItLeftIdle()
-    {
-        var sockets = new SocketsHttpHandler { PooledConnectionIdleTimeout = TimeSpan.FromSeconds(1) };
-        await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed: true, sockets);
-        using var stream = await OpenUnframedAsync(grpc);
-
-        await Eventually.HoldsAsync("a call opens a new connection", async () => await grpc.Call("x") == "x" && !grpc.WasUnframed);
-
-        await stream.RequestStream.WriteAsync("later");
-        Assert.True(await stream.ResponseStream.MoveNext());
-        Assert.Equal("later", stream.ResponseStream.Current);
     }
 
     [Fact]
     public async Task Stream_ThatIsOpenWhenItsAppStops_FailsAsUnavailable()
     {
         await using var grpc = await ScriptedGrpc.StartAsync(fixture, isMeshed: true);
-        using var stream = await OpenUnframedAsync(grpc);
+        using var stream = grpc.Stream();
+        await stream.RequestStream.WriteAsync("open");
+        Assert.True(await stream.ResponseStream.MoveNext());
         var reading = stream.ResponseStream.MoveNext();
 
         await grpc.Apps.Web.DisposeAsync().AsTask().WaitAsync(Eventually.DefaultTimeout);
@@ -123,10 +106,8 @@ public sealed class UnframedCallTests(InProcessFixture fixture)
             () => grpc.Invoker.BlockingUnaryCall(method, null, default, large), default, TaskCreationOptions.None, exclusive);
 
         Assert.Equal(large, await calling.WaitAsync(Eventually.DefaultTimeout));
-        Assert.True(grpc.WasUnframed);
     }
 
-    /// <summary>The code behind the handler runs on the thread that delivers the response.</summary>
     [Fact]
     public async Task Caller_ThatBlocksAfterItsResponse_StallsNoCall()
     {
@@ -142,25 +123,10 @@ public sealed class UnframedCallTests(InProcessFixture fixture)
         var calling = Task.Run(async () =>
         {
             using var response = await invoker.SendAsync(request, default);
-            Assert.True(grpc.WasUnframed);
             return grpc.Invoker.BlockingUnaryCall(ScriptedGrpc.MethodOf(MethodType.Unary), null, default, "nested");
         });
 
         Assert.Equal("nested", await calling.WaitAsync(Eventually.DefaultTimeout));
-    }
-
-    /// <summary>Where the connection may end at any moment, a stream can be the one that opens the next.</summary>
-    private static async Task<AsyncDuplexStreamingCall<string, string>> OpenUnframedAsync(ScriptedGrpc grpc)
-    {
-        AsyncDuplexStreamingCall<string, string>? stream = null;
-        await Eventually.HoldsAsync("a stream is unframed", async () =>
-        {
-            stream?.Dispose();
-            stream = grpc.Stream();
-            await stream.RequestStream.WriteAsync("open");
-            return await stream.ResponseStream.MoveNext() && grpc.WasUnframed;
-        });
-        return stream!;
     }
 
     /// <returns>The reply, or the name of the status.</returns>
