@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Konsul.Mesh.Http.Streams;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
@@ -9,8 +8,8 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 /// <summary>A fast path response body that is compressed as it is read.</summary>
 /// <remarks>
 /// It gathers a piece, which is what has arrived, up to the buffer budget's chunk size, and compresses that in one step. If the first piece
-/// is the whole body, zlib's state lives only during that step, so the next response finds the same memory in the CPU's cache. Any other
-/// body keeps the state between its pieces, and needs a place at the <see cref="ResponseCompressor"/>. Without one it passes as it is.
+/// is the whole body, it holds an encoder only during that step, so the next response finds the same one in the CPU's cache. Any other
+/// body keeps its encoder between its pieces, and needs a place at the <see cref="ResponseCompressor"/>. Without one it passes as it is.
 /// Before each further piece, the event loop serves its other connections.
 /// </remarks>
 internal sealed class GzipResponseBody(IResponseBodyReader source, ResponseCompressor compressor, BufferBudget budget)
@@ -19,7 +18,7 @@ internal sealed class GzipResponseBody(IResponseBodyReader source, ResponseCompr
     private readonly MessageBuffer _piece = new(budget);
     private readonly MessageBuffer _output = new(budget);
     private int _outputRead;
-    private GzipEncoder? _encoder;
+    private GzipWriter? _gzip;
 
     /// <summary>The wait for more of the source, at which gathering has stopped. The next wait takes it over.</summary>
     private ValueTask<int>? _waiting;
@@ -69,8 +68,7 @@ internal sealed class GzipResponseBody(IResponseBodyReader source, ResponseCompr
 
     public void Dispose()
     {
-        // The encoder writes an end of the body, which must go nowhere if the body is incomplete.
-        _encoder?.Dispose();
+        _gzip?.Dispose();
         _output.Clear();
         _piece.Clear();
         if (_hasPlace)
@@ -125,8 +123,8 @@ internal sealed class GzipResponseBody(IResponseBodyReader source, ResponseCompr
     {
         if (_isCompressed)
         {
-            _encoder ??= new GzipEncoder(new BufferStream(_output));
-            _encoder.Write(_piece.Written.Span, isLast: _hasSourceEnded);
+            _gzip ??= new GzipWriter(_output);
+            _gzip.Write(_piece.Written.Span, isLast: _hasSourceEnded);
             _piece.Clear();
         }
         else
@@ -149,18 +147,5 @@ internal sealed class GzipResponseBody(IResponseBodyReader source, ResponseCompr
         }
 
         return count;
-    }
-
-    private sealed class BufferStream(MessageBuffer target) : WriteOnlyStream
-    {
-        public override void Write(ReadOnlySpan<byte> buffer) => target.Append(buffer);
-
-        public override void Write(byte[] buffer, int offset, int count) => target.Append(buffer.AsSpan(offset, count));
-
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            target.Append(buffer.Span);
-            return ValueTask.CompletedTask;
-        }
     }
 }

@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 /// The part of a message that goes to the next hop in one write: its head in HTTP/1.1 text form, body bytes and trailers, each optional.
 /// It holds a pooled block only between the first append and <see cref="Clear"/>. The head can be edited until <see cref="EndHead"/>.
 /// </summary>
-internal sealed class MessageBuffer(BufferBudget budget) : IHeaderEditor
+internal sealed class MessageBuffer(BufferBudget budget) : IHeaderEditor, IBufferWriter<byte>
 {
     /// <summary>Four hexadecimal digits and a line end.</summary>
     private const int SizeLine = 6;
@@ -65,6 +65,14 @@ internal sealed class MessageBuffer(BufferBudget budget) : IHeaderEditor
 
         return _memory.Span[Count..];
     }
+
+    Memory<byte> IBufferWriter<byte>.GetMemory(int sizeHint)
+    {
+        _ = GetSpan(Math.Max(sizeHint, 1));
+        return _memory[Count..];
+    }
+
+    Span<byte> IBufferWriter<byte>.GetSpan(int sizeHint) => GetSpan(Math.Max(sizeHint, 1));
 
     public void Advance(int count) => Count += count;
 

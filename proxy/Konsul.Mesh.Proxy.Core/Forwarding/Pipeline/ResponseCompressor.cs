@@ -2,7 +2,7 @@ using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 
-/// <summary>Limits the responses that keep a <see cref="GzipEncoder"/> while they wait for the app or the client. Thread-safe.</summary>
+/// <summary>Limits the responses that keep a <see cref="GzipWriter"/> while they wait for the app or the client. Thread-safe.</summary>
 /// <param name="budget">Must have room for the state of all those encoders together.</param>
 internal sealed class ResponseCompressor(BufferBudget budget)
 {
@@ -15,7 +15,7 @@ internal sealed class ResponseCompressor(BufferBudget budget)
     public bool TryEnter()
     {
         var open = Interlocked.Increment(ref _open);
-        if (open <= MaxConcurrent && budget.PressureWith((long)open * GzipEncoder.StateBytes) < Pressure.Queue)
+        if (open <= MaxConcurrent && budget.PressureWith((long)open * GzipWriter.StateBytes) < Pressure.Queue)
         {
             return true;
         }

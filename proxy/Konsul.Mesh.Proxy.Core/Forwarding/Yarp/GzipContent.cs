@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Http.Streams;
@@ -58,24 +59,28 @@ internal sealed class GzipContent(HttpContent content, Action released) : Stream
 
         private readonly Stream _source;
         private readonly byte[] _chunk = new byte[ChunkBytes];
-        private readonly MemoryStream _compressed = new();
-        private readonly GzipEncoder _gzip;
+        private readonly ArrayBufferWriter<byte> _compressed = new();
+        private readonly GzipWriter _gzip;
+        private ReadOnlyMemory<byte> _unread;
         private bool _hasEnded;
 
         public Body(Stream source)
         {
             _source = source;
-            _gzip = new GzipEncoder(_compressed);
+            _gzip = new GzipWriter(_compressed);
         }
 
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            while (_compressed.Position == _compressed.Length && !_hasEnded)
+            while (_unread.IsEmpty && !_hasEnded)
             {
                 Compress(await _source.ReadAsync(_chunk, cancellationToken));
             }
 
-            return _compressed.Read(buffer.Span);
+            var count = Math.Min(buffer.Length, _unread.Length);
+            _unread[..count].CopyTo(buffer);
+            _unread = _unread[count..];
+            return count;
         }
 
         protected override void Dispose(bool disposing)
@@ -97,10 +102,10 @@ internal sealed class GzipContent(HttpContent content, Action released) : Stream
         {
             lock (_chunk)
             {
-                _compressed.SetLength(0);
+                _compressed.ResetWrittenCount();
                 _hasEnded = count == 0;
                 _gzip.Write(_chunk.AsSpan(0, count), isLast: _hasEnded);
-                _compressed.Position = 0;
+                _unread = _compressed.WrittenMemory;
             }
         }
     }
