@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Cli.Commands.Lock;
 
@@ -99,6 +100,12 @@ internal static class LockCommand
         var start = new ProcessStartInfo(command[0], command[1..]) { UseShellExecute = false };
         start.Environment["KONSUL_LOCK_KEY"] = key;
         start.Environment["KONSUL_LOCK_FENCE"] = fence.ToString(CultureInfo.InvariantCulture);
+        if (Platform.IsLinux || OperatingSystem.IsWindows())
+        {
+            // The command would otherwise outlive the lock of a konsulctl that is killed.
+            start.KillOnParentExit = true;
+        }
+
         Process process;
         try
         {

@@ -1,18 +1,16 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using System.Runtime.Versioning;
 using Konsul.Mesh.Net;
+using Microsoft.Win32.SafeHandles;
 
 namespace Konsul.Mesh.Cli.Commands.Lock;
 
 /// <summary>Stops a command and its descendants, since a shell exits on SIGTERM and leaves its children running.</summary>
-internal static partial class ProcessTree
+internal static class ProcessTree
 {
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
-
-    private const int SigKill = 9;
-    private const int SigTerm = 15;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
@@ -30,21 +28,35 @@ internal static partial class ProcessTree
         var (started, running, signaled) = (time.GetTimestamp(), WithDescendants([command.Id]), new HashSet<int>());
         while ((!command.HasExited || running.Count > 0) && time.GetElapsedTime(started) < Grace)
         {
-            Send(SigTerm, (command.HasExited ? running : [command.Id]).Where(signaled.Add));
+            Send(PosixSignal.SIGTERM, (command.HasExited ? running : [command.Id]).Where(signaled.Add));
             await Task.Delay(PollInterval, time);
             running = WithDescendants(running);
         }
 
         command.Kill(entireProcessTree: true);
-        Send(SigKill, WithDescendants(running));
+        Send(PosixSignal.SIGKILL, WithDescendants(running));
         await command.WaitForExitAsync();
     }
 
-    [UnsupportedOSPlatform("windows")]
-    private static void Send(int signal, IEnumerable<int> ids)
+    private static void Send(PosixSignal signal, IEnumerable<int> ids)
     {
         foreach (var id in ids)
-            _ = Kill(id, signal);
+        {
+            try
+            {
+                if (SafeProcessHandle.TryOpen(id, out var process))
+                {
+                    using (process)
+                    {
+                        process.Signal(signal);
+                    }
+                }
+            }
+            catch (Exception e) when (e is Win32Exception or UnauthorizedAccessException)
+            {
+                // A process of another user, such as a child of sudo, refuses the signal. The others must still get it.
+            }
+        }
     }
 
     /// <summary>Only running processes.</summary>
@@ -90,8 +102,4 @@ internal static partial class ProcessTree
             return null;
         }
     }
-
-    [UnsupportedOSPlatform("windows")]
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int Kill(int pid, int signal);
 }

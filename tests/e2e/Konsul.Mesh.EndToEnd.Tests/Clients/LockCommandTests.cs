@@ -64,6 +64,41 @@ public sealed class LockCommandTests(SharedServer shared) : IClassFixture<Shared
     }
 
     [Fact]
+    public async Task Lock_HolderIsKilled_EndsTheCommand()
+    {
+        await using var worker = Lock("worker", "killed", "--", "sh", "-c", "echo $$; echo begun; exec sleep 600");
+        await worker.WaitForLineAsync("begun");
+        var command = int.Parse(worker.Lines.First(), CultureInfo.InvariantCulture);
+        Assert.True(IsRunning(command));
+
+        worker.Send(Signal.Kill);
+
+        await Eventually.HoldsAsync("the command has ended", () => Task.FromResult(!IsRunning(command)));
+    }
+
+    /// <summary>
+    /// Linux sends its parent-death signal when the thread that started the command ends, and the pool retires idle threads. Here it does
+    /// so after two seconds. The command ends when all the workers that existed at its start are gone.
+    /// </summary>
+    [Fact]
+    public async Task Lock_PoolThreadsRetire_KeepsTheCommandRunning()
+    {
+        const string AwaitRetirement = """
+            workers=$(grep -ls 'TP Worker' /proc/$PPID/task/*/comm)
+            [ -n "$workers" ] || exit 1
+            for worker in $workers; do while [ -e $worker ]; do sleep 0.05; done; done
+            exit 7
+            """;
+        var idleTimeout = new Dictionary<string, string> { ["DOTNET_ThreadPool_ThreadTimeoutMs"] = "0x7D0" };
+        string[] arguments = ["lock", "retired", "--address", $"http://127.0.0.1:{_server.HttpPort}", .. LongTimeouts];
+
+        await using var worker = ProgramProcess.Start(
+            "worker", Programs.Ctl, [.. arguments, "--", "sh", "-c", AwaitRetirement], idleTimeout);
+
+        Assert.Equal(7, await worker.WaitForExitAsync(WaitTimeout));
+    }
+
+    [Fact]
     public async Task Lock_HolderIsStopped_TheNextOneHasItAtOnce()
     {
         await using var first = Held("first");
@@ -76,6 +111,19 @@ public sealed class LockCommandTests(SharedServer shared) : IClassFixture<Shared
 
         await second.WaitForLineAsync("held turn/.lock 2", WaitTimeout);
         Assert.DoesNotContain("held", string.Join('\n', first.Lines.Skip(1)), StringComparison.Ordinal);
+    }
+
+    /// <summary>An orphan that has ended stays a zombie where nothing reaps it.</summary>
+    private static bool IsRunning(int id)
+    {
+        try
+        {
+            return !File.ReadAllText($"/proc/{id}/status").Contains("(zombie)", StringComparison.Ordinal);
+        }
+        catch (IOException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Without a command. A pipe that is opened for reading and writing never ends, so neither does the standard input.</summary>
