@@ -209,25 +209,28 @@ internal sealed class LogAppender(
             DiskFull = false;
         }
 
-        switch (outcome)
+        Action settle = outcome switch
         {
-            case AppendOutcome.Appended:
-                Offer(ended.Batch);
-                Forget(ended);
-                Yield(time.GetElapsedTime(ended.Since));
-                break;
-            case AppendOutcome.Taken taken:
-                HandleConflict(ended, taken);
-                break;
-            case AppendOutcome.Refused { Refusal: ProposalRefusal.TooLarge } when ended.Proposals.Count > 1:
-                // etcd's limit of a request is lower than its default: smaller batches from now on.
-                _maxBatchBytes = Math.Max(1, MaxBatchBytes / 2);
-                PutBack(ended);
-                break;
-            case AppendOutcome.Refused refused:
-                Refuse(ended, refused);
-                break;
-        }
+            AppendOutcome.Appended => () => HandleAppended(ended),
+            AppendOutcome.Taken taken => () => HandleConflict(ended, taken),
+            AppendOutcome.Refused { Refusal: ProposalRefusal.TooLarge } when ended.Proposals.Count > 1 => () => RetrySmaller(ended),
+            AppendOutcome.Refused refused => () => Refuse(ended, refused),
+        };
+        settle();
+    }
+
+    private void HandleAppended(InFlight ended)
+    {
+        Offer(ended.Batch);
+        Forget(ended);
+        Yield(time.GetElapsedTime(ended.Since));
+    }
+
+    /// <summary>etcd's limit of a request is lower than its default, so batches are smaller from now on.</summary>
+    private void RetrySmaller(InFlight ended)
+    {
+        _maxBatchBytes = Math.Max(1, MaxBatchBytes / 2);
+        PutBack(ended);
     }
 
     /// <summary>

@@ -4,12 +4,8 @@ using Konsul.Mesh.Log;
 namespace Konsul.Mesh.Etcd.Batches;
 
 /// <summary>The result of appending a batch. Always definite: the append is retried until the outcome is known.</summary>
-internal abstract record AppendOutcome
+internal closed record AppendOutcome
 {
-    private AppendOutcome()
-    {
-    }
-
     /// <summary>The batch is in the log.</summary>
     public sealed record Appended : AppendOutcome;
 

@@ -40,6 +40,6 @@ internal sealed class ChainGraph
     {
         RouterNode router => router.Routes.SelectMany(route => route.MirrorNodes.Prepend(route.NextNode)),
         SplitterNode splitter => splitter.Splits.Select(split => split.NextNode),
-        _ => [],
+        ResolverNode => [],
     };
 }

@@ -138,7 +138,7 @@ internal static class RouteExplainCommand
     {
         SplitterNode splitter => [.. splitter.Splits.Select(s => (s.Weight, (ResolverNode)chain.Nodes[s.NextNode]))],
         ResolverNode resolver => [(100, resolver)],
-        _ => [],
+        RouterNode or null => [],
     };
 
     /// <summary>Summarizes a route's actions on the request.</summary>

@@ -47,44 +47,48 @@ internal static class DiscoveryChainResponse
         writer.WriteStartObject();
         writer.WriteString("Type", node.Type);
         writer.WriteString("Name", node.Name);
-        switch (node)
+        Action writeDetails = node switch
         {
-            case RouterNode router:
-                writer.WritePropertyName("Routes");
-                writer.WriteList(router.Routes, (w, route) =>
-                {
-                    w.WriteStartObject();
-                    w.WritePropertyName("Definition");
-                    ConfigEntryWriter.WriteReferringPart(w, route.Definition, service);
-                    w.WriteString("NextNode", route.NextNode);
-                    w.WriteNonEmpty("MirrorNode", route.MirrorNodes.FirstOrDefault(""));
-                    if (route.MirrorNodes.Length > 1)
-                    {
-                        w.WritePropertyName("MirrorNodes");
-                        w.WriteList(route.MirrorNodes, (list, mirror) => list.WriteStringValue(mirror));
-                    }
-
-                    w.WriteEndObject();
-                });
-                break;
-            case SplitterNode splitter:
-                writer.WritePropertyName("Splits");
-                writer.WriteList(splitter.Splits, (w, split) =>
-                {
-                    w.WriteStartObject();
-                    w.WritePropertyName("Definition");
-                    ConfigEntryWriter.WriteReferringPart(w, split.Definition, service);
-                    w.WriteNumber("Weight", split.Weight);
-                    w.WriteString("NextNode", split.NextNode);
-                    w.WriteEndObject();
-                });
-                break;
-            case ResolverNode resolver:
-                WriteResolver(writer, resolver);
-                break;
-        }
-
+            RouterNode router => () => WriteRoutes(writer, router, service),
+            SplitterNode splitter => () => WriteSplits(writer, splitter, service),
+            ResolverNode resolver => () => WriteResolver(writer, resolver),
+        };
+        writeDetails();
         writer.WriteEndObject();
+    }
+
+    private static void WriteRoutes(Utf8JsonWriter writer, RouterNode router, string service)
+    {
+        writer.WritePropertyName("Routes");
+        writer.WriteList(router.Routes, (w, route) =>
+        {
+            w.WriteStartObject();
+            w.WritePropertyName("Definition");
+            ConfigEntryWriter.WriteReferringPart(w, route.Definition, service);
+            w.WriteString("NextNode", route.NextNode);
+            w.WriteNonEmpty("MirrorNode", route.MirrorNodes.FirstOrDefault(""));
+            if (route.MirrorNodes.Length > 1)
+            {
+                w.WritePropertyName("MirrorNodes");
+                w.WriteList(route.MirrorNodes, (list, mirror) => list.WriteStringValue(mirror));
+            }
+
+            w.WriteEndObject();
+        });
+    }
+
+    private static void WriteSplits(Utf8JsonWriter writer, SplitterNode splitter, string service)
+    {
+        writer.WritePropertyName("Splits");
+        writer.WriteList(splitter.Splits, (w, split) =>
+        {
+            w.WriteStartObject();
+            w.WritePropertyName("Definition");
+            ConfigEntryWriter.WriteReferringPart(w, split.Definition, service);
+            w.WriteNumber("Weight", split.Weight);
+            w.WriteString("NextNode", split.NextNode);
+            w.WriteEndObject();
+        });
     }
 
     private static void WriteResolver(Utf8JsonWriter writer, ResolverNode resolver)

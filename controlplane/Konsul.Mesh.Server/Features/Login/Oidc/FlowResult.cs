@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Server.Features.Login.Oidc;
 
 /// <summary>What a provider says about a login that has started.</summary>
-internal abstract record FlowResult
+internal closed record FlowResult
 {
     public sealed record Verified(LoginState State, Person Person) : FlowResult;
 

@@ -125,17 +125,25 @@ internal sealed class OidcEndpoints(AclApi api, LoginService logins, OidcFlows f
     {
         var (context, request, method, _) = step;
         Require(request.State, "State");
-        switch (await logins.AttemptAsync(method, () => ask(method, request, context.Aborted)))
+        var result = await logins.AttemptAsync(method, () => ask(method, request, context.Aborted));
+        var responding = result switch
         {
-            case FlowResult.Pending pending:
-                var status = new JsonObject { ["Status"] = pending.Status };
-                await context.JsonAsync(writer => status.WriteTo(writer), StatusCodes.Status202Accepted);
-                break;
-            case FlowResult.Verified verified:
-                var (token, acl) = await logins.AttemptAsync(method, () => IssueAsync(step, verified.State, verified.Person));
-                await context.JsonAsync(writer => AclResponse.WriteToken(writer, token, acl, secret: true));
-                break;
-        }
+            FlowResult.Pending pending => RespondPendingAsync(context, pending),
+            FlowResult.Verified verified => RespondWithTokenAsync(step, verified),
+        };
+        await responding;
+    }
+
+    private static async Task RespondPendingAsync(ApiContext context, FlowResult.Pending pending)
+    {
+        var status = new JsonObject { ["Status"] = pending.Status };
+        await context.JsonAsync(writer => status.WriteTo(writer), StatusCodes.Status202Accepted);
+    }
+
+    private async Task RespondWithTokenAsync(LoginStep step, FlowResult.Verified verified)
+    {
+        var (token, acl) = await logins.AttemptAsync(step.Method, () => IssueAsync(step, verified.State, verified.Person));
+        await step.Context.JsonAsync(writer => AclResponse.WriteToken(writer, token, acl, secret: true));
     }
 
     private async Task<(AclToken Token, AclView Acl)> IssueAsync(LoginStep step, LoginState state, Person person)
