@@ -6,6 +6,10 @@ using Konsul.Mesh.Dns.Wire;
 namespace Konsul.Mesh.Dns.Recursion;
 
 /// <summary>Looks up absolute names at recursive servers, without a cache. A failed lookup throws <see cref="IOException"/>.</summary>
+/// <remarks>
+/// .NET's <see cref="DnsResolver"/> cannot replace it. That sends no EDNS, without which Konsul and Consul return three instances
+/// of a service and do not say that there are more. It also waits 9 s for a silent server in every lookup.
+/// </remarks>
 public sealed class StubResolver(IEnumerable<IPEndPoint> servers, TimeProvider time)
 {
     private const int SrvTargetOffset = 6;

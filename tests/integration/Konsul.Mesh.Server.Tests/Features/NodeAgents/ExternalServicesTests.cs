@@ -50,6 +50,20 @@ public sealed class ExternalServicesTests(SharedServer shared) : IClassFixture<S
         await UntilAsync("srv", "");
     }
 
+    /// <summary>A query without EDNS would get three of them, in a response that does not say that it is truncated.</summary>
+    [Fact]
+    public async Task Discover_DnsNameWithManyInstances_FindsThemAll()
+    {
+        await using var source = await TestServer.StartAsync(change: s => s with { Dns = DnsTests.Options });
+        var numbers = Enumerable.Range(1, 9).ToList();
+        await Task.WhenAll(numbers.Select(n => RegisterAsync(source, n, $"127.0.0.2{n}", "v1", "passing")));
+
+        await using var agent = new TestAgent(
+            shared.Server, "many", _folder.Path, null, "--discover", $"many=dns://{source.Server.Dns}/db.service.consul");
+
+        await UntilAsync("many", string.Join(' ', numbers.Select(n => $"127.0.0.2{n}:8080*1")));
+    }
+
     [Theory]
     [InlineData("html", "<html>")]
     [InlineData("null", "[null]")]
