@@ -1,5 +1,5 @@
 using System.Net.Security;
-using System.Text;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Jwt;
@@ -21,7 +21,7 @@ public sealed class JwksFetcher(SslClientAuthenticationOptions tls, bool useProx
 
     /// <summary>JSON is UTF-8, whatever charset the response declares (RFC 8259, section 8.1).</summary>
     public async Task<string> GetAsync(Uri url, CancellationToken cancellation = default) =>
-        Encoding.UTF8.GetString(await GetBytesAsync(url, cancellation)).TrimStart('\uFEFF');
+        UnicodeText.DecodeLossy(await GetBytesAsync(url, cancellation));
 
     public async Task<byte[]> GetBytesAsync(Uri url, CancellationToken cancellation = default)
     {

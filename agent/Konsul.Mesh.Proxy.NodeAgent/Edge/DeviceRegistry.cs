@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Microsoft.AspNetCore.Http;
 
@@ -36,7 +37,7 @@ internal sealed class DeviceRegistry(RequestDelegate agent)
             return null;
         if (action == "deregister")
             return await CallAsync($"/v1/agent/service/deregister/{id}", [], whenUnknown: null);
-        var status = action == "will" ? "critical" : Encoding.UTF8.GetString(payload).Trim() is { Length: > 0 } word ? word : "passing";
+        var status = action == "will" ? "critical" : UnicodeText.DecodeLossy(payload).Trim() is { Length: > 0 } word ? word : "passing";
         return await ReportAsync(id, status, action == "will" ? "The broker lost the device's connection" : "MQTT heartbeat");
     }
 
@@ -44,16 +45,16 @@ internal sealed class DeviceRegistry(RequestDelegate agent)
     {
         try
         {
-            var json = payload.AsSpan(payload.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? 3 : 0);
+            var json = UnicodeText.Decode(payload);
             if (JsonNode.Parse(json, new JsonNodeOptions { PropertyNameCaseInsensitive = true }) is not JsonObject given)
                 return "The payload must be a JSON object";
             if (given.Select(field => field.Key).Except(Fields, StringComparer.OrdinalIgnoreCase).FirstOrDefault() is { } unknown)
-                return $"Unknown field \"{Model.Text.DisplayText.Of(unknown)}\"; use {string.Join(", ", Fields)}";
+                return $"Unknown field \"{DisplayText.Of(unknown)}\"; use {string.Join(", ", Fields)}";
             given.Remove("ttl", out var ttl);
             (given["ID"], given["Check"]) = (id, new JsonObject { ["TTL"] = ttl ?? "90s" });
             payload = Encoding.UTF8.GetBytes(given.ToJsonString());
         }
-        catch (Exception e) when (e is JsonException or ArgumentException or InvalidOperationException)
+        catch (Exception e) when (e is JsonException or ConfigFileException or ArgumentException or InvalidOperationException)
         {
             return $"The payload is not valid JSON: {e.Message}";
         }

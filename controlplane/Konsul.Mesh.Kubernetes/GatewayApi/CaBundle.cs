@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using k8s;
 using k8s.Models;
 using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Kubernetes.GatewayApi;
@@ -50,15 +50,9 @@ internal sealed record CaBundle(string Pem, Problem? Unresolved, bool IsPending)
     }
 
     private static string TextOf(V1ConfigMap map) =>
-        map.Data?.AsReadOnly().GetValueOrDefault(Key) ?? Decode(map.BinaryData?.AsReadOnly().GetValueOrDefault(Key));
+        map.Data?.AsReadOnly().GetValueOrDefault(Key) ?? UnicodeText.DecodeLossy(map.BinaryData?.AsReadOnly().GetValueOrDefault(Key));
 
-    private static string TextOf(V1Secret secret) => Decode(secret.Data?.AsReadOnly().GetValueOrDefault(Key));
-
-    private static string Decode(byte[]? bytes)
-    {
-        using var reader = new StreamReader(new MemoryStream(bytes ?? []), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
-        return reader.ReadToEnd();
-    }
+    private static string TextOf(V1Secret secret) => UnicodeText.DecodeLossy(secret.Data?.AsReadOnly().GetValueOrDefault(Key));
 
     /// <summary>Encodes them anew, so that a private key in the same text goes no further.</summary>
     private static string CertificatesIn(string text)

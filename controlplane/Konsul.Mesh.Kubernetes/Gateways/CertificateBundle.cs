@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using k8s.Models;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Kubernetes.Gateways;
@@ -25,7 +26,7 @@ internal sealed record CertificateBundle(byte[]? Pem, string Error = "")
             return new(null, $"has a chain and key of more than {MaxBytes} bytes");
         try
         {
-            var pem = $"{Text(chain)}\n{Text(key)}\n";
+            var pem = $"{UnicodeText.DecodeLossy(chain)}\n{UnicodeText.DecodeLossy(key)}\n";
             using var certificate = PemText.ReadCertificate(pem, pem);
             return new(Encoding.UTF8.GetBytes(pem));
         }
@@ -33,11 +34,5 @@ internal sealed record CertificateBundle(byte[]? Pem, string Error = "")
         {
             return new(null, $"has no certificate with a matching, unencrypted key: {e.Message}");
         }
-    }
-
-    private static string Text(byte[] bytes)
-    {
-        using var reader = new StreamReader(new MemoryStream(bytes), detectEncodingFromByteOrderMarks: true);
-        return reader.ReadToEnd();
     }
 }

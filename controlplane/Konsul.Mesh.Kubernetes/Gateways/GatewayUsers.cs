@@ -6,6 +6,7 @@ using Konsul.Mesh.Kubernetes.GatewayApi;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Kubernetes.Gateways;
 
@@ -56,8 +57,7 @@ internal sealed class GatewayUsers(GatewayState gateway, IObjectSource objects)
     /// <summary>Nothing else is copied, so that naming the wrong key reveals nothing to the Gateway's namespace.</summary>
     private static UsableLines Parse(byte[] content)
     {
-        using var reader = new StreamReader(new MemoryStream(content), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
-        var file = new PasswordFile(reader.ReadToEnd());
+        var file = new PasswordFile(UnicodeText.DecodeLossy(content));
         return new(Encoding.UTF8.GetBytes(string.Concat(file.Hashes.Select(user => $"{user.Key}:{user.Value}\n"))), file.Problem);
     }
 

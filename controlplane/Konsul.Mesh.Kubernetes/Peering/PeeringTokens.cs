@@ -9,6 +9,7 @@ using Konsul.Mesh.Formats.GatewayApi;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.ConfigFiles;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Kubernetes.Peering;
 
@@ -72,7 +73,7 @@ internal sealed class PeeringTokens(IKubernetes client, ServerClient server, str
     }
 
     private static string TokenIn(V1Secret? secret, PeeringResource resource) =>
-        secret?.Data?.TryGetValue(resource.SecretKey, out var token) == true ? Encoding.UTF8.GetString(token ?? []).Trim() : "";
+        secret?.Data?.TryGetValue(resource.SecretKey, out var token) == true ? UnicodeText.DecodeLossy(token).Trim() : "";
 
     private JsonObject Request(PeeringResource resource) => new()
     {

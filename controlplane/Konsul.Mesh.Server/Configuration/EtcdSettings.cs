@@ -1,6 +1,7 @@
 using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Server.Configuration;
 
@@ -74,10 +75,10 @@ internal sealed record EtcdSettings(EtcdConnectionOptions Connection, string Pre
         {
             using var reader = File.OpenText(file);
             var text = new char[LongestPassword];
-            var password = new string(text, 0, reader.ReadBlock(text)).TrimEnd('\r', '\n');
+            var password = UnicodeText.RequireIntact(new string(text, 0, reader.ReadBlock(text))).TrimEnd('\r', '\n');
             return password.Length > 0 ? password : throw new StartupException(ExitCode.BadFile, $"the etcd password file {file} is empty");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ConfigFileException)
         {
             throw new StartupException(ExitCode.BadFile, $"cannot read the etcd password file: {e.Message.TrimEnd('.')}", e);
         }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.Authorization;
 
@@ -64,6 +65,8 @@ public sealed partial class PasswordFile
         // A third field is a comment.
         if (line.Split(':', 3, StringSplitOptions.TrimEntries) is not [{ Length: > 0 } user, var hash, ..])
             return "it is not USER:HASH";
+        if (user.Contains(UnicodeText.Replacement, StringComparison.Ordinal))
+            return "its user name is not UTF-8";
         return WhyUnusable(hash) ?? (_hashes.TryAdd(user, hash) ? null : "an earlier line has the same user");
     }
 }

@@ -1,15 +1,11 @@
-using System.Text;
-using System.Text.RegularExpressions;
-using System.Text.Unicode;
-
 namespace Konsul.Mesh.Model.Text;
 
 /// <summary>Decodes configuration files: UTF-8, or UTF-16 or UTF-32 with a byte order mark, with any line ending.</summary>
-public static partial class ConfigText
+public static class ConfigText
 {
     /// <summary>Reads at most <paramref name="maxBytes"/> and a little more, so an endless pipe or device is rejected too.</summary>
     /// <returns>The text with LF line endings; null if the stream is larger than the limit.</returns>
-    /// <exception cref="ConfigFileException">Invalid UTF-8 outside a comment, or a Markdown code fence.</exception>
+    /// <exception cref="ConfigFileException">Bytes that are not valid text, or a Markdown code fence.</exception>
     public static string? Read(Stream stream, int maxBytes)
     {
         using var bytes = new MemoryStream();
@@ -21,30 +17,10 @@ public static partial class ConfigText
                 return null;
         }
 
-        var isUtf8 = Utf8.IsValid(bytes.GetBuffer().AsSpan(0, (int)bytes.Length));
-        bytes.Position = 0;
-        using var reader = new StreamReader(bytes, Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
-        var text = reader.ReadToEnd().Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
-        if (!isUtf8)
-            RejectReplacements(text);
+        var decoded = UnicodeText.Decode(bytes.GetBuffer().AsMemory(0, (int)bytes.Length));
+        var text = decoded.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
         return text.AsSpan().TrimStart().StartsWith("```", StringComparison.Ordinal)
             ? throw new ConfigFileException(1, "the file starts with a Markdown code fence; remove the lines with ```")
             : text;
     }
-
-    /// <summary>A comment in a legacy encoding is harmless, but a value would silently change.</summary>
-    private static void RejectReplacements(string text)
-    {
-        var number = 0;
-        foreach (var range in text.AsSpan().Split('\n'))
-        {
-            number++;
-            var line = text.AsSpan(range);
-            if (line.IndexOf('\uFFFD') is >= 0 and var invalid && !CommentStart().IsMatch(line[..invalid]))
-                throw new ConfigFileException(number, "invalid UTF-8; save the file as UTF-8");
-        }
-    }
-
-    [GeneratedRegex(@"(?<!\S)(?:#|//|/\*)")]
-    private static partial Regex CommentStart();
 }

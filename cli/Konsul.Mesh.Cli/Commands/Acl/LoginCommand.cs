@@ -47,7 +47,6 @@ internal static class LoginCommand
         return AclCommands.Token.Shown(response.Object());
     }
 
-    /// <summary>Only the line ending is dropped: spaces can be part of a password.</summary>
     private static async Task<string> PasswordAsync(Invocation run, string? file)
     {
         var read = Task.Run(() =>
@@ -57,7 +56,7 @@ internal static class LoginCommand
             using TextReader reader = file is null or "-"
                 ? new StreamReader(run.Environment.In, leaveOpen: true)
                 : new StringReader(Read(file));
-            return reader.ReadLine();
+            return PasswordInput.FirstLine(reader, file ?? "-");
         });
 
         // Waiting for the user does not count toward --timeout.

@@ -52,7 +52,7 @@ internal static class CaImportCommand
 
         var config = new JsonObject { ["RootCert"] = certificates, ["PrivateKey"] = key };
         var password = run.Value(PasswordFile) is { } passwordFile
-            ? (await ReadAsync(run, passwordFile)).Split('\n')[0].TrimEnd('\r')
+            ? PasswordInput.FirstLine(new StringReader(await ReadAsync(run, passwordFile)), passwordFile)
             : run.Environment.Variable(PasswordVariable);
         if (password is not null)
         {

@@ -1,15 +1,17 @@
 using System.CommandLine;
-using System.Text;
 using Konsul.Mesh.Cli.Manifests;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Inject;
 
 /// <summary>Does to Kubernetes manifests what the injection webhook does to pods, without a cluster.</summary>
 internal static class InjectCommand
 {
+    private const int MaxConfigBytes = 1024 * 1024;
+
     private static readonly InjectorConfig Defaults = new();
     private static readonly Argument<string[]> Paths = new("file")
     {
@@ -96,8 +98,14 @@ internal static class InjectCommand
 
         static InjectorConfig ParseConfig(Stream stream)
         {
-            using var reader = new StreamReader(stream, Encoding.UTF8);
-            return InjectorConfig.Parse(reader.ReadToEnd());
+            try
+            {
+                return InjectorConfig.Parse(ConfigText.Read(stream, MaxConfigBytes) ?? throw new IOException("it is larger than 1 MiB"));
+            }
+            catch (ConfigFileException e)
+            {
+                throw new IOException(e.Message, e);
+            }
         }
     }
 

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Cli.Commands.Secret;
 
@@ -58,7 +59,7 @@ internal static class SecretPutCommand
             IEnumerable<KeyValuePair<string, JsonNode?>> fields = parts switch
             {
                 [StandardInput or ['@', ..]] => ParseObject(await ReadAsync(run, parts[0]), NameOf(parts[0])),
-                [{ Length: > 0 } key, StandardInput or ['@', ..]] => [new(key, await ReadAsync(run, parts[1]))],
+                [{ Length: > 0 } key, StandardInput or ['@', ..]] => [new(key, ValueOf(await ReadAsync(run, parts[1]), parts[1]))],
                 [{ Length: > 0 } key, var value] => [new(key, value is ['\\', '@', ..] ? value[1..] : value)],
                 _ => throw new CliException(CliExit.Usage, $"field {index + 1} must be KEY=VALUE, KEY=@FILE, KEY=-, @FILE or -"),
             };
@@ -74,12 +75,21 @@ internal static class SecretPutCommand
 
     private static string NameOf(string source) => source == StandardInput ? "standard input" : source[1..];
 
-    private static JsonObject ParseObject(string text, string source)
+    /// <summary>A value keeps all its bytes, even a byte order mark.</summary>
+    private static string ValueOf(ReadOnlyMemory<byte> bytes, string source) => Utf8.IsValid(bytes.Span)
+        ? Encoding.UTF8.GetString(bytes.Span)
+        : throw new CliException(CliExit.BadFile, $"{NameOf(source)} is not UTF-8 text; encode binary data with base64");
+
+    private static JsonObject ParseObject(ReadOnlyMemory<byte> bytes, string source)
     {
         try
         {
-            var parsed = JsonNode.Parse(text.TrimStart('\uFEFF'), documentOptions: new() { AllowDuplicateProperties = false });
+            var parsed = JsonNode.Parse(UnicodeText.Decode(bytes), documentOptions: new() { AllowDuplicateProperties = false });
             return parsed as JsonObject ?? throw new CliException(CliExit.BadFile, $"{source} must contain a JSON object");
+        }
+        catch (ConfigFileException e)
+        {
+            throw new CliException(CliExit.BadFile, $"cannot read {source}: {e.Message}");
         }
         catch (JsonException e)
         {
@@ -88,7 +98,7 @@ internal static class SecretPutCommand
         }
     }
 
-    private static async Task<string> ReadAsync(Invocation run, string source)
+    private static async Task<ReadOnlyMemory<byte>> ReadAsync(Invocation run, string source)
     {
         var buffer = new byte[MaxInputBytes + 1];
         int length;
@@ -111,8 +121,8 @@ internal static class SecretPutCommand
             throw new CliException(CliExit.BadFile, $"cannot read the file of field {position}: {cause}; write \\@ for a literal @");
         }
 
-        return length > MaxInputBytes ? throw new CliException(CliExit.BadFile, $"{NameOf(source)} is larger than 1 MiB")
-            : Utf8.IsValid(buffer.AsSpan(0, length)) ? Encoding.UTF8.GetString(buffer, 0, length)
-            : throw new CliException(CliExit.BadFile, $"{NameOf(source)} is not UTF-8 text; encode binary data with base64");
+        return length <= MaxInputBytes
+            ? buffer.AsMemory(0, length)
+            : throw new CliException(CliExit.BadFile, $"{NameOf(source)} is larger than 1 MiB");
     }
 }

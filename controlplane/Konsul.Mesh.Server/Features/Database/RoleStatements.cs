@@ -1,10 +1,10 @@
 using System.Buffers.Text;
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Server.Features.Vault;
 
 namespace Konsul.Mesh.Server.Features.Database;
@@ -76,7 +76,7 @@ internal sealed partial record RoleStatements(string[] Creation, string[] Revoca
     {
         text = Trim(text);
         if (Base64.IsValid(text))
-            text = Trim(Encoding.UTF8.GetString(Convert.FromBase64String(text)));
+            text = Trim(FromBase64(field, text));
         if (!text.StartsWith('['))
             return [text];
 
@@ -90,7 +90,19 @@ internal sealed partial record RoleStatements(string[] Creation, string[] Revoca
         }
     }
 
-    /// <summary>Also removes the byte order mark of a file.</summary>
+    private static string FromBase64(string field, string encoded)
+    {
+        try
+        {
+            return UnicodeText.Decode(Convert.FromBase64String(encoded));
+        }
+        catch (ConfigFileException)
+        {
+            throw ApiException.BadRequest($"{field} is base64, but not of UTF-8 text");
+        }
+    }
+
+    /// <summary>Also removes a byte order mark, which the vault CLI sends along with the text of a file.</summary>
     private static string Trim(string text) => text.TrimStart('\uFEFF').Trim();
 
     private static List<string> PlaceholdersIn(string[] statements) =>

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Server.Features.Vault;
 
@@ -32,12 +33,12 @@ internal sealed class VaultRequest
     /// <exception cref="ApiException">400: the body is not a JSON object, or has a field other than these.</exception>
     public static async Task<VaultRequest> ReadAsync(ApiContext context, params string[] fields)
     {
-        var bytes = (await context.BodyAsync()).Span;
-        bytes = bytes.StartsWith("\uFEFF"u8) ? bytes[3..] : bytes;
-        var trimmed = bytes.Trim(" \t\r\n"u8);
+        var bytes = await context.BodyAsync();
         try
         {
-            var body = JsonElement.Parse(trimmed.IsEmpty || trimmed.SequenceEqual("null"u8) ? "{}"u8 : bytes, Options);
+            var text = UnicodeText.Decode(bytes);
+            var isAbsent = text.AsSpan().Trim(" \t\r\n") is "" or "null";
+            var body = JsonElement.Parse(isAbsent ? "{}" : text, Options);
             DecodeStrings(body);
             return body.ValueKind == JsonValueKind.Object
                 ? new VaultRequest(body, fields)
@@ -49,7 +50,7 @@ internal sealed class VaultRequest
                 ? $"The request body is not valid JSON, or is nested too deeply: line {line + 1}, column {e.BytePositionInLine + 1}"
                 : "The request body has a duplicate field");
         }
-        catch (InvalidOperationException)
+        catch (Exception e) when (e is ConfigFileException or InvalidOperationException)
         {
             throw ApiException.BadRequest("The request body is not valid UTF-8; encode binary values as base64");
         }

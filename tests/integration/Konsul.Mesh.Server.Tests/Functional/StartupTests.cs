@@ -44,6 +44,20 @@ public sealed class StartupTests
         Assert.Contains(part, line, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Run_EtcdPasswordInLatin1_IsRefused()
+    {
+        using var folder = new TemporaryFolder();
+        var file = folder.File("password");
+        await File.WriteAllTextAsync(file, "päss\n", Encoding.Latin1);
+        string[] etcd = ["--log", "etcd", "--etcd-endpoints", $"127.0.0.1:{FreePorts.Next()}", "--etcd-user", "u"];
+
+        var (exit, error) = await RunAsync(["--dev", .. etcd, "--etcd-password-file", file]);
+
+        Assert.Equal(65, exit);
+        Assert.Contains("cannot read the etcd password file: line 1: invalid UTF-8", error, StringComparison.Ordinal);
+    }
+
     /// <summary>
     /// Clients may write as soon as the port is open, before the server's node is registered. The clock is frozen because the server waits
     /// only 7 s for it.

@@ -44,6 +44,7 @@ public sealed class PasswordHashTests
     [InlineData($"\uFEFFa:{Sha1}\r\n\r\n# b:{Sha1}\r\n\uFEFFc : {Sha1} :Carol\rd:{Sha1}", "a c d", null)]
     [InlineData($"a:hunter2\nb:{Sha1}", "b", "line 1 is skipped, because its password is not hashed")]
     [InlineData($"a:{Sha1}\n\nhunter2", "a", "line 3 is skipped, because it is not USER:HASH")]
+    [InlineData($"j\uFFFDrg:{Sha1}\nb:{Sha1}:J\uFFFDrg", "b", "line 1 is skipped, because its user name is not UTF-8")]
     [InlineData($"a:{Sha1}\na:{Sha1}", "a", "line 2 is skipped, because an earlier line")]
     [InlineData("a:$2y$31$abcdefghijklmnopqrstuvwxyzabcdefghijklmnopqrstuvwxyza", "", "its bcrypt cost")]
     [InlineData("a:$5$rounds=999999999$salt$abcdefghijklmnopqrstuvwxyzabcdefghijklmnopq", "", "its rounds")]

@@ -75,9 +75,10 @@ public sealed class OptionSafetyTests : IDisposable
         AssertRejected(65, "line 3: invalid YAML: a tab is used for indentation", () => Parse("name: a\nallow:\n\t- b\n"));
 
     [Fact]
-    public void Parse_Latin1_IsAcceptedOnlyInComments()
+    public void Parse_Latin1_IsRejectedAtItsLine()
     {
-        Assert.Equal("a", Parse("name: a # Köln\n", encoding: Encoding.Latin1).Text("name"));
+        AssertRejected(65, "line 1: invalid UTF-8", () => Parse("name: a # Köln\n", encoding: Encoding.Latin1));
+        AssertRejected(65, "line 1: invalid UTF-8", () => Parse("name: \"room #1, Köln\"\n", encoding: Encoding.Latin1));
         AssertRejected(65, "line 2: invalid UTF-8", () => Parse("\nname: Köln\n", encoding: Encoding.Latin1));
     }
 

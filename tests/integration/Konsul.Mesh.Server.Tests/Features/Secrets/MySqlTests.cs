@@ -236,6 +236,7 @@ public sealed class MySqlTests(MySqlFixture db) : IClassFixture<MySqlFixture>
     [InlineData(Creation, "CREATE USER '{{name}}' IDENTIFIED BY '{{pasword}}'", "pasword")]
     [InlineData(Creation, "CALL make_user('{{name}}', '{{password}}')", "revocation_statements must be set")]
     [InlineData(Revocation, "DROP USER app", "{{name}}")]
+    [InlineData(Creation, "LS0gS/Zsbg==", "creation_statements is base64, but not of UTF-8 text")]
     [InlineData("member_of", "readers", "creation_statements")]
     public Task Role_BadInput_NamesTheCause(string field, string value, string cause) =>
         db.DefineAsync("bad", (field, value)).ExpectErrorAsync(400, cause);
