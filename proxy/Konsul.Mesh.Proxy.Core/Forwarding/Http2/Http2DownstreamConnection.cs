@@ -61,6 +61,18 @@ internal sealed class Http2DownstreamConnection : IConnectionLifetimeNotificatio
     /// <summary>Sends GOAWAY. The connection ends after its last stream.</summary>
     public void RequestClose() => _connection.Shutdown();
 
+    /// <summary>Fails the streams that have outlasted a drain.</summary>
+    public void Abort()
+    {
+        // For a plain close after GOAWAY, .NET's gRPC client reports INTERNAL. A reset makes it report UNAVAILABLE.
+        if (_state.InProcess is not null)
+        {
+            _socket.Client.Reset();
+        }
+
+        Dispose();
+    }
+
     /// <summary>Aborts the connection if it is still open.</summary>
     public void Dispose()
     {

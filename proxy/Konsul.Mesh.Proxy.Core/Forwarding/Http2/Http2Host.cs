@@ -102,7 +102,7 @@ internal sealed class Http2Host(ILogger log)
         await ended.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var (connection, _) in open.Where(c => !c.Value.IsCompleted))
         {
-            connection.Dispose();
+            connection.Abort();
         }
 
         await ended.WaitAsync(AbortTimeout, TimeProvider.System, CancellationToken.None)
