@@ -78,18 +78,18 @@ public sealed class LockCommandTests(SharedServer shared) : IClassFixture<Shared
 
     /// <summary>
     /// Linux sends its parent-death signal when the thread that started the command ends, and the pool retires idle threads. Here it does
-    /// so after two seconds. The command ends when all the workers that existed at its start are gone.
+    /// so after 100 ms. .NET starts the command from a lasting thread of its own, which inherits a worker's name. So the command waits
+    /// until one thread of that name is left, and then gives that one time to retire too.
     /// </summary>
     [Fact]
     public async Task Lock_PoolThreadsRetire_KeepsTheCommandRunning()
     {
         const string AwaitRetirement = """
-            workers=$(grep -ls 'TP Worker' /proc/$PPID/task/*/comm)
-            [ -n "$workers" ] || exit 1
-            for worker in $workers; do while [ -e $worker ]; do sleep 0.05; done; done
+            while [ $(grep -ls 'TP Worker' /proc/$PPID/task/*/comm | wc -l) -gt 1 ]; do sleep 0.05; done
+            sleep 0.5
             exit 7
             """;
-        var idleTimeout = new Dictionary<string, string> { ["DOTNET_ThreadPool_ThreadTimeoutMs"] = "0x7D0" };
+        var idleTimeout = new Dictionary<string, string> { ["DOTNET_ThreadPool_ThreadTimeoutMs"] = "0x64" };
         string[] arguments = ["lock", "retired", "--address", $"http://127.0.0.1:{_server.HttpPort}", .. LongTimeouts];
 
         await using var worker = ProgramProcess.Start(
