@@ -10,7 +10,7 @@ public sealed class OptionsReferenceTests
         # Options
 
         Each option of the server, the proxy and the controller is a flag, an environment variable and a key in the YAML file named by
-        `--config`. A flag overrides a variable, and a variable overrides the file.
+        `--config`. A flag overrides a variable, and a variable overrides the file. The file is UTF-8, or UTF-16 with a byte order mark.
 
         - Durations use Go's syntax: `100ms`, `30s`, `1m30s`.
         - Lists are comma-separated. A list flag can be repeated, and the file also accepts a YAML sequence.
