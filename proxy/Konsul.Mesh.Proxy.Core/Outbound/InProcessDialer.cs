@@ -103,7 +103,9 @@ public sealed class InProcessDialer
         }
 
         return !ExternalHost.IsAddress(host) && capture?.FindDestination(host, port) is { } route
-            ? Open(new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp), capture.ClusterOf(route)?.Model.Config.Protocol)
+            ? Open(
+                new InProcessTarget(Host: null, new IPEndPoint(Unresolved, port), isHttp),
+                capture.ClusterOf(route)?.Model.Config.Protocol)
             : null;
     }
 
