@@ -199,11 +199,10 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
             Http.Response.Headers[FilterHeaders.Filtered] = "true";
     }
 
-    public async Task<T> DecodeAsync<T>(JsonShape<T> shape)
-        where T : class
+    public async Task<T> DecodeAsync<T>(JsonTypeInfo<T> type)
     {
         var body = await BodyAsync();
-        return shape.Decode(body.Span);
+        return type.Decode(body.Span);
     }
 
     /// <summary>Reads the body up to the route's limit. An oversized Content-Length is rejected before reading.</summary>

@@ -127,7 +127,7 @@ public static class ConfigEntryReader
     {
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
-        var (own, name) = IsNamespaced(kind.Word) ? CanonicalJson.ReadReference(reader, nameof(ConfigEntry.Name), "") : ("", "");
+        var (own, name) = IsNamespaced(kind.Word) ? CanonicalEntry.ReadReference(reader, nameof(ConfigEntry.Name), "") : ("", "");
         var qualified = name.Length == 0 ? "" : QualifiedName.Of(own.Length > 0 ? own : ns, name);
         var dropped = new List<SettingWarning>();
         var entry = (ConfigEntry)Decode(json, kind.Type, "", isNew, qualified, dropped);
@@ -143,7 +143,13 @@ public static class ConfigEntryReader
         reader.Read();
         using (var writer = new Utf8JsonWriter(canonical, new JsonWriterOptions { SkipValidation = true }))
         {
-            new CanonicalJson(writer, entryName, dropped) { IsNew = isNew }.Write(ref reader, type, path);
+            var entry = new CanonicalEntry(writer, entryName, dropped) { IsNew = isNew };
+            if (path.Length > 0)
+            {
+                entry.Path.Enter(path);
+            }
+
+            entry.Write(ref reader, type);
         }
 
         if (reader.Read())

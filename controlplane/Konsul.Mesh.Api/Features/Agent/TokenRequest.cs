@@ -1,11 +1,10 @@
-using Konsul.Mesh.Api.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Konsul.Mesh.Api.Features.Agent;
 
 internal sealed class TokenRequest
 {
-    public string Token { get; private set; } = "";
+    public static JsonTypeInfo<TokenRequest> Shape => AgentRequestJson.Default.TokenRequest;
 
-    public static JsonShape<TokenRequest> Shape { get; } = new JsonShape<TokenRequest>(() => new TokenRequest())
-        .Add("Token", static (ref r, d, p) => d.Token = JsonValues.String(ref r, p));
+    public string Token { get; init; } = "";
 }

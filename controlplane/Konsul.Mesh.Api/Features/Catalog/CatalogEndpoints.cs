@@ -218,7 +218,7 @@ public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries quer
 
     private async Task DeregisterAsync(ApiContext context)
     {
-        var body = await context.DecodeAsync(CatalogRequest.Deregister);
+        var body = await context.DecodeAsync(DeregisterRequest.Shape);
         if (settings.IsRemoteDatacenter(body.Datacenter))
         {
             await settings.ForwardToAsync(context, body.Datacenter);
@@ -245,7 +245,7 @@ public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries quer
     }
 
     /// <summary>Null if the namespace has no such service or check.</summary>
-    private static Deregister? Removal(CatalogView catalog, CatalogRequest body, string ns)
+    private static Deregister? Removal(CatalogView catalog, DeregisterRequest body, string ns)
     {
         var removal = new Deregister { Node = body.Node };
         if (body.ServiceId.Length > 0)

@@ -1,28 +1,48 @@
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Api.Features.Registration;
 
 /// <summary>A caller's overrides for a discovery chain.</summary>
-public sealed class DiscoveryChainRequest
+public sealed class DiscoveryChainRequest : IHasFieldRules
 {
-    public string Protocol { get; private set; } = "";
+    public static JsonTypeInfo<DiscoveryChainRequest> Shape => RegistrationJson.Default.DiscoveryChainRequest;
 
-    public TimeSpan ConnectTimeout { get; private set; }
+    [JsonPropertyName("OverrideProtocol")]
+    [JsonConverter(typeof(ProtocolWord))]
+    public string Protocol { get; init; } = "";
 
-    public string MeshGateway { get; private set; } = "";
+    [JsonPropertyName("OverrideConnectTimeout")]
+    public TimeSpan ConnectTimeout { get; init; }
 
-    /// <summary>The mesh gateway block, which registrations also use.</summary>
-    public static JsonShape<DiscoveryChainRequest> GatewayShape { get; } = new JsonShape<DiscoveryChainRequest>(() => new DiscoveryChainRequest())
-        .Add("Mode", static (ref r, d, p) => d.MeshGateway = OneOf(JsonValues.String(ref r, p), p, "", "none", "local", "remote"));
+    [JsonPropertyName("OverrideMeshGateway")]
+    public GatewayBlock MeshGateway { get; init; } = new();
 
-    public static JsonShape<DiscoveryChainRequest> Shape { get; } = new JsonShape<DiscoveryChainRequest>(() => new DiscoveryChainRequest())
-        .Add("OverrideProtocol", static (ref r, d, p) => d.Protocol = OneOf(JsonValues.String(ref r, p), p, "", "tcp", "http", "http2", "grpc"), "override_protocol")
-        .Add("OverrideConnectTimeout", static (ref r, d, p) => d.ConnectTimeout = JsonValues.Duration(ref r, p), "override_connect_timeout")
-        .Add("OverrideMeshGateway", static (ref r, d, p) => d.MeshGateway = GatewayShape.Read(ref r, p).MeshGateway, "override_mesh_gateway");
+    FieldRules IHasFieldRules.FieldRules => new()
+    {
+        SnakeCase = ["override_protocol", "override_connect_timeout", "override_mesh_gateway"],
+    };
 
-    private static string OneOf(string word, string path, params ReadOnlySpan<string> words) => words.Contains(word)
+    private static string OneOf(string word, FieldPath path, params ReadOnlySpan<string> words) => words.Contains(word)
         ? word
         : throw new DecodeException(
             $"field \"{path}\" must be one of {string.Join(", ", words[1..].ToArray())}, got \"{JsonValues.Shown(word)}\"");
+
+    /// <summary>The mesh gateway block, which registrations also use.</summary>
+    public sealed class GatewayBlock : IHasFieldRules
+    {
+        [JsonConverter(typeof(ModeWord))]
+        public string Mode { get; init; } = "";
+
+        /// <summary>The block as it was sent.</summary>
+        public string Json { get; init; } = "{}";
+
+        FieldRules IHasFieldRules.FieldRules => new() { JsonProperty = nameof(Json) };
+    }
+
+    public sealed class ProtocolWord() : TextConverter<string>((word, path) => OneOf(word, path, "", "tcp", "http", "http2", "grpc"));
+
+    public sealed class ModeWord() : TextConverter<string>((word, path) => OneOf(word, path, "", "none", "local", "remote"));
 }

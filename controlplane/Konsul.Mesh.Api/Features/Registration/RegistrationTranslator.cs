@@ -17,7 +17,7 @@ internal static class RegistrationTranslator
         var service = ServiceTranslator.Translate(body, node, ns);
         var services = ImmutableArray.Create(service);
         var checks = CheckTranslator.OfService(service, body.Checks).ToImmutableArray();
-        if (body.Sidecar is { } sidecarBody)
+        if (body.Connect.SidecarService is { } sidecarBody)
         {
             var sidecar = SidecarTranslator.Translate(service, sidecarBody, ns);
             services = services.Add(sidecar);

@@ -23,7 +23,7 @@ public static class ServiceTranslator
             throw ApiException.BadRequest("Missing service name");
 
         // A mesh service's name is part of its identity. Other names are unrestricted, as in Consul, but DNS serves only valid host names.
-        var inMesh = body.Kind != ServiceKind.Typical || body.ConnectNative || body.Sidecar is not null;
+        var inMesh = body.Kind != ServiceKind.Typical || body.Connect.Native || body.Connect.SidecarService is not null;
         Require(
             inMesh || ns.Length > 0 ? Names.CheckName(body.Name) : Names.CheckId(body.Name),
             $"Invalid service name: Name \"{JsonValues.Shown(body.Name)}\"");
@@ -48,10 +48,10 @@ public static class ServiceTranslator
             SocketPath = body.SocketPath,
             TaggedAddresses = body.TaggedAddresses,
             Meta = body.Meta ?? ImmutableSortedDictionary<string, string>.Empty,
-            PassingWeight = body.PassingWeight,
-            WarningWeight = body.WarningWeight,
+            PassingWeight = body.Weights.Passing,
+            WarningWeight = body.Weights.Warning,
             EnableTagOverride = body.EnableTagOverride,
-            ConnectNative = body.ConnectNative,
+            ConnectNative = body.Connect.Native,
             Locality = body.Locality,
         };
         return body.Kind == ServiceKind.Typical ? RefuseProxy(body, instance) : instance with { Proxy = Proxy(body, body.Kind, ns) };
@@ -78,7 +78,8 @@ public static class ServiceTranslator
         var upstreams = proxy?.UpstreamsIn(ns) ?? [];
         CheckUpstreams(upstreams);
         Require(proxy?.Mode is null or "" or "direct" or "transparent" ? null : "must be direct or transparent", "Proxy.Mode");
-        CheckExposed(proxy?.Kept.GetValueOrDefault(ExposedPaths.Field));
+        var kept = proxy?.KeptIn(ns) ?? ImmutableSortedDictionary<string, string>.Empty;
+        CheckExposed(kept.GetValueOrDefault(ExposedPaths.Field));
         var registration = new ProxyRegistration
         {
             DestinationServiceName = destinationName,
@@ -90,11 +91,11 @@ public static class ServiceTranslator
                 _ => "127.0.0.1",
             },
             LocalServicePort = proxy is { LocalServicePort: > 0 } ? proxy.LocalServicePort : servicePort,
-            Protocol = proxy?.Protocol ?? ServiceProtocol.Auto,
+            Protocol = proxy?.Config?.Protocol ?? ServiceProtocol.Auto,
             Mode = proxy?.Mode ?? "",
-            OutboundListenerPort = proxy?.OutboundListenerPort ?? 0,
-            ConfigJson = proxy?.ConfigJson ?? "",
-            Kept = proxy?.KeptIn(ns) ?? ImmutableSortedDictionary<string, string>.Empty,
+            OutboundListenerPort = proxy?.TransparentProxy.OutboundListenerPort ?? 0,
+            ConfigJson = proxy?.Config?.Json ?? "",
+            Kept = kept,
             Upstreams = upstreams,
         };
         try

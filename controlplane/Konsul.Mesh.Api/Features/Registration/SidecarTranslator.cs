@@ -21,7 +21,7 @@ public static class SidecarTranslator
     {
         if (service.Kind != ServiceKind.Typical)
             throw ApiException.BadRequest("Invalid SidecarService: a proxy cannot have a sidecar");
-        if (body.Sidecar is not null)
+        if (body.Connect.SidecarService is not null)
             throw ApiException.BadRequest("Invalid SidecarService: a sidecar cannot have a sidecar of its own");
         if (body.Id.Length > 0 && body.Id != IdOf(service.Id))
             throw ApiException.BadRequest($"Invalid SidecarService: ID must be \"{IdOf(service.Id)}\"");
@@ -44,8 +44,8 @@ public static class SidecarTranslator
             Address = body.Address.Length > 0 ? body.Address : service.Address,
             Port = body.Port,
             TaggedAddresses = body.TaggedAddresses,
-            PassingWeight = body.PassingWeight,
-            WarningWeight = body.WarningWeight,
+            PassingWeight = body.Weights.Passing,
+            WarningWeight = body.Weights.Warning,
             EnableTagOverride = body.EnableTagOverride,
             Locality = body.Locality ?? service.Locality,
             Proxy = ServiceTranslator.Registration(body.Proxy, service.Name, service.Id, service.Port, ns),

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
@@ -9,53 +8,31 @@ using Konsul.Mesh.State.Acl;
 namespace Konsul.Mesh.Server.Features.Acl;
 
 /// <summary>The fields that tokens and roles have in common.</summary>
-internal sealed class AclGrantsRequest
+internal abstract class AclGrantsRequest
 {
-    private ImmutableArray<AclLink> _policies = [];
-    private ImmutableArray<AclServiceIdentity> _services = [];
-    private ImmutableArray<AclNodeIdentity> _nodes = [];
-    private ImmutableArray<AclTemplatedPolicy> _templated = [];
+    public ImmutableArray<AclLink> Policies { get; init; } = [];
 
-    private static readonly JsonShape<Box<AclServiceIdentity>> ServiceShape = new JsonShape<Box<AclServiceIdentity>>(() => new())
-        .Add("ServiceName", static (ref r, d, p) => d.Value = d.Value with { ServiceName = JsonValues.String(ref r, p) })
-        .Add("Datacenters", static (ref r, d, p) => d.Value = d.Value with { Datacenters = JsonValues.Strings(ref r, p) });
+    public ImmutableArray<AclServiceIdentity> ServiceIdentities { get; init; } = [];
 
-    private static readonly JsonShape<Box<AclNodeIdentity>> NodeShape = new JsonShape<Box<AclNodeIdentity>>(() => new())
-        .Add("NodeName", static (ref r, d, p) => d.Value = d.Value with { NodeName = JsonValues.String(ref r, p) })
-        .Add("Datacenter", static (ref r, d, p) => d.Value = d.Value with { Datacenter = JsonValues.String(ref r, p) });
+    public ImmutableArray<AclNodeIdentity> NodeIdentities { get; init; } = [];
 
-    private static readonly JsonShape<Box<AclTemplatedPolicy>> VariablesShape = new JsonShape<Box<AclTemplatedPolicy>>(() => new())
-        .Add("Name", static (ref r, d, p) => d.Value = d.Value with { Name = JsonValues.String(ref r, p) });
-
-    private static readonly JsonShape<Box<AclTemplatedPolicy>> TemplatedShape = new JsonShape<Box<AclTemplatedPolicy>>(() => new())
-        .Add("TemplateName", static (ref r, d, p) => d.Value = d.Value with { TemplateName = JsonValues.String(ref r, p) })
-        .Add("TemplateVariables", static (ref r, d, p) => d.Value = d.Value with { Name = VariablesShape.Read(ref r, p).Value.Name })
-        .Add("Datacenters", static (ref r, d, p) => d.Value = d.Value with { Datacenters = JsonValues.Strings(ref r, p) })
-        .Ignore("TemplateID");
-
-    /// <summary>Adds these fields to a token's or role's shape.</summary>
-    public static JsonShape<T> AddTo<T>(JsonShape<T> shape, Func<T, AclGrantsRequest> of)
-        where T : class => shape
-        .Add("Policies", (ref r, d, p) => of(d)._policies = JsonValues.List(ref r, p, AclLink.Read))
-        .Add("ServiceIdentities", (ref r, d, p) => of(d)._services = JsonValues.List(ref r, p, static (ref r, p) => ServiceShape.Read(ref r, p).Value))
-        .Add("NodeIdentities", (ref r, d, p) => of(d)._nodes = JsonValues.List(ref r, p, static (ref r, p) => NodeShape.Read(ref r, p).Value))
-        .Add("TemplatedPolicies", (ref r, d, p) => of(d)._templated = JsonValues.List(ref r, p, static (ref r, p) => TemplatedShape.Read(ref r, p).Value));
+    public ImmutableArray<TemplateUse> TemplatedPolicies { get; init; } = [];
 
     /// <exception cref="ApiException">400: an unknown policy or template, or an invalid name.</exception>
-    public AclGrants Resolve(AclView acl)
+    public AclGrants ResolveGrants(AclView acl)
     {
-        foreach (var service in _services)
+        foreach (var service in ServiceIdentities)
             CheckName(AclTemplate.Service, service.ServiceName);
-        foreach (var node in _nodes)
+        foreach (var node in NodeIdentities)
             CheckName(AclTemplate.Node, node.NodeName);
-        foreach (var templated in _templated)
-            CheckTemplate(templated);
+        foreach (var templated in TemplatedPolicies)
+            CheckTemplate(templated.ToPolicy());
         return new AclGrants
         {
-            Policies = AclLink.Resolve(_policies, "policy", acl.Policy, acl.PolicyByName),
-            ServiceIdentities = [.. _services.Select(s => s with { ServiceName = QualifiedName.Resolve("", s.ServiceName) })],
-            NodeIdentities = _nodes,
-            TemplatedPolicies = [.. _templated.Select(t => t.Canonical())],
+            Policies = AclLink.Resolve(Policies, "policy", acl.Policy, acl.PolicyByName),
+            ServiceIdentities = [.. ServiceIdentities.Select(s => s with { ServiceName = QualifiedName.Resolve("", s.ServiceName) })],
+            NodeIdentities = NodeIdentities,
+            TemplatedPolicies = [.. TemplatedPolicies.Select(t => t.ToPolicy().Canonical())],
         };
     }
 
@@ -77,9 +54,22 @@ internal sealed class AclGrantsRequest
             throw ApiException.BadRequest($"identity \"{JsonValues.Shown(name)}\" has an invalid name. Only alphanumeric characters, '-', '_' and '.' are allowed");
     }
 
-    private sealed class Box<T>
-        where T : new()
+    internal sealed class TemplateUse : IHasFieldRules
     {
-        public T Value { get; set; } = new();
+        public string TemplateName { get; init; } = "";
+
+        public TemplateVariables TemplateVariables { get; init; } = new();
+
+        public ImmutableArray<string> Datacenters { get; init; } = [];
+
+        FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["TemplateID"] };
+
+        public AclTemplatedPolicy ToPolicy() =>
+            new() { TemplateName = TemplateName, Name = TemplateVariables.Name, Datacenters = Datacenters };
+    }
+
+    internal sealed class TemplateVariables
+    {
+        public string Name { get; init; } = "";
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
@@ -6,25 +7,17 @@ using Konsul.Mesh.Model.Acl;
 namespace Konsul.Mesh.Server.Features.Acl;
 
 /// <summary>A reference to a policy or role, by ID or name.</summary>
-internal readonly record struct AclLink(string Id, string Name)
+internal sealed class AclLink : IHasFieldRules
 {
-    private static readonly JsonShape<Parts> Shape = new JsonShape<Parts>(() => new Parts())
-        .Add("ID", static (ref r, d, p) => d.Id = JsonValues.String(ref r, p))
-        .Add("Name", static (ref r, d, p) => d.Name = JsonValues.String(ref r, p))
-        .Open();
+    [JsonPropertyName("ID")]
+    public string Id { get; init; } = "";
 
-    public static AclLink Read(ref System.Text.Json.Utf8JsonReader reader, string path)
-    {
-        var parts = Shape.Read(ref reader, path);
-        return new AclLink(parts.Id, parts.Name);
-    }
+    public string Name { get; init; } = "";
+
+    FieldRules IHasFieldRules.FieldRules => new() { IsOpen = true };
 
     /// <exception cref="DecodeException">The body is malformed.</exception>
-    public static AclLink Decode(ReadOnlySpan<byte> body)
-    {
-        var parts = Shape.Decode(body);
-        return new AclLink(parts.Id, parts.Name);
-    }
+    public static AclLink Decode(ReadOnlySpan<byte> body) => AclRequestJson.Default.AclLink.Decode(body);
 
     /// <returns>The distinct IDs.</returns>
     /// <exception cref="ApiException">400: a link's target does not exist.</exception>
@@ -33,11 +26,4 @@ internal readonly record struct AclLink(string Id, string Name)
         [.. links.Select(link => (link.Id.Length > 0 ? byId(link.Id) : byName(link.Name))?.Id ??
             throw ApiException.BadRequest($"No such ACL {kind} with {(link.Id.Length > 0 ? "ID" : "name")} \"{JsonValues.Shown(link.Id.Length > 0 ? link.Id : link.Name)}\""))
             .Distinct(StringComparer.Ordinal)];
-
-    private sealed class Parts
-    {
-        public string Id { get; set; } = "";
-
-        public string Name { get; set; } = "";
-    }
 }

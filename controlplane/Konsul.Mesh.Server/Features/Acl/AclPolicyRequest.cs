@@ -1,17 +1,28 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
 
 namespace Konsul.Mesh.Server.Features.Acl;
 
-internal sealed class AclPolicyRequest
+internal sealed class AclPolicyRequest : IHasFieldRules
 {
-    public AclPolicy Policy { get; private set; } = new();
+    public static JsonTypeInfo<AclPolicyRequest> Shape => AclRequestJson.Default.AclPolicyRequest;
 
-    public static JsonShape<AclPolicyRequest> Shape { get; } = new JsonShape<AclPolicyRequest>(() => new AclPolicyRequest())
-        .Add("ID", static (ref r, d, p) => d.Policy = d.Policy with { Id = JsonValues.String(ref r, p) })
-        .Add("Name", static (ref r, d, p) => d.Policy = d.Policy with { Name = JsonValues.String(ref r, p) })
-        .Add("Description", static (ref r, d, p) => d.Policy = d.Policy with { Description = JsonValues.String(ref r, p) })
-        .Add("Rules", static (ref r, d, p) => d.Policy = d.Policy with { Rules = JsonValues.String(ref r, p) })
-        .Add("Datacenters", static (ref r, d, p) => d.Policy = d.Policy with { Datacenters = JsonValues.Strings(ref r, p) })
-        .Ignore("Hash", "CreateIndex", "ModifyIndex", "Namespace", "Partition");
+    [JsonPropertyName("ID")]
+    public string Id { get; init; } = "";
+
+    public string Name { get; init; } = "";
+
+    public string Description { get; init; } = "";
+
+    public string Rules { get; init; } = "";
+
+    public ImmutableArray<string> Datacenters { get; init; } = [];
+
+    [JsonIgnore]
+    public AclPolicy Policy => new() { Id = Id, Name = Name, Description = Description, Rules = Rules, Datacenters = Datacenters };
+
+    FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["Hash", "CreateIndex", "ModifyIndex", "Namespace", "Partition"] };
 }

@@ -42,7 +42,7 @@ internal sealed class AclRoleEndpoints(AclApi api) : IEndpoints
             Id = id.Length > 0 ? id : SecretIds.New(),
             Name = AclApi.CheckName(body.Name, "Role"),
             Description = body.Description,
-            Grants = body.Grants.Resolve(await api.ReadConsistentAsync(context)),
+            Grants = body.ResolveGrants(await api.ReadConsistentAsync(context)),
         };
         var acl = await api.WriteAsync(context, new SetAcl<AclRole> { Record = role, IsNew = id.Length == 0 });
         await context.JsonAsync(w => AclResponse.WriteRole(w, acl.Role(role.Id) ?? role, acl));

@@ -1,20 +1,19 @@
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Acl;
 
-internal sealed class AclRoleRequest
+internal sealed class AclRoleRequest : AclGrantsRequest, IHasFieldRules
 {
-    public string Id { get; private set; } = "";
+    public static JsonTypeInfo<AclRoleRequest> Shape => AclRequestJson.Default.AclRoleRequest;
 
-    public string Name { get; private set; } = "";
+    [JsonPropertyName("ID")]
+    public string Id { get; init; } = "";
 
-    public string Description { get; private set; } = "";
+    public string Name { get; init; } = "";
 
-    public AclGrantsRequest Grants { get; } = new();
+    public string Description { get; init; } = "";
 
-    public static JsonShape<AclRoleRequest> Shape { get; } = AclGrantsRequest.AddTo(new JsonShape<AclRoleRequest>(() => new AclRoleRequest()), static d => d.Grants)
-        .Add("ID", static (ref r, d, p) => d.Id = JsonValues.String(ref r, p))
-        .Add("Name", static (ref r, d, p) => d.Name = JsonValues.String(ref r, p))
-        .Add("Description", static (ref r, d, p) => d.Description = JsonValues.String(ref r, p))
-        .Ignore("Hash", "CreateIndex", "ModifyIndex", "Namespace", "Partition");
+    FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["Hash", "CreateIndex", "ModifyIndex", "Namespace", "Partition"] };
 }

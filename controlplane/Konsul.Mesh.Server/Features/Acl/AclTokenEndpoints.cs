@@ -152,7 +152,7 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
     private static AclToken Filled(AclToken token, AclTokenRequest body, AclView acl) => token with
     {
         Description = body.Description,
-        Grants = body.Grants.Resolve(acl),
+        Grants = body.ResolveGrants(acl),
         Roles = AclLink.Resolve(body.Roles, "role", acl.Role, acl.RoleByName),
     };
 

@@ -1,44 +1,50 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Acl;
 
 /// <summary>A token create or update request. Clients may send back a token as they read it.</summary>
-internal sealed class AclTokenRequest
+internal sealed class AclTokenRequest : AclGrantsRequest, IHasFieldRules
 {
-    public string AccessorId { get; private set; } = "";
+    public static JsonTypeInfo<AclTokenRequest> Shape => AclRequestJson.Default.AclTokenRequest;
 
-    public string SecretId { get; private set; } = "";
+    [JsonPropertyName("AccessorID")]
+    public string AccessorId { get; init; } = "";
 
-    public string Description { get; private set; } = "";
+    [JsonPropertyName("SecretID")]
+    public string SecretId { get; init; } = "";
 
-    public AclGrantsRequest Grants { get; } = new();
+    public string Description { get; init; } = "";
 
-    public ImmutableArray<AclLink> Roles { get; private set; } = [];
+    public ImmutableArray<AclLink> Roles { get; init; } = [];
 
-    public bool Local { get; private set; }
+    public bool Local { get; init; }
 
     /// <summary>Zero for none.</summary>
-    public TimeSpan ExpirationTtl { get; private set; }
+    [JsonPropertyName("ExpirationTTL")]
+    public TimeSpan ExpirationTtl { get; init; }
 
     /// <summary>Null for none.</summary>
-    public DateTimeOffset? ExpirationTime { get; private set; }
+    [JsonConverter(typeof(TimeText))]
+    public DateTimeOffset? ExpirationTime { get; init; }
 
-    public static JsonShape<AclTokenRequest> Shape { get; } = AclGrantsRequest.AddTo(new JsonShape<AclTokenRequest>(() => new AclTokenRequest()), static d => d.Grants)
-        .Add("AccessorID", static (ref r, d, p) => d.AccessorId = JsonValues.String(ref r, p))
-        .Add("SecretID", static (ref r, d, p) => d.SecretId = JsonValues.String(ref r, p))
-        .Add("Description", static (ref r, d, p) => d.Description = JsonValues.String(ref r, p))
-        .Add("Roles", static (ref r, d, p) => d.Roles = JsonValues.List(ref r, p, AclLink.Read))
-        .Add("Local", static (ref r, d, p) => d.Local = JsonValues.Bool(ref r, p))
-        .Add("ExpirationTTL", static (ref r, d, p) => d.ExpirationTtl = JsonValues.Duration(ref r, p))
-        .Add("ExpirationTime", static (ref r, d, p) => d.ExpirationTime = Time(JsonValues.String(ref r, p), p))
-        .Ignore("ID", "AuthMethod", "AuthMethodNamespace", "Username", "CreateTime", "Hash", "Legacy", "Rules")
-        .Ignore("CreateIndex", "ModifyIndex", "Namespace", "Partition");
+    FieldRules IHasFieldRules.FieldRules => new()
+    {
+        Ignored =
+        [
+            "ID", "AuthMethod", "AuthMethodNamespace", "Username", "CreateTime", "Hash", "Legacy", "Rules", "CreateIndex",
+            "ModifyIndex", "Namespace", "Partition",
+        ],
+    };
 
-    private static DateTimeOffset? Time(string text, string path) =>
+    private static DateTimeOffset? Time(string text, FieldPath path) =>
         !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
             ? throw new DecodeException($"field \"{path}\" must be an RFC 3339 time such as \"2030-01-02T15:04:05Z\"")
             : time.Year > 1 ? time : null;
+
+    internal sealed class TimeText() : TextConverter<DateTimeOffset?>(Time);
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
@@ -8,14 +9,16 @@ namespace Konsul.Mesh.Server.Features.Acl;
 /// <summary>One permission to check for a token.</summary>
 internal sealed class AuthorizationRequest
 {
-    public string Resource { get; private set; } = "";
+    public static JsonTypeInfo<List<AuthorizationRequest>> Shape => AclRequestJson.Default.ListAuthorizationRequest;
 
-    public string Access { get; private set; } = "";
+    public string Resource { get; init; } = "";
+
+    public string Access { get; init; } = "";
 
     /// <summary>The resource's name.</summary>
-    public string Segment { get; private set; } = "";
+    public string Segment { get; init; } = "";
 
-    public string Namespace { get; private set; } = "";
+    public string Namespace { get; init; } = "";
 
     /// <summary>The name with its namespace, as the authorizer takes it.</summary>
     public string AclName => AclResource switch
@@ -30,12 +33,6 @@ internal sealed class AuthorizationRequest
 
     /// <exception cref="ApiException">400: unknown access level.</exception>
     public AclAccess AclAccess => Parse<AclAccess>(Access, "access level");
-
-    public static JsonShape<AuthorizationRequest> Shape { get; } = new JsonShape<AuthorizationRequest>(() => new AuthorizationRequest())
-        .Add("Resource", static (ref r, d, p) => d.Resource = JsonValues.String(ref r, p))
-        .Add("Access", static (ref r, d, p) => d.Access = JsonValues.String(ref r, p))
-        .Add("Namespace", static (ref r, d, p) => d.Namespace = JsonValues.String(ref r, p))
-        .Add("Segment", static (ref r, d, p) => d.Segment = JsonValues.String(ref r, p));
 
     private static T Parse<T>(string word, string what)
         where T : struct, Enum => word.All(char.IsAsciiLetterLower) && Enum.TryParse<T>(word, ignoreCase: true, out var value)

@@ -1,12 +1,11 @@
-using Konsul.Mesh.Api.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Konsul.Mesh.Server.Features.Acl;
 
 internal sealed class BootstrapRequest
 {
-    /// <summary>Empty to generate a random secret.</summary>
-    public string BootstrapSecret { get; private set; } = "";
+    public static JsonTypeInfo<BootstrapRequest> Shape => AclRequestJson.Default.BootstrapRequest;
 
-    public static JsonShape<BootstrapRequest> Shape { get; } = new JsonShape<BootstrapRequest>(() => new BootstrapRequest())
-        .Add("BootstrapSecret", static (ref r, d, p) => d.BootstrapSecret = JsonValues.String(ref r, p));
+    /// <summary>Empty to generate a random secret.</summary>
+    public string BootstrapSecret { get; init; } = "";
 }

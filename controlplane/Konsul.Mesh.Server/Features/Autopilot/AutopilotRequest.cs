@@ -1,17 +1,34 @@
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Features.Autopilot;
 
-internal sealed class AutopilotRequest
+internal sealed class AutopilotRequest : IHasFieldRules
 {
-    public AutopilotConfig Config { get; private set; } = new();
+    public static JsonTypeInfo<AutopilotRequest> Shape => AutopilotJson.Default.AutopilotRequest;
 
-    public static JsonShape<AutopilotRequest> Shape { get; } = new JsonShape<AutopilotRequest>(() => new AutopilotRequest())
-        .Add("CleanupDeadServers", static (ref r, d, p) => d.Config = d.Config with { CleanupDeadServers = JsonValues.Bool(ref r, p) })
-        .Add("LastContactThreshold", static (ref r, d, p) => d.Config = d.Config with { LastContactThreshold = JsonValues.Duration(ref r, p) })
-        .Add("MaxTrailingLogs", static (ref r, d, p) => d.Config = d.Config with { MaxTrailingLogs = JsonValues.UInt64(ref r, p) })
-        .Add("MinQuorum", static (ref r, d, p) => d.Config = d.Config with { MinQuorum = (uint)JsonValues.Count(ref r, p) })
-        .Add("ServerStabilizationTime", static (ref r, d, p) => d.Config = d.Config with { ServerStabilizationTime = JsonValues.Duration(ref r, p) })
-        .Ignore("RedundancyZoneTag", "DisableUpgradeMigration", "UpgradeVersionTag", "CreateIndex", "ModifyIndex");
+    [JsonIgnore]
+    public AutopilotConfig Config { get; private init; } = new();
+
+    public bool CleanupDeadServers { init => Config = Config with { CleanupDeadServers = value }; }
+
+    public TimeSpan LastContactThreshold { init => Config = Config with { LastContactThreshold = value }; }
+
+    public ulong MaxTrailingLogs { init => Config = Config with { MaxTrailingLogs = value }; }
+
+    [JsonConverter(typeof(CountConverter))]
+    public int MinQuorum { init => Config = Config with { MinQuorum = (uint)value }; }
+
+    public TimeSpan ServerStabilizationTime { init => Config = Config with { ServerStabilizationTime = value }; }
+
+    FieldRules IHasFieldRules.FieldRules => new()
+    {
+        Ignored = ["RedundancyZoneTag", "DisableUpgradeMigration", "UpgradeVersionTag", "CreateIndex", "ModifyIndex"],
+    };
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(AutopilotRequest))]
+internal sealed partial class AutopilotJson : JsonSerializerContext;

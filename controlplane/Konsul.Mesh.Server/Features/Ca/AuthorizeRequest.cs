@@ -1,19 +1,22 @@
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 
-internal sealed class AuthorizeRequest
+internal sealed class AuthorizeRequest : IHasFieldRules
 {
-    public string Target { get; private set; } = "";
+    public static JsonTypeInfo<AuthorizeRequest> Shape => CaRequestJson.Default.AuthorizeRequest;
 
-    public string Namespace { get; private set; } = "";
+    public string Target { get; init; } = "";
 
-    public string ClientCertUri { get; private set; } = "";
+    public string Namespace { get; init; } = "";
 
-    public static JsonShape<AuthorizeRequest> Shape { get; } = new JsonShape<AuthorizeRequest>(() => new AuthorizeRequest())
-        .Add("Target", static (ref r, d, p) => d.Target = JsonValues.String(ref r, p))
-        .Add("ClientCertURI", static (ref r, d, p) => d.ClientCertUri = JsonValues.String(ref r, p), "client_cert_uri")
-        .Add("ClientCertSerial", static (ref r, _, p) => JsonValues.String(ref r, p), "client_cert_serial")
-        .Add("Namespace", static (ref r, d, p) => d.Namespace = JsonValues.String(ref r, p))
-        .Ignore("Partition");
+    [JsonPropertyName("ClientCertURI")]
+    public string ClientCertUri { get; init; } = "";
+
+    /// <summary>Unused, because no certificate is revoked by its serial number.</summary>
+    public string ClientCertSerial { get; init; } = "";
+
+    FieldRules IHasFieldRules.FieldRules => new() { SnakeCase = ["client_cert_uri", "client_cert_serial"], Ignored = ["Partition"] };
 }

@@ -1,53 +1,42 @@
-using System.Text.Json;
-using Konsul.Mesh.Api.Errors;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.State.Authority;
 
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>Consul's CAConfig. Settings that <c>Config</c> omits revert to the server options, unless <see cref="Merge"/> is set.</summary>
-internal sealed class CaConfigRequest
+internal sealed class CaConfigRequest : IHasFieldRules
 {
-    public string Provider { get; private set; } = "";
+    public static JsonTypeInfo<CaConfigRequest> Shape => CaRequestJson.Default.CaConfigRequest;
 
-    public bool ForceWithoutCrossSigning { get; private set; }
+    public string Provider { get; init; } = "";
+
+    public bool ForceWithoutCrossSigning { get; init; }
 
     /// <summary>Keep the stored settings that the request omits.</summary>
-    public bool Merge { get; private set; }
+    public bool Merge { get; init; }
 
-    public CaConfig Config { get; private set; } = new();
+    [JsonPropertyName("Config")]
+    public ProviderConfig Values { get; init; } = new();
 
-    public string RootCert { get; private set; } = "";
+    [JsonIgnore]
+    public CaConfig Config => Values.Config;
 
-    public string PrivateKey { get; private set; } = "";
+    public string RootCert => Values.RootCert;
+
+    public string PrivateKey => Values.PrivateKey;
 
     /// <summary>Decrypts <see cref="PrivateKey"/>. Never stored, logged or returned.</summary>
-    public string PrivateKeyPassword { get; private set; } = "";
+    public string PrivateKeyPassword => Values.PrivateKeyPassword.Text;
 
     /// <summary>Only the vault provider uses it.</summary>
-    public TimeSpan? IntermediateCertTtl { get; private set; }
+    public TimeSpan? IntermediateCertTtl => Values.IntermediateCertTtl;
 
-    public VaultProviderConfig Vault { get; private set; } = new();
+    [JsonIgnore]
+    public VaultProviderConfig Vault => Values;
 
-    private static JsonShape<CaConfigRequest> Values { get; } = VaultProviderConfig.AddTo(new(() => new CaConfigRequest()))
-        .Add("LeafCertTTL", static (ref r, d, p) => d.Config = d.Config with { LeafCertTtl = JsonValues.Duration(ref r, p) })
-        .Add("RootCertTTL", static (ref r, d, p) => d.Config = d.Config with { RootCertTtl = JsonValues.Duration(ref r, p) })
-        .Add("CSRMaxPerSecond", static (ref r, d, p) => d.Config = d.Config with { CsrMaxPerSecond = JsonValues.Count(ref r, p) })
-        .Add("CSRMaxConcurrent", static (ref r, d, p) => d.Config = d.Config with { CsrMaxConcurrent = JsonValues.Count(ref r, p) })
-        .Add("PrivateKeyType", static (ref r, d, p) => d.Config = d.Config with { PrivateKeyType = JsonValues.String(ref r, p) })
-        .Add("PrivateKeyBits", static (ref r, d, p) => d.Config = d.Config with { PrivateKeyBits = JsonValues.Count(ref r, p) })
-        .Add("RootCert", static (ref r, d, p) => d.RootCert = JsonValues.String(ref r, p))
-        .Add("PrivateKey", static (ref r, d, p) => d.PrivateKey = JsonValues.String(ref r, p))
-        .Add("PrivateKeyPassword", static (ref r, d, p) => d.PrivateKeyPassword = Secret(ref r, p))
-        .Add("IntermediateCertTTL", static (ref r, d, p) => d.IntermediateCertTtl = JsonValues.Duration(ref r, p), "intermediate_cert_ttl")
-        .Ignore("RotationPeriod", "SkipValidate");
-
-    public static JsonShape<CaConfigRequest> Shape { get; } = new JsonShape<CaConfigRequest>(() => new CaConfigRequest())
-        .Add("Provider", static (ref r, d, p) => d.Provider = JsonValues.String(ref r, p))
-        .Add("ForceWithoutCrossSigning", static (ref r, d, p) => d.ForceWithoutCrossSigning = JsonValues.Bool(ref r, p))
-        .Add("Merge", static (ref r, d, p) => d.Merge = JsonValues.Bool(ref r, p))
-        .Add("Config", static (ref r, d, p) => d.Take(Values.Read(ref r, p)))
-        .Ignore("State", "CreateIndex", "ModifyIndex");
+    FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["State", "CreateIndex", "ModifyIndex"] };
 
     /// <summary>The configuration to store in place of the current one.</summary>
     public CaConfig Replace(CaConfig? stored) => !Merge || stored is null ? Config : new CaConfig
@@ -60,17 +49,44 @@ internal sealed class CaConfigRequest
         PrivateKeyBits = Config.PrivateKeyBits ?? (Config.PrivateKeyType is null ? stored.PrivateKeyBits : null),
     };
 
-    /// <summary>Unlike <see cref="JsonValues.String"/>, does not quote a value of the wrong type.</summary>
-    public static string Secret(ref Utf8JsonReader reader, string path) =>
-        reader.TokenType == JsonTokenType.String ? reader.GetString()! : throw new DecodeException($"field \"{path}\" must be a string");
-
-    private void Take(CaConfigRequest values)
+    /// <summary>The fields of all providers.</summary>
+    internal sealed class ProviderConfig : VaultProviderConfig, IHasFieldRules
     {
-        Config = values.Config;
-        RootCert = values.RootCert;
-        PrivateKey = values.PrivateKey;
-        PrivateKeyPassword = values.PrivateKeyPassword;
-        IntermediateCertTtl = values.IntermediateCertTtl;
-        Vault = values.Vault;
+        [JsonIgnore]
+        public CaConfig Config { get; private init; } = new();
+
+        [JsonPropertyName("LeafCertTTL")]
+        public TimeSpan LeafCertTtl { init => Config = Config with { LeafCertTtl = value }; }
+
+        [JsonPropertyName("RootCertTTL")]
+        public TimeSpan RootCertTtl { init => Config = Config with { RootCertTtl = value }; }
+
+        [JsonPropertyName("CSRMaxPerSecond")]
+        [JsonConverter(typeof(CountConverter))]
+        public int CsrMaxPerSecond { init => Config = Config with { CsrMaxPerSecond = value }; }
+
+        [JsonPropertyName("CSRMaxConcurrent")]
+        [JsonConverter(typeof(CountConverter))]
+        public int CsrMaxConcurrent { init => Config = Config with { CsrMaxConcurrent = value }; }
+
+        public string PrivateKeyType { init => Config = Config with { PrivateKeyType = value }; }
+
+        [JsonConverter(typeof(CountConverter))]
+        public int PrivateKeyBits { init => Config = Config with { PrivateKeyBits = value }; }
+
+        public string RootCert { get; init; } = "";
+
+        public string PrivateKey { get; init; } = "";
+
+        public SecretText PrivateKeyPassword { get; init; } = new("");
+
+        [JsonPropertyName("IntermediateCertTTL")]
+        public TimeSpan? IntermediateCertTtl { get; init; }
+
+        FieldRules IHasFieldRules.FieldRules => new()
+        {
+            Ignored = ["RotationPeriod", "SkipValidate"],
+            SnakeCase = [.. VaultSnakeCase, "intermediate_cert_ttl"],
+        };
     }
 }

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Import;

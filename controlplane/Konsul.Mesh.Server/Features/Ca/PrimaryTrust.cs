@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Ca;
@@ -8,21 +10,18 @@ using Konsul.Mesh.State.Authority;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>The primary datacenter's response to a secondary: the trusted roots and the secondary's cross-signed root.</summary>
-internal sealed class PrimaryTrust
+internal sealed class PrimaryTrust : IHasFieldRules
 {
-    public static JsonShape<PrimaryTrust> Shape { get; } = new JsonShape<PrimaryTrust>(() => new PrimaryTrust())
-        .Add("ClusterID", static (ref r, d, p) => d.ClusterId = Guid.TryParseExact(JsonValues.String(ref r, p), "D", out var id)
-            ? id
-            : throw new DecodeException($"field \"{p}\" must be a UUID"))
-        .Add("Roots", static (ref r, d, p) => d.Roots = JsonValues.List(ref r, p, JsonValues.Bytes))
-        .Add("CrossSigned", static (ref r, d, p) => d.CrossSigned = JsonValues.Bytes(ref r, p))
-        .Add("Datacenter", static (ref r, d, p) => d.Datacenter = JsonValues.String(ref r, p))
-        .Open();
+    public static JsonTypeInfo<PrimaryTrust> Shape => CaRequestJson.Default.PrimaryTrust;
+
+    FieldRules IHasFieldRules.FieldRules => new() { IsOpen = true };
 
     /// <summary>The responding datacenter; empty from release 0.1.0.</summary>
     public string Datacenter { get; set; } = "";
 
     /// <summary>Names the trust domain.</summary>
+    [JsonPropertyName("ClusterID")]
+    [JsonConverter(typeof(ClusterIdText))]
     public Guid ClusterId { get; set; }
 
     /// <summary>DER-encoded roots, the active one first.</summary>
@@ -52,4 +51,7 @@ internal sealed class PrimaryTrust
         writer.WriteBase64String(nameof(CrossSigned), CrossSigned.Span);
         writer.WriteEndObject();
     }
+
+    internal sealed class ClusterIdText() : TextConverter<Guid>((text, path) =>
+        Guid.TryParseExact(text, "D", out var id) ? id : throw new DecodeException($"field \"{path}\" must be a UUID"));
 }

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Server.Configuration;
@@ -6,12 +8,13 @@ using Konsul.Mesh.Server.Configuration;
 namespace Konsul.Mesh.Server.Features.Ca;
 
 /// <summary>The fields of Consul's vault provider in the <c>Config</c> of a CA configuration.</summary>
-internal sealed class VaultProviderConfig
+internal abstract class VaultProviderConfig
 {
-    private static readonly JsonShape<VaultAuthMethod> AuthShape = new JsonShape<VaultAuthMethod>(() => new VaultAuthMethod())
-        .Add("Type", static (ref r, d, p) => d.Type = JsonValues.String(ref r, p))
-        .Add("MountPath", static (ref r, d, p) => d.MountPath = JsonValues.String(ref r, p), "mount_path")
-        .Add("Params", static (ref r, d, p) => d.Params = JsonValues.Map(ref r, p, CaConfigRequest.Secret));
+    protected static readonly ImmutableArray<string> VaultSnakeCase =
+    [
+        "root_pki_path", "root_pki_namespace", "ca_file", "ca_path", "cert_file", "key_file", "tls_server_name",
+        "tls_skip_verify", "auth_method", "intermediate_pki_path", "intermediate_pki_namespace",
+    ];
 
     /// <summary>Each applies one field of the request.</summary>
     private readonly List<Action<VaultSettings>> _changes = [];
@@ -21,37 +24,43 @@ internal sealed class VaultProviderConfig
     public bool IsEmpty => _changes.Count == 0;
 
     /// <summary>Whether the request names a mount for the intermediate, whose key stays on the servers instead.</summary>
-    public bool HasIntermediateMount { get; private set; }
+    public bool HasIntermediateMount { get; private init; }
 
-    /// <summary>Adds the fields to the shape of <c>Config</c>.</summary>
-    public static JsonShape<CaConfigRequest> AddTo(JsonShape<CaConfigRequest> shape)
-    {
-        AddText("Address", "address", static (settings, text) => settings.Address = text);
-        AddText("RootPKIPath", "root_pki_path", static (settings, text) => settings.PkiPath = text);
-        AddText("RootPKINamespace", "root_pki_namespace", static (settings, text) => settings.PkiNamespace = text);
-        AddText("Namespace", "namespace", static (settings, text) => settings.Namespace = text);
-        AddText("CAFile", "ca_file", static (settings, text) => settings.CaPath = text);
-        AddText("CAPath", "ca_path", static (settings, text) => settings.CaPath = text);
-        AddText("CertFile", "cert_file", static (settings, text) => settings.CertFile = text);
-        AddText("KeyFile", "key_file", static (settings, text) => settings.KeyFile = text);
-        AddText("TLSServerName", "tls_server_name", static (settings, text) => settings.TlsServerName = text);
-        return shape
-            .Add("TLSSkipVerify", static (ref r, d, p) => d.Vault.SkipVerify(JsonValues.Bool(ref r, p)), "tls_skip_verify")
-            .Add("Token", static (ref r, d, p) => d.Vault.UseCredential(CaConfigRequest.Secret(ref r, p), null))
-            .Add("AuthMethod", static (ref r, d, p) => d.Vault.UseCredential("", AuthShape.Read(ref r, p)), "auth_method")
-            .Add("IntermediatePKIPath", NoteIntermediateMount, "intermediate_pki_path")
-            .Add("IntermediatePKINamespace", NoteIntermediateMount, "intermediate_pki_namespace");
+    public string Address { init => Change(value, settings => settings.Address = value); }
 
-        void AddText(string name, string alias, Action<VaultSettings, string> set)
-        {
-            string[] aliases = alias.Equals(name, StringComparison.OrdinalIgnoreCase) ? [] : [alias];
-            shape.Add(name, (ref r, d, p) =>
-            {
-                if (JsonValues.String(ref r, p) is { Length: > 0 } text)
-                    d.Vault._changes.Add(settings => set(settings, text));
-            }, aliases);
-        }
-    }
+    [JsonPropertyName("RootPKIPath")]
+    public string RootPkiPath { init => Change(value, settings => settings.PkiPath = value); }
+
+    [JsonPropertyName("RootPKINamespace")]
+    public string RootPkiNamespace { init => Change(value, settings => settings.PkiNamespace = value); }
+
+    public string Namespace { init => Change(value, settings => settings.Namespace = value); }
+
+    [JsonPropertyName("CAFile")]
+    public string CaFile { init => Change(value, settings => settings.CaPath = value); }
+
+    [JsonPropertyName("CAPath")]
+    public string CaPath { init => Change(value, settings => settings.CaPath = value); }
+
+    public string CertFile { init => Change(value, settings => settings.CertFile = value); }
+
+    public string KeyFile { init => Change(value, settings => settings.KeyFile = value); }
+
+    [JsonPropertyName("TLSServerName")]
+    public string TlsServerName { init => Change(value, settings => settings.TlsServerName = value); }
+
+    [JsonPropertyName("TLSSkipVerify")]
+    public bool TlsSkipVerify { init => _changes.Add(settings => settings.TlsSkipVerify = value); }
+
+    public SecretText Token { init => UseCredential(value.Text, null); }
+
+    public AuthMethodBlock AuthMethod { init => UseCredential("", value.ToMethod()); }
+
+    [JsonPropertyName("IntermediatePKIPath")]
+    public string IntermediatePkiPath { init => HasIntermediateMount |= value.Length > 0; }
+
+    [JsonPropertyName("IntermediatePKINamespace")]
+    public string IntermediatePkiNamespace { init => HasIntermediateMount |= value.Length > 0; }
 
     public static void Write(Utf8JsonWriter writer, VaultSettings settings)
     {
@@ -99,10 +108,12 @@ internal sealed class VaultProviderConfig
     private static (string, string, string, bool) Connection(VaultSettings settings) =>
         (settings.Address, settings.CaPath, settings.TlsServerName, settings.TlsSkipVerify);
 
-    private static void NoteIntermediateMount(ref Utf8JsonReader reader, CaConfigRequest request, string path) =>
-        request.Vault.HasIntermediateMount |= JsonValues.String(ref reader, path).Length > 0;
-
-    private void SkipVerify(bool skips) => _changes.Add(settings => settings.TlsSkipVerify = skips);
+    /// <summary>An empty text changes nothing.</summary>
+    private void Change(string text, Action<VaultSettings> change)
+    {
+        if (text.Length > 0)
+            _changes.Add(change);
+    }
 
     private void UseCredential(string token, VaultAuthMethod? method)
     {
@@ -110,5 +121,23 @@ internal sealed class VaultProviderConfig
             return;
         _hasCredential = true;
         _changes.Add(method is null ? settings => settings.Token = token : settings => settings.AuthMethod = method);
+    }
+
+    internal sealed class AuthMethodBlock : IHasFieldRules
+    {
+        public string Type { get; init; } = "";
+
+        public string MountPath { get; init; } = "";
+
+        public Dictionary<string, SecretText> Params { get; init; } = [];
+
+        FieldRules IHasFieldRules.FieldRules => new() { SnakeCase = ["mount_path"] };
+
+        public VaultAuthMethod ToMethod() => new()
+        {
+            Type = Type,
+            MountPath = MountPath,
+            Params = Params.ToImmutableSortedDictionary(param => param.Key, param => param.Value.Text, StringComparer.Ordinal),
+        };
     }
 }

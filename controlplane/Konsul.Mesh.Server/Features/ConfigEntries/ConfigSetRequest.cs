@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
-using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.State.ConfigEntries;
 
@@ -14,42 +15,40 @@ internal sealed class ConfigSetRequest
 {
     private const int MaxEntries = 1024;
 
-    public static readonly JsonShape<ConfigSetRequest> Shape = new JsonShape<ConfigSetRequest>(() => new())
-        .Add(nameof(ApplyRequest.Entries), static (ref r, d, p) => d._entries = JsonValues.List(ref r, p, JsonValues.ObjectRange))
-        .Add(nameof(ApplyRequest.Delete), static (ref r, d, p) => d._delete = JsonValues.Strings(ref r, p))
-        .Add(nameof(ApplyRequest.Cas), static (ref r, d, p) => d._cas = JsonValues.Map(ref r, p, JsonValues.UInt64));
+    public static JsonTypeInfo<ConfigSetRequest> Shape => ConfigSetRequestJson.Default.ConfigSetRequest;
 
     /// <summary>Positions in the body.</summary>
-    private ImmutableArray<Range> _entries = [];
+    [JsonConverter(typeof(ObjectRanges))]
+    public ImmutableArray<Range> Entries { get; init; } = [];
 
     /// <summary>Each is KIND/NAME.</summary>
-    private ImmutableArray<string> _delete = [];
+    public ImmutableArray<string> Delete { get; init; } = [];
 
     /// <summary>The expected ModifyIndex by KIND/NAME.</summary>
-    private ImmutableSortedDictionary<string, ulong> _cas = ImmutableSortedDictionary<string, ulong>.Empty;
+    public ImmutableSortedDictionary<string, ulong> Cas { get; init; } = ImmutableSortedDictionary<string, ulong>.Empty;
 
     public static ChangeSet Read(ReadOnlyMemory<byte> body, ApiContext context, DateTimeOffset now)
     {
         var request = Shape.DecodeLarge(body.Span);
-        var count = request._entries.Length + request._delete.Length;
+        var count = request.Entries.Length + request.Delete.Length;
         if (count == 0)
             throw ApiException.BadRequest("A set needs Entries or Delete");
         if (count > MaxEntries)
             throw new ApiException(413, $"A set has at most {MaxEntries} entries");
 
         var indexes = new Dictionary<(string Kind, string Name), ulong?>();
-        foreach (var (text, index) in request._cas)
+        foreach (var (text, index) in request.Cas)
         {
             if (!indexes.TryAdd(KeyOf(text, context), index))
                 throw ApiException.BadRequest($"Cas names {JsonValues.Shown(text)} more than once");
         }
 
         var writes =
-            from range in request._entries
+            from range in request.Entries
             let entry = ReadEntry(body.Span[range], context)
             select ConfigEndpoints.CommandOf(entry, now) with { Cas = indexes.GetValueOrDefault((entry.Kind, entry.Name)) };
         var deletes =
-            from text in request._delete
+            from text in request.Delete
             let key = KeyOf(text, context)
             select new DeleteConfigEntry { Kind = key.Kind, Name = key.Name, Cas = indexes.GetValueOrDefault(key) };
         var changes = new ChangeSet([.. writes], [.. deletes]);
@@ -107,3 +106,7 @@ internal sealed class ConfigSetRequest
         }
     }
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(ConfigSetRequest))]
+internal sealed partial class ConfigSetRequestJson : JsonSerializerContext;

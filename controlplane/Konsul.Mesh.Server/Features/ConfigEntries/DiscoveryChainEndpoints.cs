@@ -47,7 +47,7 @@ internal sealed class DiscoveryChainEndpoints(BlockingQueries queries, ApiSettin
                 TrustDomain = view.Ca is { } ca ? TrustDomain.ForCluster(ca.ClusterId).Name : "",
                 OverrideProtocol = body.Protocol,
                 OverrideConnectTimeout = body.ConnectTimeout,
-                OverrideMeshGateway = body.MeshGateway,
+                OverrideMeshGateway = body.MeshGateway.Mode,
             };
             var made = (Compile(view.Config, request), VirtualServices.AddressOf(view, service), view.Catalog.ManualAddresses(service));
             return new BlockingResult<(DiscoveryChain, IPAddress?, ImmutableArray<string>)>(Kinds.Max(view.Config.IndexOf), made);

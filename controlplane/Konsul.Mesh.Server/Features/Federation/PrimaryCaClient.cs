@@ -1,4 +1,5 @@
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.State.Authority;

@@ -1,20 +1,16 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>The body of a request that the join token authenticates.</summary>
-internal sealed class TrustRequest
+internal sealed class TrustRequest : IHasFieldRules
 {
-    public static JsonShape<TrustRequest> Shape { get; } = new JsonShape<TrustRequest>(() => new TrustRequest())
-        .Add("Datacenter", static (ref r, d, p) => d.Datacenter = JsonValues.String(ref r, p))
-        .Add("Nonce", static (ref r, d, p) => d.Nonce = JsonValues.String(ref r, p))
-        .Add("AskedAt", static (ref r, d, p) => d.AskedAt = JsonValues.UInt64(ref r, p))
-        .Add("Root", static (ref r, d, p) => d.Root = JsonValues.Bytes(ref r, p))
-        .Add("RootID", static (ref r, d, p) => d.RootId = JsonValues.String(ref r, p))
-        .Add("ClusterID", static (ref r, d, p) => d.ClusterId = JsonValues.String(ref r, p))
-        .Add("Announcement", static (ref r, d, p) => d.Announcement = JsonValues.Bytes(ref r, p))
-        .Open();
+    public static JsonTypeInfo<TrustRequest> Shape => TrustRequestJson.Default.TrustRequest;
+
+    FieldRules IHasFieldRules.FieldRules => new() { IsOpen = true };
 
     /// <summary>The calling datacenter.</summary>
     public string Datacenter { get; set; } = "";
@@ -29,9 +25,11 @@ internal sealed class TrustRequest
     public ReadOnlyMemory<byte> Root { get; set; }
 
     /// <summary>In a status request: the root for <see cref="DatacenterStatus.TrustsRoot"/>; empty for none.</summary>
+    [JsonPropertyName("RootID")]
     public string RootId { get; set; } = "";
 
     /// <summary>In a status request: the cluster ID of the caller's CA. Empty from releases before 0.3.0.</summary>
+    [JsonPropertyName("ClusterID")]
     public string ClusterId { get; set; } = "";
 
     /// <summary>In a status request: the caller's <see cref="DatacenterAnnouncement"/>, so that it can be asked in return.</summary>
@@ -50,3 +48,7 @@ internal sealed class TrustRequest
         writer.WriteEndObject();
     }
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(TrustRequest))]
+internal sealed partial class TrustRequestJson : JsonSerializerContext;

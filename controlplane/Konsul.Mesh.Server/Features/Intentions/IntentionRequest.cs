@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
@@ -8,57 +10,69 @@ using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.Server.Features.Intentions;
 
-internal sealed class IntentionRequest
+internal sealed class IntentionRequest : IHasFieldRules
 {
-    private string _sourceNs = "";
-    private string _sourceName = "";
-    private string _sourcePeer = "";
-    private string _destinationNs = "";
-    private string _destinationName = "";
+    public static JsonTypeInfo<IntentionRequest> Shape => IntentionRequestJson.Default.IntentionRequest;
 
-    public IntentionAction? Action { get; private set; }
+    [JsonPropertyName("SourceNS")]
+    [JsonConverter(typeof(NamePart))]
+    public string SourceNs { get; init; } = "";
 
-    public string Description { get; private set; } = "";
+    [JsonConverter(typeof(NamePart))]
+    public string SourceName { get; init; } = "";
+
+    public string SourcePeer { get; init; } = "";
+
+    [JsonConverter(typeof(OnlyConsul))]
+    public string SourceType { get; init; } = "";
+
+    [JsonConverter(typeof(OnlyWord.DefaultPartition))]
+    public string SourcePartition { get; init; } = "";
+
+    [JsonPropertyName("DestinationNS")]
+    [JsonConverter(typeof(NamePart))]
+    public string DestinationNs { get; init; } = "";
+
+    [JsonConverter(typeof(NamePart))]
+    public string DestinationName { get; init; } = "";
+
+    [JsonConverter(typeof(OnlyWord.DefaultPartition))]
+    public string DestinationPartition { get; init; } = "";
+
+    [JsonConverter(typeof(ActionWord))]
+    public IntentionAction? Action { get; init; }
+
+    public string Description { get; init; } = "";
 
     /// <summary>A JSON array in the config entry's format; empty if absent.</summary>
-    public ReadOnlyMemory<byte> PermissionsJson { get; private set; }
+    [JsonPropertyName("Permissions")]
+    [JsonConverter(typeof(Verbatim))]
+    public ReadOnlyMemory<byte> PermissionsJson { get; init; }
 
-    public ImmutableSortedDictionary<string, string> Meta { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
+    public ImmutableSortedDictionary<string, string> Meta { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    public static JsonShape<IntentionRequest> Shape { get; } = new JsonShape<IntentionRequest>(() => new IntentionRequest())
-        .Add("SourceName", static (ref r, d, p) => d._sourceName = Part(JsonValues.String(ref r, p), p))
-        .Add("DestinationName", static (ref r, d, p) => d._destinationName = Part(JsonValues.String(ref r, p), p))
-        .Add("Action", static (ref r, d, p) => d.Action = ActionOf(JsonValues.String(ref r, p), p))
-        .Add("Description", static (ref r, d, p) => d.Description = JsonValues.String(ref r, p))
-        .Add("Meta", static (ref r, d, p) => d.Meta = JsonValues.StringMap(ref r, p))
-        .Add("SourceType", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "consul"))
-        .Add("SourceNS", static (ref r, d, p) => d._sourceNs = Part(JsonValues.String(ref r, p), p))
-        .Add("DestinationNS", static (ref r, d, p) => d._destinationNs = Part(JsonValues.String(ref r, p), p))
-        .Add("SourcePartition", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "default"))
-        .Add("DestinationPartition", static (ref r, _, p) => Require(JsonValues.String(ref r, p), p, "default"))
-        .Add("SourcePeer", static (ref r, d, p) => d._sourcePeer = JsonValues.String(ref r, p))
-        .Add("Permissions", static (ref r, d, p) => d.PermissionsJson = JsonMarshal.GetRawUtf8Value(JsonElement.ParseValue(ref r)).ToArray())
-
-        // Clients before Consul 1.9 always send these two, and no Consul release ever used them.
-        .Ignore("DefaultAddr", "DefaultPort")
-        .Ignore("ID", "Precedence", "CreatedAt", "UpdatedAt", "CreateIndex", "ModifyIndex", "Hash");
+    /// <summary>Clients before Consul 1.9 always send DefaultAddr and DefaultPort, which no Consul release ever used.</summary>
+    FieldRules IHasFieldRules.FieldRules => new()
+    {
+        Ignored = ["DefaultAddr", "DefaultPort", "ID", "Precedence", "CreatedAt", "UpdatedAt", "CreateIndex", "ModifyIndex", "Hash"],
+    };
 
     /// <summary>The qualified source. What the body omits, namespace or name, is taken from <paramref name="fallback"/>.</summary>
     public string Source(string fallback) => PeeredName.Of(
-        Qualify(_sourceNs, _sourceName, PeeredName.ServiceOf(fallback)),
-        _sourcePeer.Length > 0 ? _sourcePeer : PeeredName.PeerOf(fallback));
+        Qualify(SourceNs, SourceName, PeeredName.ServiceOf(fallback)),
+        SourcePeer.Length > 0 ? SourcePeer : PeeredName.PeerOf(fallback));
 
     /// <summary>The qualified destination. What the body omits, namespace or name, is taken from <paramref name="fallback"/>.</summary>
-    public string Destination(string fallback) => Qualify(_destinationNs, _destinationName, fallback);
+    public string Destination(string fallback) => Qualify(DestinationNs, DestinationName, fallback);
 
     private static string Qualify(string ns, string name, string fallback) =>
         QualifiedName.Of(ns.Length > 0 ? ns : QualifiedName.NamespaceOf(fallback), name.Length > 0 ? name : QualifiedName.NameOf(fallback));
 
-    private static string Part(string text, string path) => text.Contains(QualifiedName.Separator, StringComparison.Ordinal)
+    private static string Part(string text, FieldPath path) => text.Contains(QualifiedName.Separator, StringComparison.Ordinal)
         ? throw ApiException.BadRequest($"Invalid intention: {path} \"{JsonValues.Shown(text)}\" {Names.CheckName(text)}")
         : text;
 
-    private static IntentionAction? ActionOf(string word, string path) => word switch
+    private static IntentionAction? ActionOf(string word, FieldPath path) => word switch
     {
         "" => null,
         "allow" => IntentionAction.Allow,
@@ -66,9 +80,19 @@ internal sealed class IntentionRequest
         _ => throw new DecodeException($"field \"{path}\" must be allow or deny, got \"{JsonValues.Shown(word)}\""),
     };
 
-    private static void Require(string word, string path, string only)
+    internal sealed class NamePart() : TextConverter<string>(Part);
+
+    internal sealed class ActionWord() : TextConverter<IntentionAction?>(ActionOf);
+
+    internal sealed class OnlyConsul() : OnlyWord("consul");
+
+    internal sealed class Verbatim : FieldConverter<ReadOnlyMemory<byte>>
     {
-        if (word.Length > 0 && word != only)
-            throw new DecodeException($"field \"{path}\": only \"{only}\" is supported, got \"{JsonValues.Shown(word)}\"");
+        protected override ReadOnlyMemory<byte> Read(ref Utf8JsonReader reader, FieldPath path) =>
+            JsonMarshal.GetRawUtf8Value(JsonElement.ParseValue(ref reader)).ToArray();
     }
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(IntentionRequest))]
+internal sealed partial class IntentionRequestJson : JsonSerializerContext;

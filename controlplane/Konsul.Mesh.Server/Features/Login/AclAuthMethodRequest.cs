@@ -1,19 +1,35 @@
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
-internal sealed class AclAuthMethodRequest
+internal sealed class AclAuthMethodRequest : IHasFieldRules
 {
-    public AclAuthMethod Method { get; private set; } = new();
+    public static JsonTypeInfo<AclAuthMethodRequest> Shape => LoginJson.Default.AclAuthMethodRequest;
 
-    public static JsonShape<AclAuthMethodRequest> Shape { get; } = new JsonShape<AclAuthMethodRequest>(() => new AclAuthMethodRequest())
-        .Add("Name", static (ref r, d, p) => d.Method = d.Method with { Id = JsonValues.String(ref r, p) })
-        .Add("Type", static (ref r, d, p) => d.Method = d.Method with { Type = JsonValues.String(ref r, p) })
-        .Add("DisplayName", static (ref r, d, p) => d.Method = d.Method with { DisplayName = JsonValues.String(ref r, p) })
-        .Add("Description", static (ref r, d, p) => d.Method = d.Method with { Description = JsonValues.String(ref r, p) })
-        .Add("MaxTokenTTL", static (ref r, d, p) => d.Method = d.Method with { MaxTokenTtl = JsonValues.Duration(ref r, p) })
-        .Add("TokenLocality", static (ref r, d, p) => d.Method = d.Method with { TokenLocality = JsonValues.String(ref r, p) })
-        .Add("Config", static (ref r, d, p) => d.Method = d.Method with { Config = JsonValues.Raw(ref r, p) })
-        .Ignore("NamespaceRules", "CreateIndex", "ModifyIndex", "Namespace", "Partition");
+    [JsonIgnore]
+    public AclAuthMethod Method { get; private init; } = new();
+
+    public string Name { init => Method = Method with { Id = value }; }
+
+    public string Type { init => Method = Method with { Type = value }; }
+
+    public string DisplayName { init => Method = Method with { DisplayName = value }; }
+
+    public string Description { init => Method = Method with { Description = value }; }
+
+    [JsonPropertyName("MaxTokenTTL")]
+    public TimeSpan MaxTokenTtl { init => Method = Method with { MaxTokenTtl = value }; }
+
+    public string TokenLocality { init => Method = Method with { TokenLocality = value }; }
+
+    [JsonConverter(typeof(RawObjectConverter))]
+    public string Config { init => Method = Method with { Config = value }; }
+
+    FieldRules IHasFieldRules.FieldRules => new()
+    {
+        Ignored = ["NamespaceRules", "CreateIndex", "ModifyIndex", "Namespace", "Partition"],
+    };
 }

@@ -1,27 +1,37 @@
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Acl;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
-internal sealed class AclBindingRuleRequest
+internal sealed class AclBindingRuleRequest : IHasFieldRules
 {
-    public AclBindingRule Rule { get; private set; } = new();
+    public static JsonTypeInfo<AclBindingRuleRequest> Shape => LoginJson.Default.AclBindingRuleRequest;
 
-    private static JsonShape<AclBindingRuleRequest> Variables { get; } = new JsonShape<AclBindingRuleRequest>(() => new AclBindingRuleRequest())
-        .Add("Name", static (ref r, d, p) => d.Rule = d.Rule with { TemplateVariable = JsonValues.String(ref r, p) });
+    [JsonIgnore]
+    public AclBindingRule Rule { get; private init; } = new();
 
-    public static JsonShape<AclBindingRuleRequest> Shape { get; } = new JsonShape<AclBindingRuleRequest>(() => new AclBindingRuleRequest())
-        .Add("ID", static (ref r, d, p) => d.Rule = d.Rule with { Id = JsonValues.String(ref r, p) })
-        .Add("Description", static (ref r, d, p) => d.Rule = d.Rule with { Description = JsonValues.String(ref r, p) })
-        .Add("AuthMethod", static (ref r, d, p) => d.Rule = d.Rule with { AuthMethod = JsonValues.String(ref r, p) })
-        .Add("Selector", static (ref r, d, p) => d.Rule = d.Rule with { Selector = JsonValues.String(ref r, p) })
-        .Add("BindType", static (ref r, d, p) => d.Rule = d.Rule with { BindType = TypeOf(JsonValues.String(ref r, p), p) })
-        .Add("BindName", static (ref r, d, p) => d.Rule = d.Rule with { BindName = JsonValues.String(ref r, p) })
-        .Add("BindVars", static (ref r, d, p) => d.Rule = d.Rule with { TemplateVariable = Variables.Read(ref r, p).Rule.TemplateVariable })
-        .Ignore("CreateIndex", "ModifyIndex", "Namespace", "Partition");
+    [JsonPropertyName("ID")]
+    public string Id { init => Rule = Rule with { Id = value }; }
 
-    private static AclBindType TypeOf(string word, string path) => word switch
+    public string Description { init => Rule = Rule with { Description = value }; }
+
+    public string AuthMethod { init => Rule = Rule with { AuthMethod = value }; }
+
+    public string Selector { init => Rule = Rule with { Selector = value }; }
+
+    [JsonConverter(typeof(BindTypeWord))]
+    public AclBindType BindType { init => Rule = Rule with { BindType = value }; }
+
+    public string BindName { init => Rule = Rule with { BindName = value }; }
+
+    public Variables BindVars { init => Rule = Rule with { TemplateVariable = value.Name }; }
+
+    FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["CreateIndex", "ModifyIndex", "Namespace", "Partition"] };
+
+    private static AclBindType TypeOf(string word, FieldPath path) => word switch
     {
         "service" => AclBindType.Service,
         "node" => AclBindType.Node,
@@ -30,4 +40,11 @@ internal sealed class AclBindingRuleRequest
         "templated-policy" => AclBindType.TemplatedPolicy,
         _ => throw new DecodeException($"field \"{path}\" must be \"service\", \"node\", \"role\", \"policy\" or \"templated-policy\""),
     };
+
+    internal sealed class BindTypeWord() : TextConverter<AclBindType>(TypeOf);
+
+    internal sealed class Variables
+    {
+        public string Name { get; init; } = "";
+    }
 }

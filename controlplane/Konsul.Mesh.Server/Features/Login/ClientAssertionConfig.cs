@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Server.Features.Login;
@@ -13,21 +12,15 @@ internal sealed class ClientAssertionConfig
 
     private const int MinKeyBits = 2048;
 
-    private static readonly JsonShape<ClientAssertionConfig> KeyShape = new JsonShape<ClientAssertionConfig>(() => new())
-        .Add("PemKey", static (ref r, d, p) => d.PemKey = JsonValues.String(ref r, p));
-
-    public static JsonShape<ClientAssertionConfig> Shape { get; } = new JsonShape<ClientAssertionConfig>(() => new())
-        .Add("Audience", static (ref r, d, p) => d.Audience = JsonValues.Strings(ref r, p))
-        .Add("KeyAlgorithm", static (ref r, d, p) => d.KeyAlgorithm = JsonValues.String(ref r, p))
-        .Add("PrivateKey", static (ref r, d, p) => d.PemKey = KeyShape.Read(ref r, p).PemKey);
-
     /// <summary>Empty for the provider's issuer.</summary>
-    public ImmutableArray<string> Audience { get; private set; } = [];
+    public ImmutableArray<string> Audience { get; init; } = [];
 
     /// <summary>The key and any certificates. Plain text in a request, and base64 of the ciphertext once stored.</summary>
-    public string PemKey { get; private set; } = "";
+    public string PemKey => PrivateKey.PemKey;
 
-    private string KeyAlgorithm { get; set; } = "";
+    public KeyBlock PrivateKey { get; init; } = new();
+
+    public string KeyAlgorithm { get; init; } = "";
 
     /// <exception cref="FormatException">The text is not a private key that can sign assertions.</exception>
     public static RSA ReadKey(string pem)
@@ -87,5 +80,10 @@ internal sealed class ClientAssertionConfig
             throw new FormatException("OIDCClientAssertion.PrivateKey.PemKey is required");
         if (KeyAlgorithm is not ("" or Algorithm))
             throw new FormatException($"OIDCClientAssertion.KeyAlgorithm must be {Algorithm}");
+    }
+
+    internal sealed class KeyBlock
+    {
+        public string PemKey { get; init; } = "";
     }
 }

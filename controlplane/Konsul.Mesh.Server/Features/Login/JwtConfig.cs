@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Jwt;
@@ -8,57 +9,74 @@ using Konsul.Mesh.Jwt;
 namespace Konsul.Mesh.Server.Features.Login;
 
 /// <summary>The <c>Config</c> of an auth method of type <c>jwt</c>.</summary>
-internal sealed class JwtConfig
+internal sealed class JwtConfig : IHasFieldRules
 {
     public static readonly TimeSpan DefaultSkew = TimeSpan.FromMinutes(1);
 
-    public JwtRequirements Rules { get; private set; } = new() { ClockSkew = DefaultSkew };
+    [JsonIgnore]
+    public JwtRequirements Rules { get; private init; } = new() { ClockSkew = DefaultSkew };
+
+    public ImmutableArray<string> BoundAudiences { init => Rules = Rules with { Audiences = value }; }
+
+    public string BoundIssuer { init => Rules = Rules with { Issuer = value }; }
+
+    [JsonPropertyName("JWTSupportedAlgs")]
+    public ImmutableArray<string> Algorithms { init => Rules = Rules with { Algorithms = value }; }
+
+    public TimeSpan ClockSkewLeeway { init => Rules = Rules with { ClockSkew = value > TimeSpan.Zero ? value : DefaultSkew }; }
 
     /// <summary>Claim, or JSON pointer to one, to the name under which rules find it as <c>value.NAME</c>.</summary>
-    public ImmutableSortedDictionary<string, string> Values { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
+    [JsonPropertyName("ClaimMappings")]
+    public ImmutableSortedDictionary<string, string> Values { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>The same for claims that are lists: <c>list.NAME</c>.</summary>
-    public ImmutableSortedDictionary<string, string> Lists { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
+    [JsonPropertyName("ListClaimMappings")]
+    public ImmutableSortedDictionary<string, string> Lists { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
+
+    [JsonPropertyName("JWTValidationPubKeys")]
+    public ImmutableArray<string> PublicKeys { get; init; } = [];
+
+    [JsonPropertyName("JWKS")]
+    [JsonConverter(typeof(TextOrObject))]
+    public string Jwks { get; init; } = "";
+
+    [JsonPropertyName("JWKSURL")]
+    public string JwksUrl { get; init; } = "";
+
+    [JsonPropertyName("JWKSCACert")]
+    public string JwksCaCertificate { get; init; } = "";
+
+    [JsonPropertyName("OIDCDiscoveryURL")]
+    public string DiscoveryUrl { get; init; } = "";
+
+    [JsonPropertyName("OIDCDiscoveryCACert")]
+    public string DiscoveryCaCertificate { get; init; } = "";
 
     /// <summary>Null if the keys are <see cref="Remote"/>.</summary>
+    [JsonIgnore]
     public JwtKeySet? Keys { get; private set; }
 
+    [JsonIgnore]
     public JwksLocation? Remote { get; private set; }
 
     /// <summary>The names of, or pointers to, all claims that binding rules can use.</summary>
+    [JsonIgnore]
     public IEnumerable<string> MappedClaims => Values.Keys.Concat(Lists.Keys);
 
-    private JwksLocation Discovery { get; set; } = new("", IsDiscovery: true, "");
+    FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["ExpirationLeeway", "NotBeforeLeeway", "VerboseOIDCLogging"] };
 
-    private JwksLocation JwksUrl { get; set; } = new("", IsDiscovery: false, "");
+    private JwksLocation Discovery => new(DiscoveryUrl, IsDiscovery: true, DiscoveryCaCertificate);
 
-    private ImmutableArray<string> PublicKeys { get; set; } = [];
-
-    private string Jwks { get; set; } = "";
-
-    private static JsonShape<JwtConfig> Shape { get; } = new JsonShape<JwtConfig>(() => new JwtConfig())
-        .Add("BoundAudiences", static (ref r, d, p) => d.Rules = d.Rules with { Audiences = JsonValues.Strings(ref r, p) })
-        .Add("BoundIssuer", static (ref r, d, p) => d.Rules = d.Rules with { Issuer = JsonValues.String(ref r, p) })
-        .Add("JWTSupportedAlgs", static (ref r, d, p) => d.Rules = d.Rules with { Algorithms = JsonValues.Strings(ref r, p) })
-        .Add("JWTValidationPubKeys", static (ref r, d, p) => d.PublicKeys = JsonValues.Strings(ref r, p))
-        .Add("JWKS", static (ref r, d, p) => d.Jwks = r.TokenType == JsonTokenType.String ? r.GetString()! : JsonValues.Raw(ref r, p))
-        .Add("JWKSURL", static (ref r, d, p) => d.JwksUrl = d.JwksUrl with { Url = JsonValues.String(ref r, p) })
-        .Add("JWKSCACert", static (ref r, d, p) => d.JwksUrl = d.JwksUrl with { CaCertificate = JsonValues.String(ref r, p) })
-        .Add("OIDCDiscoveryURL", static (ref r, d, p) => d.Discovery = d.Discovery with { Url = JsonValues.String(ref r, p) })
-        .Add("OIDCDiscoveryCACert", static (ref r, d, p) => d.Discovery = d.Discovery with { CaCertificate = JsonValues.String(ref r, p) })
-        .Add("ClaimMappings", static (ref r, d, p) => d.Values = JsonValues.StringMap(ref r, p))
-        .Add("ListClaimMappings", static (ref r, d, p) => d.Lists = JsonValues.StringMap(ref r, p))
-        .Add("ClockSkewLeeway", static (ref r, d, p) => d.Rules = d.Rules with { ClockSkew = JsonValues.Duration(ref r, p) is { Ticks: > 0 } skew ? skew : DefaultSkew })
-        .Ignore("ExpirationLeeway", "NotBeforeLeeway", "VerboseOIDCLogging");
+    private JwksLocation KeySet => new(JwksUrl, IsDiscovery: false, JwksCaCertificate);
 
     /// <exception cref="FormatException">The configuration is invalid.</exception>
     public static JwtConfig Parse(string json)
     {
         try
         {
-            var config = Shape.Decode(Encoding.UTF8.GetBytes(json));
+            var config = LoginJson.Default.JwtConfig.Decode(Encoding.UTF8.GetBytes(json));
             var discovery = Validate(config.Discovery, "OIDCDiscoveryURL", "OIDCDiscoveryCACert");
-            var jwks = Validate(config.JwksUrl, "JWKSURL", "JWKSCACert");
+            var jwks = Validate(config.KeySet, "JWKSURL", "JWKSCACert");
             var isInline = !config.PublicKeys.IsEmpty || config.Jwks.Length > 0;
             if (new[] { discovery is not null, jwks is not null, isInline }.Count(given => given) != 1)
                 throw new FormatException("exactly one of OIDCDiscoveryURL, JWKSURL, and JWTValidationPubKeys or JWKS is required");
@@ -100,5 +118,11 @@ internal sealed class JwtConfig
             throw new FormatException($"{urlField} must be the issuer's URL, without {JwksLocation.DiscoveryPath}");
         TrustedRoots.Parse(location.CaCertificate, caField);
         return location;
+    }
+
+    internal sealed class TextOrObject : FieldConverter<string>
+    {
+        protected override string Read(ref Utf8JsonReader reader, FieldPath path) =>
+            reader.TokenType == JsonTokenType.String ? reader.GetString()! : JsonValues.Raw(ref reader, path);
     }
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using System.Text.Json.Serialization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Net;
@@ -11,36 +12,30 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <summary>The <c>Config</c> of an auth method of type <c>kubernetes</c>.</summary>
 internal sealed class KubernetesConfig
 {
-    public string Host { get; private set; } = "";
+    public string Host { get; init; } = "";
 
     /// <summary>PEM; empty for the system's roots.</summary>
-    public string CaCertificate { get; private set; } = "";
+    [JsonPropertyName("CACert")]
+    public string CaCertificate { get; init; } = "";
 
     /// <summary>The token of an account that may create TokenReviews.</summary>
-    public string ReviewerToken { get; private set; } = "";
+    [JsonPropertyName("ServiceAccountJWT")]
+    public string ReviewerToken { get; init; } = "";
 
     /// <summary>Take the three above from the server's own pod.</summary>
-    public bool InCluster { get; private set; }
+    public bool InCluster { get; init; }
 
     /// <summary>A bearer token must be for one of these; empty for the API server's own audience.</summary>
-    public ImmutableArray<string> Audiences { get; private set; } = [];
+    public ImmutableArray<string> Audiences { get; init; } = [];
 
-    public bool VerifyPod { get; private set; }
-
-    private static JsonShape<KubernetesConfig> Shape { get; } = new JsonShape<KubernetesConfig>(() => new KubernetesConfig())
-        .Add("Host", static (ref r, d, p) => d.Host = JsonValues.String(ref r, p))
-        .Add("CACert", static (ref r, d, p) => d.CaCertificate = JsonValues.String(ref r, p))
-        .Add("ServiceAccountJWT", static (ref r, d, p) => d.ReviewerToken = JsonValues.String(ref r, p))
-        .Add("InCluster", static (ref r, d, p) => d.InCluster = JsonValues.Bool(ref r, p))
-        .Add("Audiences", static (ref r, d, p) => d.Audiences = JsonValues.Strings(ref r, p))
-        .Add("VerifyPod", static (ref r, d, p) => d.VerifyPod = JsonValues.Bool(ref r, p));
+    public bool VerifyPod { get; init; }
 
     /// <exception cref="FormatException">The configuration is invalid.</exception>
     public static KubernetesConfig Parse(string json)
     {
         try
         {
-            var config = Shape.Decode(Encoding.UTF8.GetBytes(json));
+            var config = LoginJson.Default.KubernetesConfig.Decode(Encoding.UTF8.GetBytes(json));
             config.Validate();
             return config;
         }

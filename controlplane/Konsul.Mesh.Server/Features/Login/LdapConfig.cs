@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
@@ -12,55 +13,51 @@ internal sealed partial class LdapConfig
     public const string PasswordField = "BindPassword";
 
     /// <summary>Tried in order.</summary>
-    public ImmutableArray<Uri> Urls { get; private set; } = [];
+    [JsonIgnore]
+    public ImmutableArray<Uri> Urls { get; private init; } = [];
 
-    public bool StartTls { get; private set; }
+    [JsonPropertyName("URLs")]
+    public ImmutableArray<string> UrlTexts { init => Urls = [.. value.Select(ParseUrl)]; }
+
+    [JsonPropertyName("StartTLS")]
+    public bool StartTls { get; init; }
 
     /// <summary>PEM; empty for the system's roots.</summary>
-    public string CaCertificate { get; private set; } = "";
+    [JsonPropertyName("CACert")]
+    public string CaCertificate { get; init; } = "";
 
     /// <summary>The account that searches; empty for anonymous searches.</summary>
-    public string BindDn { get; private set; } = "";
+    [JsonPropertyName("BindDN")]
+    public string BindDn { get; init; } = "";
 
     /// <summary>Plain text in a request, and base64 of the ciphertext once stored.</summary>
-    public string BindPassword { get; private set; } = "";
+    [JsonPropertyName(PasswordField)]
+    public string BindPassword { get; init; } = "";
 
-    public string UserDn { get; private set; } = "";
+    [JsonPropertyName("UserDN")]
+    public string UserDn { get; init; } = "";
 
-    public string UserAttribute { get; private set; } = "uid";
+    public string UserAttribute { get; init; } = "uid";
 
-    public string UserFilter { get; private set; } = "";
+    public string UserFilter { get; init; } = "";
 
     /// <summary>The base of the group search; empty to read <c>memberOf</c> instead.</summary>
-    public string GroupDn { get; private set; } = "";
+    [JsonPropertyName("GroupDN")]
+    public string GroupDn { get; init; } = "";
 
-    public string GroupFilter { get; private set; } = "";
+    public string GroupFilter { get; init; } = "";
 
-    public bool NestedGroups { get; private set; }
+    public bool NestedGroups { get; init; }
 
     /// <summary>For a whole login on one server.</summary>
-    public TimeSpan Timeout { get; private set; } = TimeSpan.FromSeconds(5);
-
-    private static JsonShape<LdapConfig> Shape { get; } = new JsonShape<LdapConfig>(() => new LdapConfig())
-        .Add("URLs", static (ref r, d, p) => d.Urls = [.. JsonValues.Strings(ref r, p).Select(ParseUrl)])
-        .Add("StartTLS", static (ref r, d, p) => d.StartTls = JsonValues.Bool(ref r, p))
-        .Add("CACert", static (ref r, d, p) => d.CaCertificate = JsonValues.String(ref r, p))
-        .Add("BindDN", static (ref r, d, p) => d.BindDn = JsonValues.String(ref r, p))
-        .Add(PasswordField, static (ref r, d, p) => d.BindPassword = JsonValues.String(ref r, p))
-        .Add("UserDN", static (ref r, d, p) => d.UserDn = JsonValues.String(ref r, p))
-        .Add("UserAttribute", static (ref r, d, p) => d.UserAttribute = JsonValues.String(ref r, p))
-        .Add("UserFilter", static (ref r, d, p) => d.UserFilter = JsonValues.String(ref r, p))
-        .Add("GroupDN", static (ref r, d, p) => d.GroupDn = JsonValues.String(ref r, p))
-        .Add("GroupFilter", static (ref r, d, p) => d.GroupFilter = JsonValues.String(ref r, p))
-        .Add("NestedGroups", static (ref r, d, p) => d.NestedGroups = JsonValues.Bool(ref r, p))
-        .Add("Timeout", static (ref r, d, p) => d.Timeout = JsonValues.Duration(ref r, p));
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <exception cref="FormatException">The configuration is invalid.</exception>
     public static LdapConfig Parse(string json)
     {
         try
         {
-            var config = Shape.Decode(Encoding.UTF8.GetBytes(json));
+            var config = LoginJson.Default.LdapConfig.Decode(Encoding.UTF8.GetBytes(json));
             config.ValidateConnection();
             config.ValidateSearches();
             return config;

@@ -1,27 +1,24 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
-internal sealed class LoginRequest
+internal sealed class LoginRequest : IHasFieldRules
 {
-    public string AuthMethod { get; set; } = "";
+    public string AuthMethod { get; init; } = "";
 
-    public string BearerToken { get; private set; } = "";
+    public string BearerToken { get; init; } = "";
 
     /// <summary>For LDAP, with <see cref="Password"/>, instead of a bearer token.</summary>
-    public string Username { get; set; } = "";
+    public string Username { get; init; } = "";
 
-    public string Password { get; set; } = "";
+    public string Password { get; init; } = "";
 
     /// <summary>Goes into the token's description.</summary>
-    public ImmutableSortedDictionary<string, string> Meta { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
+    public ImmutableSortedDictionary<string, string> Meta { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    public static JsonShape<LoginRequest> Shape { get; } = new JsonShape<LoginRequest>(() => new LoginRequest())
-        .Add("AuthMethod", static (ref r, d, p) => d.AuthMethod = JsonValues.String(ref r, p))
-        .Add("BearerToken", static (ref r, d, p) => d.BearerToken = JsonValues.String(ref r, p))
-        .Add("Username", static (ref r, d, p) => d.Username = JsonValues.String(ref r, p))
-        .Add("Password", static (ref r, d, p) => d.Password = JsonValues.String(ref r, p))
-        .Add("Meta", static (ref r, d, p) => d.Meta = JsonValues.StringMap(ref r, p))
-        .Ignore("Namespace", "Partition");
+    public static JsonTypeInfo<LoginRequest> Shape => LoginJson.Default.LoginRequest;
+
+    FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["Namespace", "Partition"] };
 }

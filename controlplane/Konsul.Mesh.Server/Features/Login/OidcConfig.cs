@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json.Serialization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Jwt;
@@ -9,53 +10,56 @@ namespace Konsul.Mesh.Server.Features.Login;
 /// <summary>The <c>Config</c> of an auth method of type <c>oidc</c>.</summary>
 internal sealed class OidcConfig
 {
-    private static readonly JsonShape<OidcConfig> Shape = new JsonShape<OidcConfig>(() => new OidcConfig())
-        .Add("OIDCDiscoveryURL", static (ref r, d, p) => d.Provider = d.Provider with { Url = JsonValues.String(ref r, p) })
-        .Add("OIDCDiscoveryCACert", static (ref r, d, p) => d.Provider = d.Provider with { CaCertificate = JsonValues.String(ref r, p) })
-        .Add("OIDCClientID", static (ref r, d, p) => d.ClientId = JsonValues.String(ref r, p))
-        .Add("OIDCClientSecret", static (ref r, d, p) => d.ClientSecret = JsonValues.String(ref r, p))
-        .Add("OIDCClientAssertion", static (ref r, d, p) => d.Assertion = ClientAssertionConfig.Shape.Read(ref r, p))
-        .Add("OIDCClientUsePKCE", static (ref r, d, p) => d.UsesPkce = JsonValues.Bool(ref r, p))
-        .Add("OIDCScopes", static (ref r, d, p) => d.Scopes = JsonValues.Strings(ref r, p))
-        .Add("OIDCACRValues", static (ref r, d, p) => d.AcrValues = JsonValues.Strings(ref r, p))
-        .Add("AllowedRedirectURIs", static (ref r, d, p) => d.AllowedRedirectUris = JsonValues.Strings(ref r, p))
-        .Add("BoundAudiences", static (ref r, d, p) => d.BoundAudiences = JsonValues.Strings(ref r, p))
-        .Add("ClaimMappings", static (ref r, d, p) => d._values = JsonValues.StringMap(ref r, p))
-        .Add("ListClaimMappings", static (ref r, d, p) => d._lists = JsonValues.StringMap(ref r, p))
-        .Add("JWTSupportedAlgs", static (ref r, d, p) => d._algorithms = JsonValues.Strings(ref r, p))
-        .Add("ClockSkewLeeway", static (ref r, d, p) => d._clockSkew = JsonValues.Duration(ref r, p))
-        .Add("VerboseOIDCLogging", static (ref r, d, p) => d.LogsClaims = JsonValues.Bool(ref r, p));
+    [JsonIgnore]
+    public JwksLocation Provider { get; private init; } = new("", IsDiscovery: true, "");
 
-    private ImmutableSortedDictionary<string, string> _values = ImmutableSortedDictionary<string, string>.Empty;
-    private ImmutableSortedDictionary<string, string> _lists = ImmutableSortedDictionary<string, string>.Empty;
-    private ImmutableArray<string> _algorithms = [];
-    private TimeSpan _clockSkew;
+    [JsonPropertyName("OIDCDiscoveryURL")]
+    public string DiscoveryUrl { init => Provider = Provider with { Url = value }; }
 
-    public JwksLocation Provider { get; private set; } = new("", IsDiscovery: true, "");
+    [JsonPropertyName("OIDCDiscoveryCACert")]
+    public string DiscoveryCaCertificate { init => Provider = Provider with { CaCertificate = value }; }
 
-    public string ClientId { get; private set; } = "";
+    [JsonPropertyName("OIDCClientID")]
+    public string ClientId { get; init; } = "";
 
     /// <summary>Plain text in a request, and base64 of the ciphertext once stored. It is empty for a public client.</summary>
-    public string ClientSecret { get; private set; } = "";
+    [JsonPropertyName("OIDCClientSecret")]
+    public string ClientSecret { get; init; } = "";
 
     /// <summary>Takes the place of a secret.</summary>
-    public ClientAssertionConfig? Assertion { get; private set; }
+    [JsonPropertyName("OIDCClientAssertion")]
+    public ClientAssertionConfig? Assertion { get; init; }
 
-    public bool UsesPkce { get; private set; } = true;
+    [JsonPropertyName("OIDCClientUsePKCE")]
+    public bool UsesPkce { get; init; } = true;
 
     /// <summary>Asked for besides <c>openid</c>; null for the default.</summary>
-    public ImmutableArray<string>? Scopes { get; private set; }
+    [JsonPropertyName("OIDCScopes")]
+    public ImmutableArray<string>? Scopes { get; init; }
 
-    public ImmutableArray<string> AcrValues { get; private set; } = [];
+    [JsonPropertyName("OIDCACRValues")]
+    public ImmutableArray<string> AcrValues { get; init; } = [];
 
-    public ImmutableArray<string> AllowedRedirectUris { get; private set; } = [];
+    [JsonPropertyName("AllowedRedirectURIs")]
+    public ImmutableArray<string> AllowedRedirectUris { get; init; } = [];
 
     /// <summary>If there are any, an ID token must be for one of them as well as for the client.</summary>
-    public ImmutableArray<string> BoundAudiences { get; private set; } = [];
+    public ImmutableArray<string> BoundAudiences { get; init; } = [];
 
-    public bool LogsClaims { get; private set; }
+    public ImmutableSortedDictionary<string, string> ClaimMappings { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
+
+    public ImmutableSortedDictionary<string, string> ListClaimMappings { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
+
+    [JsonPropertyName("JWTSupportedAlgs")]
+    public ImmutableArray<string> Algorithms { get; init; } = [];
+
+    public TimeSpan ClockSkewLeeway { get; init; }
+
+    [JsonPropertyName("VerboseOIDCLogging")]
+    public bool LogsClaims { get; init; }
 
     /// <summary>How ID tokens are verified, and how their claims are mapped.</summary>
+    [JsonIgnore]
     public JwtConfig IdToken { get; private set; } = new();
 
     /// <exception cref="FormatException">The configuration is invalid.</exception>
@@ -64,7 +68,7 @@ internal sealed class OidcConfig
         OidcConfig config;
         try
         {
-            config = Shape.Decode(Encoding.UTF8.GetBytes(json));
+            config = LoginJson.Default.OidcConfig.Decode(Encoding.UTF8.GetBytes(json));
         }
         catch (DecodeException e)
         {
@@ -74,10 +78,10 @@ internal sealed class OidcConfig
         var rules = new JwtRequirements
         {
             Audiences = [config.ClientId],
-            Algorithms = config._algorithms,
-            ClockSkew = config._clockSkew > TimeSpan.Zero ? config._clockSkew : JwtConfig.DefaultSkew,
+            Algorithms = config.Algorithms,
+            ClockSkew = config.ClockSkewLeeway > TimeSpan.Zero ? config.ClockSkewLeeway : JwtConfig.DefaultSkew,
         };
-        config.IdToken = JwtConfig.ForIdTokens(config.Provider, rules, config._values, config._lists);
+        config.IdToken = JwtConfig.ForIdTokens(config.Provider, rules, config.ClaimMappings, config.ListClaimMappings);
         config.Validate();
         return config;
     }

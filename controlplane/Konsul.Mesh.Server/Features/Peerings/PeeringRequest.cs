@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Json;
@@ -8,22 +10,22 @@ using Konsul.Mesh.State.Peerings;
 namespace Konsul.Mesh.Server.Features.Peerings;
 
 /// <summary>The body of /v1/peering/token and /v1/peering/establish.</summary>
-internal sealed class PeeringRequest
+internal abstract class PeeringRequest
 {
-    public string PeerName { get; private set; } = "";
+    public static JsonTypeInfo<GenerateBody> Generate => PeeringRequestJson.Default.GenerateBody;
 
-    public string Token { get; private set; } = "";
+    public static JsonTypeInfo<EstablishBody> Establish => PeeringRequestJson.Default.EstablishBody;
+
+    public string PeerName { get; init; } = "";
 
     /// <summary>Null keeps that of an existing peering.</summary>
-    public ImmutableSortedDictionary<string, string>? Meta { get; private set; }
+    public ImmutableSortedDictionary<string, string>? Meta { get; init; }
 
-    public ImmutableArray<string> Addresses { get; private set; } = [];
+    [JsonConverter(typeof(DefaultPartition))]
+    public string Partition { get; init; } = "";
 
-    public static JsonShape<PeeringRequest> Generate { get; } =
-        Common().Add("ServerExternalAddresses", static (ref r, d, p) => d.Addresses = JsonValues.Strings(ref r, p));
-
-    public static JsonShape<PeeringRequest> Establish { get; } =
-        Common().Add("PeeringToken", static (ref r, d, p) => d.Token = JsonValues.String(ref r, p));
+    [JsonIgnore]
+    public ImmutableArray<string> Addresses { get; private init; } = [];
 
     /// <summary>The peering to write, with this request's metadata.</summary>
     /// <exception cref="ApiException">400: the request is invalid, or the peering has the other role.</exception>
@@ -45,12 +47,22 @@ internal sealed class PeeringRequest
         return stored with { Meta = Meta ?? stored.Meta };
     }
 
-    private static JsonShape<PeeringRequest> Common() => new JsonShape<PeeringRequest>(() => new PeeringRequest())
-        .Add("PeerName", static (ref r, d, p) => d.PeerName = JsonValues.String(ref r, p))
-        .Add("Meta", static (ref r, d, p) => d.Meta = JsonValues.StringMap(ref r, p))
-        .Add("Partition", static (ref r, _, p) =>
-        {
-            if (JsonValues.String(ref r, p) is not ("" or "default"))
-                throw new DecodeException($"field \"{p}\": only \"default\" is supported");
-        });
+    internal sealed class GenerateBody : PeeringRequest
+    {
+        public ImmutableArray<string> ServerExternalAddresses { init => Addresses = value; }
+    }
+
+    internal sealed class EstablishBody : PeeringRequest
+    {
+        [JsonPropertyName("PeeringToken")]
+        public string Token { get; init; } = "";
+    }
+
+    internal sealed class DefaultPartition() : TextConverter<string>((name, path) =>
+        name is "" or "default" ? name : throw new DecodeException($"field \"{path}\": only \"default\" is supported"));
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(PeeringRequest.GenerateBody))]
+[JsonSerializable(typeof(PeeringRequest.EstablishBody))]
+internal sealed partial class PeeringRequestJson : JsonSerializerContext;

@@ -1,9 +1,10 @@
-using System.Text.Json;
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
-using Konsul.Mesh.Contracts.Rehearsal;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
@@ -72,21 +73,23 @@ internal sealed record Proposal(IReadOnlyList<ConfigEntry> Entries, IReadOnlyLis
 
     internal sealed class Body
     {
-        public static JsonShape<Body> Shape { get; } = new JsonShape<Body>(() => new Body())
-            .Add(nameof(RehearsalRequest.Entries), static (ref r, d, p) => JsonValues.List(ref r, p, d.AddEntry))
-            .Add(nameof(RehearsalRequest.Delete), static (ref r, d, p) => d.Delete = JsonValues.Strings(ref r, p))
-            .Add(nameof(RehearsalRequest.DefaultPolicy), static (ref r, d, p) => d.DefaultPolicy = JsonValues.String(ref r, p));
+        public static JsonTypeInfo<Body> Shape => ProposalJson.Default.Body;
 
-        public List<Range> Entries { get; } = [];
+        /// <summary>Positions in the body.</summary>
+        [JsonConverter(typeof(LimitedRanges))]
+        public ImmutableArray<Range> Entries { get; init; } = [];
 
-        public IReadOnlyList<string> Delete { get; private set; } = [];
+        public ImmutableArray<string> Delete { get; init; } = [];
 
-        public string DefaultPolicy { get; private set; } = "";
+        public string DefaultPolicy { get; init; } = "";
+    }
 
-        private bool AddEntry(ref Utf8JsonReader reader, string path)
-        {
-            Entries.Add(JsonValues.ObjectRange(ref reader, path));
-            return Entries.Count <= MaxEntries ? true : throw new DecodeException($"more than {MaxEntries} entries");
-        }
+    internal sealed class LimitedRanges : ObjectRanges
+    {
+        protected override int MaxEntries => Proposal.MaxEntries;
     }
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(Proposal.Body))]
+internal sealed partial class ProposalJson : JsonSerializerContext;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
-using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
@@ -16,25 +15,22 @@ internal sealed class CanaryRequest
 {
     private const int MaxSteps = 10;
 
-    private string _service = "";
-    private string _stable = "";
-    private string _canary = "";
-    private ImmutableArray<int> _steps = [10, 25, 50];
+    public string Service { get; init; } = "";
 
-    public static JsonShape<CanaryRequest> Shape { get; } = new JsonShape<CanaryRequest>(() => new())
-        .Add(nameof(CanarySettings.Service), static (ref r, d, p) => d._service = JsonValues.String(ref r, p))
-        .Add(nameof(CanarySettings.Stable), static (ref r, d, p) => d._stable = JsonValues.String(ref r, p))
-        .Add(nameof(CanarySettings.Canary), static (ref r, d, p) => d._canary = JsonValues.String(ref r, p))
-        .Add(nameof(CanarySettings.Steps), static (ref r, d, p) => d._steps = JsonValues.List(ref r, p, JsonValues.Int));
+    public string Stable { get; init; } = "";
 
-    private ImmutableArray<int> AllSteps => _steps is [.., 100] ? _steps : _steps.Add(100);
+    public string Canary { get; init; } = "";
+
+    public ImmutableArray<int> Steps { get; init; } = [10, 25, 50];
+
+    private ImmutableArray<int> AllSteps => Steps is [.., 100] ? Steps : Steps.Add(100);
 
     public bool Matches(CanaryPlan plan) =>
-        _canary == plan.Canary && (_stable.Length == 0 || _stable == plan.Stable) && AllSteps.SequenceEqual(plan.Steps);
+        Canary == plan.Canary && (Stable.Length == 0 || Stable == plan.Stable) && AllSteps.SequenceEqual(plan.Steps);
 
-    public string ServiceIn(string ns) => QualifiedName.Check(_service) is { } reason
+    public string ServiceIn(string ns) => QualifiedName.Check(Service) is { } reason
         ? throw ApiException.BadRequest($"Canary.Service {reason}")
-        : QualifiedName.Resolve(ns, _service);
+        : QualifiedName.Resolve(ns, Service);
 
     /// <exception cref="ApiException">400: the steps or subsets are invalid.</exception>
     public CanaryPlan ToPlan(string service, ConfigView config)
@@ -47,18 +43,18 @@ internal sealed class CanaryRequest
 
         // The stable subset defaults to the one that has the calls.
         var serving = ServingSubsets(service, config);
-        var stable = _stable.Length == 0 && serving is [{ } only] ? only : _stable;
-        CheckSubset("canary", _canary, resolver);
+        var stable = Stable.Length == 0 && serving is [{ } only] ? only : Stable;
+        CheckSubset("canary", Canary, resolver);
         CheckSubset("stable", stable, resolver);
 
         // The steps replace the splitter, so they would cut off any third subset. The empty name stands for all instances.
         var hasThirdSubset = serving.Exists(subset => subset != stable && subset != "");
-        if (stable == _canary || hasThirdSubset)
+        if (stable == Canary || hasThirdSubset)
         {
             throw ApiException.BadRequest($"The calls of {service} must go only to the stable and the canary subset, which must differ");
         }
 
-        return new(service, stable, _canary, AllSteps);
+        return new(service, stable, Canary, AllSteps);
     }
 
     private static void CheckSubset(string role, string subset, ServiceResolver resolver)
@@ -95,10 +91,10 @@ internal sealed class CanaryRequest
         // Without a splitter, all calls go where a split without a subset would send them.
         var splits = splitter?.Splits.Where(split => split.Weight > 0) ?? [new()];
         var subsets = splits.Select(split => RolloutSteps.SubsetOf(split, service, config)).Distinct();
-        var serving = subsets.Where(subset => subset != _canary).ToList();
-        if (serving.Count == 0 && _canary.Length > 0)
+        var serving = subsets.Where(subset => subset != Canary).ToList();
+        if (serving.Count == 0 && Canary.Length > 0)
         {
-            throw ApiException.BadRequest($"The subset {_canary} already receives all calls of {service}");
+            throw ApiException.BadRequest($"The subset {Canary} already receives all calls of {service}");
         }
 
         return serving;

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Contracts.Rollouts;
@@ -9,32 +11,35 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 /// <summary>The body of POST /v1/mesh/rollouts.</summary>
 internal sealed class RolloutRequest
 {
-    public static JsonShape<RolloutRequest> Shape { get; } = new JsonShape<RolloutRequest>(() => new())
-        .Add(StartRolloutRequest.IdField, static (ref r, d, p) => d.Id = Guid.TryParse(JsonValues.String(ref r, p), out var id)
-            ? id.ToString()
-            : throw new DecodeException("ID must be a UUID"))
-        .Add(
-            nameof(StartRolloutRequest.RevisionName),
-            static (ref r, d, p) => d.RevisionName = RevisionNames.Check(JsonValues.String(ref r, p)))
-        .Add(nameof(StartRolloutRequest.Duration), static (ref r, d, p) => d.Duration = JsonValues.Duration(ref r, p))
-        .Add(nameof(StartRolloutRequest.Entries), static (ref r, d, p) => d.Entries = JsonValues.List(ref r, p, JsonValues.ObjectRange))
-        .Add(nameof(StartRolloutRequest.Cas), static (ref r, d, p) => d.Cas = JsonValues.Map(ref r, p, JsonValues.UInt64))
-        .Add(nameof(StartRolloutRequest.RevertInconclusive), static (ref r, d, p) => d.RevertsInconclusive = JsonValues.Bool(ref r, p))
-        .Add(nameof(StartRolloutRequest.Canary), static (ref r, d, p) => d.Canary = CanaryRequest.Shape.Read(ref r, p));
+    public static JsonTypeInfo<RolloutRequest> Shape => RolloutRequestJson.Default.RolloutRequest;
 
-    public string Id { get; private set; } = Guid.NewGuid().ToString();
+    [JsonPropertyName(StartRolloutRequest.IdField)]
+    [JsonConverter(typeof(IdText))]
+    public string Id { get; init; } = Guid.NewGuid().ToString();
 
-    public string RevisionName { get; private set; } = "";
+    [JsonConverter(typeof(RevisionNameText))]
+    public string RevisionName { get; init; } = "";
 
-    public TimeSpan Duration { get; private set; } = TimeSpan.FromMinutes(1);
+    public TimeSpan Duration { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>Positions in the body.</summary>
-    public ImmutableArray<Range> Entries { get; private set; } = [];
+    [JsonConverter(typeof(ObjectRanges))]
+    public ImmutableArray<Range> Entries { get; init; } = [];
 
     /// <summary>The expected ModifyIndex by KIND/NAME.</summary>
-    public ImmutableSortedDictionary<string, ulong> Cas { get; private set; } = ImmutableSortedDictionary<string, ulong>.Empty;
+    public ImmutableSortedDictionary<string, ulong> Cas { get; init; } = ImmutableSortedDictionary<string, ulong>.Empty;
 
-    public bool RevertsInconclusive { get; private set; }
+    [JsonPropertyName(nameof(StartRolloutRequest.RevertInconclusive))]
+    public bool RevertsInconclusive { get; init; }
 
-    public CanaryRequest? Canary { get; private set; }
+    public CanaryRequest? Canary { get; init; }
+
+    internal sealed class IdText() : TextConverter<string>((text, _) =>
+        Guid.TryParse(text, out var id) ? id.ToString() : throw new DecodeException("ID must be a UUID"));
+
+    internal sealed class RevisionNameText() : TextConverter<string>((name, _) => RevisionNames.Check(name));
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(RolloutRequest))]
+internal sealed partial class RolloutRequestJson : JsonSerializerContext;

@@ -1,5 +1,7 @@
 using System.Collections.Frozen;
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Features.Registration;
@@ -12,110 +14,109 @@ namespace Konsul.Mesh.Server.Features.Transactions;
 /// <summary>One <c>/v1/txn</c> operation: an object with exactly one of KV, Node, Service and Check.</summary>
 internal sealed class TransactionRequest
 {
-    /// <summary>The number of subjects present; must be 1.</summary>
-    public int Subjects { get; private set; }
+    public static JsonTypeInfo<List<TransactionRequest>> Shape => TransactionRequestJson.Default.ListTransactionRequest;
 
-    public TxnSubject Subject { get; private set; }
+    [JsonPropertyName("KV")]
+    public KeyOperation? Key { get; init; }
 
-    public TxnVerb Verb { get; private set; }
+    public NodeOperation? Node { get; init; }
 
-    public string Key { get; private set; } = "";
+    public ServiceOperation? Service { get; init; }
 
-    /// <summary>Empty for the request's namespace.</summary>
-    public string Namespace { get; private set; } = "";
+    public CheckOperation? Check { get; init; }
 
-    public byte[] Value { get; private set; } = [];
+    private static TxnVerb VerbOf(string word, FieldPath path, FrozenDictionary<string, TxnVerb> verbs) =>
+        verbs.TryGetValue(word, out var verb)
+            ? verb
+            : throw new DecodeException($"field \"{path}\": unknown verb \"{JsonValues.Shown(word)}\"");
 
-    public ulong Flags { get; private set; }
-
-    public ulong Index { get; private set; }
-
-    public string Session { get; private set; } = "";
-
-    /// <summary>The node of a service operation.</summary>
-    public string NodeName { get; private set; } = "";
-
-    public NodeRequest? Node { get; private set; }
-
-    public ServiceRequest? Service { get; private set; }
-
-    public CheckRequest? Check { get; private set; }
-
-    private static readonly JsonShape<TransactionRequest> KeyShape = new JsonShape<TransactionRequest>(() => new TransactionRequest())
-        .Add("Verb", static (ref r, d, p) => d.Verb = VerbOf(ref r, p, TxnVerbs.OfKeys))
-        .Add("Key", static (ref r, d, p) => d.Key = JsonValues.String(ref r, p))
-        .Add("Value", static (ref r, d, p) => d.Value = JsonValues.Bytes(ref r, p))
-        .Add("Flags", static (ref r, d, p) => d.Flags = JsonValues.UInt64(ref r, p))
-        .Add("Index", static (ref r, d, p) => d.Index = JsonValues.UInt64(ref r, p))
-        .Add("Session", static (ref r, d, p) => d.Session = JsonValues.String(ref r, p))
-        .Add("Namespace", static (ref r, d, p) => d.Namespace = NamespaceOf(ref r, p))
-        .Ignore("Partition");
-
-    private static readonly JsonShape<TransactionRequest> NodeResponse = new JsonShape<TransactionRequest>(() => new TransactionRequest())
-        .Add("Verb", static (ref r, d, p) => d.Verb = VerbOf(ref r, p, TxnVerbs.OfCatalog))
-        .Add("Node", static (ref r, d, p) =>
-        {
-            d.Node = NodeRequest.Shape.Read(ref r, p);
-            d.Index = d.Node.ModifyIndex;
-        });
-
-    private static readonly JsonShape<TransactionRequest> ServiceResponse = new JsonShape<TransactionRequest>(() => new TransactionRequest())
-        .Add("Verb", static (ref r, d, p) => d.Verb = VerbOf(ref r, p, TxnVerbs.OfCatalog))
-        .Add("Node", static (ref r, d, p) => d.NodeName = JsonValues.String(ref r, p))
-        .Add("Service", static (ref r, d, p) =>
-        {
-            d.Index = ModifyIndexOf(r);
-            d.Service = ServiceRequest.Catalog.Read(ref r, p);
-        });
-
-    private static readonly JsonShape<TransactionRequest> CheckResponse = new JsonShape<TransactionRequest>(() => new TransactionRequest())
-        .Add("Verb", static (ref r, d, p) => d.Verb = VerbOf(ref r, p, TxnVerbs.OfCatalog))
-        .Add("Check", static (ref r, d, p) =>
-        {
-            d.Index = ModifyIndexOf(r);
-            d.Check = CheckRequest.Shape.Read(ref r, p);
-        });
-
-    public static JsonShape<TransactionRequest> Shape { get; } = new JsonShape<TransactionRequest>(() => new TransactionRequest())
-        .Add("KV", static (ref r, d, p) => d.Take(KeyShape.Read(ref r, p), TxnSubject.Key))
-        .Add("Node", static (ref r, d, p) => d.Take(NodeResponse.Read(ref r, p), TxnSubject.Node))
-        .Add("Service", static (ref r, d, p) => d.Take(ServiceResponse.Read(ref r, p), TxnSubject.Service))
-        .Add("Check", static (ref r, d, p) => d.Take(CheckResponse.Read(ref r, p), TxnSubject.Check));
-
-    private void Take(TransactionRequest read, TxnSubject subject)
+    internal sealed class KeyOperation : IHasFieldRules
     {
-        (Subjects, Subject, Verb, Key, Namespace, Value) = (Subjects + 1, subject, read.Verb, read.Key, read.Namespace, read.Value);
-        (Flags, Index, Session, NodeName, Node, Service, Check) = (read.Flags, read.Index, read.Session, read.NodeName, read.Node, read.Service, read.Check);
+        [JsonConverter(typeof(KeyVerb))]
+        public TxnVerb Verb { get; init; }
+
+        public string Key { get; init; } = "";
+
+        /// <summary>Empty for the request's namespace.</summary>
+        [JsonConverter(typeof(NamespaceName))]
+        public string Namespace { get; init; } = "";
+
+        public byte[] Value { get; init; } = [];
+
+        public ulong Flags { get; init; }
+
+        public ulong Index { get; init; }
+
+        public string Session { get; init; } = "";
+
+        FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["Partition"] };
     }
 
-    private static TxnVerb VerbOf(ref Utf8JsonReader reader, string path, FrozenDictionary<string, TxnVerb> verbs)
+    internal sealed class NodeOperation
     {
-        var word = JsonValues.String(ref reader, path);
-        return verbs.TryGetValue(word, out var verb) ? verb : throw new DecodeException(
-            $"field \"{path}\": unknown verb \"{JsonValues.Shown(word)}\"");
+        [JsonConverter(typeof(CatalogVerb))]
+        public TxnVerb Verb { get; init; }
+
+        public NodeRequest? Node { get; init; }
     }
 
-    private static string NamespaceOf(ref Utf8JsonReader reader, string path)
+    internal sealed class ServiceOperation
     {
-        var name = JsonValues.String(ref reader, path);
-        return name.Length > 0 && NamespacedKey.CheckNamespace(name) is { } reason ? throw new DecodeException($"field \"{path}\" {reason}") : name;
+        [JsonConverter(typeof(CatalogVerb))]
+        public TxnVerb Verb { get; init; }
+
+        public string Node { get; init; } = "";
+
+        public IndexedService? Service { get; init; }
     }
 
-    /// <summary>Reads the nested object's ModifyIndex, which other endpoints ignore.</summary>
-    private static ulong ModifyIndexOf(Utf8JsonReader reader)
+    internal sealed class CheckOperation
     {
-        var (depth, index) = (reader.CurrentDepth, 0UL);
-        if (reader.TokenType != JsonTokenType.StartObject)
-            return 0;
-        while (reader.Read() && reader.CurrentDepth > depth)
+        [JsonConverter(typeof(CatalogVerb))]
+        public TxnVerb Verb { get; init; }
+
+        public IndexedCheck? Check { get; init; }
+    }
+
+    internal sealed class IndexedService : CatalogServiceRequest
+    {
+        [JsonConverter(typeof(IndexIfNumber))]
+        public ulong ModifyIndex { get; init; }
+    }
+
+    internal sealed class IndexedCheck : CheckRequest
+    {
+        [JsonConverter(typeof(IndexIfNumber))]
+        public ulong ModifyIndex { get; init; }
+    }
+
+    internal sealed class KeyVerb() : TextConverter<TxnVerb>((word, path) => VerbOf(word, path, TxnVerbs.OfKeys));
+
+    internal sealed class CatalogVerb() : TextConverter<TxnVerb>((word, path) => VerbOf(word, path, TxnVerbs.OfCatalog));
+
+    internal sealed class NamespaceName() : TextConverter<string>((name, path) =>
+        name.Length > 0 && NamespacedKey.CheckNamespace(name) is { } reason
+            ? throw new DecodeException($"field \"{path}\" {reason}")
+            : name);
+
+    /// <summary>Reads a ModifyIndex, which other endpoints ignore. A value that is no number counts as 0.</summary>
+    internal sealed class IndexIfNumber : FieldConverter<ulong>
+    {
+        protected override ulong Read(ref Utf8JsonReader reader, FieldPath path)
         {
-            var named = reader.TokenType == JsonTokenType.PropertyName && string.Equals(reader.GetString(), "ModifyIndex", StringComparison.OrdinalIgnoreCase);
-            reader.Read();
-            if (named && reader.TokenType == JsonTokenType.Number && !reader.TryGetUInt64(out index))
-                throw new DecodeException("field \"ModifyIndex\" must be a non-negative integer");
-            reader.Skip();
+            if (reader.TokenType != JsonTokenType.Number)
+            {
+                reader.Skip();
+                return 0;
+            }
+
+            return reader.TryGetUInt64(out var index)
+                ? index
+                : throw new DecodeException("field \"ModifyIndex\" must be a non-negative integer");
         }
-
-        return index;
     }
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(List<TransactionRequest>))]
+internal sealed partial class TransactionRequestJson : JsonSerializerContext;

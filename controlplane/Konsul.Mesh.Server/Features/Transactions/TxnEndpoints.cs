@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Features.Kv;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;

@@ -12,25 +12,37 @@ internal static class TxnTranslator
 {
     public static TxnOperation Translate(TransactionRequest body, string ns, string datacenter)
     {
-        var operation = new TxnOperation { Subject = body.Subject, Verb = body.Verb, Index = body.Index };
-        var writes = body.Verb is TxnVerb.Set or TxnVerb.Cas;
+        object?[] subjects = [body.Key, body.Node, body.Service, body.Check];
+        if (subjects.Count(subject => subject is not null) != 1)
+            throw ApiException.BadRequest("Request decode failed: an operation must have exactly one of KV, Node, Service and Check");
         return body switch
         {
-            { Subjects: not 1 } => throw ApiException.BadRequest(
-                "Request decode failed: an operation must have exactly one of KV, Node, Service and Check"),
-            { Subject: TxnSubject.Key } => operation with
+            { Key: { } key } => Operation(TxnSubject.Key, key.Verb, key.Index) with
             {
-                Key = NamespacedKey.Of(body.Namespace.Length > 0 ? body.Namespace : ns, PlainKey(body.Key)),
-                Value = body.Value,
-                Flags = body.Flags,
-                Session = body.Session,
+                Key = NamespacedKey.Of(key.Namespace.Length > 0 ? key.Namespace : ns, PlainKey(key.Key)),
+                Value = key.Value,
+                Flags = key.Flags,
+                Session = key.Session,
             },
-            { Node: { } node } => operation with { Node = NodeOf(node, datacenter, writes) },
-            { Service: { } service } => operation with { Service = ServiceOf(service, Required(body.NodeName, "Service.Node"), ns, writes) },
-            { Check: { } check } => operation with { Check = CheckOf(check, ns, writes) },
-            _ => throw ApiException.BadRequest($"Request decode failed: field \"{body.Subject}\" is missing"),
+            { Node: { Verb: var verb, Node: { } node } } =>
+                Operation(TxnSubject.Node, verb, node.ModifyIndex) with { Node = NodeOf(node, datacenter, Writes(verb)) },
+            { Service: { Verb: var verb, Node: var node, Service: { } service } } =>
+                Operation(TxnSubject.Service, verb, service.ModifyIndex) with
+                {
+                    Service = ServiceOf(service, Required(node, "Service.Node"), ns, Writes(verb)),
+                },
+            { Check: { Verb: var verb, Check: { } check } } =>
+                Operation(TxnSubject.Check, verb, check.ModifyIndex) with { Check = CheckOf(check, ns, Writes(verb)) },
+            { Node: not null } => throw Missing("Node"),
+            { Service: not null } => throw Missing("Service"),
+            _ => throw Missing("Check"),
         };
     }
+
+    private static TxnOperation Operation(TxnSubject subject, TxnVerb verb, ulong index) =>
+        new() { Subject = subject, Verb = verb, Index = index };
+
+    private static bool Writes(TxnVerb verb) => verb is TxnVerb.Set or TxnVerb.Cas;
 
     private static string PlainKey(string key) =>
         NamespacedKey.HeadLength(key) == 0 ? key : throw ApiException.BadRequest("Request decode failed: field \"KV.Key\" may not begin with a NUL character");
@@ -79,6 +91,7 @@ internal static class TxnTranslator
     /// <summary>An operation's own namespace overrides the request's.</summary>
     private static string NamespaceOf(string own, string request) => own.Length > 0 ? NamespaceField.Resolve(own, "") : request;
 
-    private static string Required(string value, string field) =>
-        value.Length > 0 ? value : throw ApiException.BadRequest($"Request decode failed: field \"{field}\" is missing");
+    private static string Required(string value, string field) => value.Length > 0 ? value : throw Missing(field);
+
+    private static ApiException Missing(string field) => ApiException.BadRequest($"Request decode failed: field \"{field}\" is missing");
 }

@@ -2,6 +2,7 @@ using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Server.Features.Transactions;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Transactions;

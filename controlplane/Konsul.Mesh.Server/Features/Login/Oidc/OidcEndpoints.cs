@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
@@ -47,7 +48,8 @@ internal sealed class OidcEndpoints(AclApi api, LoginService logins, OidcFlows f
         return new JsonObject(fromClient) { [LoginDescription.UsernameKey] = person.Username, ["subject"] = person.Subject };
     }
 
-    private ApiRoute Step(string path, JsonShape<OidcRequest> shape, Func<LoginStep, Task> handle) =>
+    private ApiRoute Step<TBody>(string path, JsonTypeInfo<TBody> shape, Func<LoginStep, Task> handle)
+        where TBody : OidcRequest =>
         new ApiRoute(path) { MaxBody = MaxBody }.Post(RouteRule.Anonymous, async context =>
         {
             api.RequireEnabled();

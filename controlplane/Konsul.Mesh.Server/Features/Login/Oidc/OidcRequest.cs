@@ -1,46 +1,75 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Json;
 
 namespace Konsul.Mesh.Server.Features.Login.Oidc;
 
 /// <summary>The body of a request to <c>/v1/acl/oidc/*</c>. Each route has its own fields.</summary>
-internal sealed class OidcRequest
+internal abstract class OidcRequest : IHasFieldRules
 {
-    public static JsonShape<OidcRequest> AuthUrl { get; } = Start()
-        .Add("RedirectURI", static (ref r, d, p) => d.RedirectUri = JsonValues.String(ref r, p));
+    public static JsonTypeInfo<AuthUrlBody> AuthUrl => OidcRequestJson.Default.AuthUrlBody;
 
-    public static JsonShape<OidcRequest> Callback { get; } = Finish()
-        .Add("Code", static (ref r, d, p) => d.Code = JsonValues.String(ref r, p))
-        .Add("Iss", static (ref r, d, p) => d.Issuer = JsonValues.String(ref r, p));
+    public static JsonTypeInfo<CallbackBody> Callback => OidcRequestJson.Default.CallbackBody;
 
-    public static JsonShape<OidcRequest> DeviceAuth { get; } = Start();
+    public static JsonTypeInfo<StartBody> DeviceAuth => OidcRequestJson.Default.StartBody;
 
-    public static JsonShape<OidcRequest> DeviceToken { get; } = Finish();
+    public static JsonTypeInfo<FinishBody> DeviceToken => OidcRequestJson.Default.FinishBody;
 
-    public string AuthMethod { get; private set; } = "";
+    public string AuthMethod { get; init; } = "";
 
     /// <summary>A secret of the client. Only the one who knows it can finish the login that it starts.</summary>
-    public string ClientNonce { get; private set; } = "";
+    public string ClientNonce { get; init; } = "";
 
     /// <summary>Goes into the token's description.</summary>
-    public ImmutableSortedDictionary<string, string> Meta { get; private set; } = ImmutableSortedDictionary<string, string>.Empty;
+    [JsonIgnore]
+    public ImmutableSortedDictionary<string, string> Meta { get; private init; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    public string RedirectUri { get; private set; } = "";
+    [JsonIgnore]
+    public string RedirectUri { get; private init; } = "";
 
-    public string State { get; private set; } = "";
+    [JsonIgnore]
+    public string State { get; private init; } = "";
 
-    public string Code { get; private set; } = "";
+    [JsonIgnore]
+    public string Code { get; private init; } = "";
 
     /// <summary>The <c>iss</c> parameter of the redirect. Empty if it had none, and null if the client does not pass it on.</summary>
-    public string? Issuer { get; private set; }
+    [JsonIgnore]
+    public string? Issuer { get; private init; }
 
-    private static JsonShape<OidcRequest> Start() =>
-        Common().Add("Meta", static (ref r, d, p) => d.Meta = JsonValues.StringMap(ref r, p));
+    FieldRules IHasFieldRules.FieldRules => new() { Ignored = ["Namespace", "Partition"] };
 
-    private static JsonShape<OidcRequest> Finish() => Common().Add("State", static (ref r, d, p) => d.State = JsonValues.String(ref r, p));
+    internal class StartBody : OidcRequest
+    {
+        [JsonPropertyName("Meta")]
+        public ImmutableSortedDictionary<string, string> GivenMeta { init => Meta = value; }
+    }
 
-    private static JsonShape<OidcRequest> Common() => new JsonShape<OidcRequest>(() => new OidcRequest())
-        .Add("AuthMethod", static (ref r, d, p) => d.AuthMethod = JsonValues.String(ref r, p))
-        .Add("ClientNonce", static (ref r, d, p) => d.ClientNonce = JsonValues.String(ref r, p))
-        .Ignore("Namespace", "Partition");
+    internal sealed class AuthUrlBody : StartBody
+    {
+        [JsonPropertyName("RedirectURI")]
+        public string GivenRedirectUri { init => RedirectUri = value; }
+    }
+
+    internal class FinishBody : OidcRequest
+    {
+        [JsonPropertyName("State")]
+        public string GivenState { init => State = value; }
+    }
+
+    internal sealed class CallbackBody : FinishBody
+    {
+        [JsonPropertyName("Code")]
+        public string GivenCode { init => Code = value; }
+
+        public string Iss { init => Issuer = value; }
+    }
 }
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(OidcRequest.AuthUrlBody))]
+[JsonSerializable(typeof(OidcRequest.CallbackBody))]
+[JsonSerializable(typeof(OidcRequest.StartBody))]
+[JsonSerializable(typeof(OidcRequest.FinishBody))]
+internal sealed partial class OidcRequestJson : JsonSerializerContext;

@@ -12,12 +12,13 @@ public sealed class RequestFieldTests
     [Fact]
     public void Readers_TakeExactlyTheFieldsOfTheirRecords()
     {
-        AssertSameFields(MeshJson.Default.StartRolloutRequest, RolloutRequest.Shape.Names);
-        AssertSameFields(MeshJson.Default.CanarySettings, CanaryRequest.Shape.Names);
-        AssertSameFields(MeshJson.Default.ApplyRequest, ConfigSetRequest.Shape.Names);
-        AssertSameFields(MeshJson.Default.RehearsalRequest, Proposal.Body.Shape.Names);
+        AssertSameFields(MeshJson.Default.StartRolloutRequest, RolloutRequest.Shape);
+        AssertSameFields(MeshJson.Default.CanarySettings, RolloutRequestJson.Default.CanaryRequest);
+        AssertSameFields(MeshJson.Default.ApplyRequest, ConfigSetRequest.Shape);
+        AssertSameFields(MeshJson.Default.RehearsalRequest, Proposal.Body.Shape);
     }
 
-    private static void AssertSameFields(JsonTypeInfo record, IEnumerable<string> read) =>
-        Assert.Equal(record.Properties.Select(property => property.Name).Order(), read.Order());
+    private static void AssertSameFields(JsonTypeInfo record, JsonTypeInfo request) => Assert.Equal(
+        record.Properties.Select(property => property.Name).Order(),
+        request.Properties.Where(property => property.Set is not null).Select(property => property.Name).Order());
 }
