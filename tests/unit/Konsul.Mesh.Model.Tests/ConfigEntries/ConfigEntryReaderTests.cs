@@ -107,6 +107,14 @@ public sealed class ConfigEntryReaderTests
     }
 
     [Fact]
+    public void Read_NameAsAListOfOne_KeepsTheFieldsAfterIt()
+    {
+        var entry = Assert.IsType<ServiceDefaults>(Read("""{"Kind":"service-defaults","Name":["web"],"Protocol":"http"}"""));
+
+        Assert.Equal(("web", "http"), (entry.Name, entry.Protocol));
+    }
+
+    [Fact]
     public void Read_DeepNesting_IsRefused()
     {
         var json = $$"""{"Kind":"proxy-defaults","Name":"global","Config":{"a":{{new string('[', 100_000)}}""";

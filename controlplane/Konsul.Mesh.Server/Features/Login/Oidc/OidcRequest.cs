@@ -6,7 +6,7 @@ using Konsul.Mesh.Api.Json;
 namespace Konsul.Mesh.Server.Features.Login.Oidc;
 
 /// <summary>The body of a request to <c>/v1/acl/oidc/*</c>. Each route has its own fields.</summary>
-internal abstract class OidcRequest : IHasFieldRules
+internal class OidcRequest : IHasFieldRules
 {
     public static JsonTypeInfo<AuthUrlBody> AuthUrl => OidcRequestJson.Default.AuthUrlBody;
 
