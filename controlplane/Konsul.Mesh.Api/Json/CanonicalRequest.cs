@@ -165,6 +165,11 @@ internal sealed class CanonicalRequest(Utf8JsonWriter writer) : CanonicalJson(wr
         foreach (var property in type.Properties.Where(property => property.Set is not null && property.Name != rules.JsonProperty))
         {
             var valueType = type.Options.GetTypeInfo(Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType);
+            if (property.Get is null && valueType.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
+            {
+                throw new UnreachableException($"{type.Type.Name}.{property.Name} needs a getter, or the serializer drops its items");
+            }
+
             members.Add(property.Name, new Member(members.Count, property.Name, valueType, property.CustomConverter));
         }
 

@@ -15,6 +15,7 @@ public sealed class AgentServiceRequest : ServiceRequest, IHasFieldRules
     [JsonPropertyName("Checks")]
     public ImmutableArray<CheckRequest> MoreChecks
     {
+        get => Checks;
         init
         {
             Checks = Checks.AddRange(value);

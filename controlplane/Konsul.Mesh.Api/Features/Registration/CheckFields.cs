@@ -51,7 +51,11 @@ public class CheckFields : IHasFieldRules
 
     public string Body { init => Definition = Definition with { Body = value }; }
 
-    public ImmutableSortedDictionary<string, ImmutableArray<string>> Header { init => Definition = Definition with { Header = value }; }
+    public ImmutableSortedDictionary<string, ImmutableArray<string>> Header
+    {
+        get => Definition.Header;
+        init => Definition = Definition with { Header = value };
+    }
 
     public bool DisableRedirects { init => Definition = Definition with { DisableRedirects = value }; }
 
@@ -82,7 +86,11 @@ public class CheckFields : IHasFieldRules
     [JsonPropertyName("TLSSkipVerify")]
     public bool TlsSkipVerify { init => Definition = Definition with { TlsSkipVerify = value }; }
 
-    public ImmutableArray<string> ScriptArgs { init => Definition = Definition with { ScriptArgs = value.IsEmpty ? null : value }; }
+    public ImmutableArray<string> ScriptArgs
+    {
+        get => Definition.ScriptArgs ?? [];
+        init => Definition = Definition with { ScriptArgs = value.IsEmpty ? null : value };
+    }
 
     [JsonPropertyName("TTL")]
     public TimeSpan Ttl { init => Definition = Definition with { Ttl = value }; }

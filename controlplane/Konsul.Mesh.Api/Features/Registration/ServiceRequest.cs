@@ -41,11 +41,7 @@ public abstract class ServiceRequest
     public ProxyRequest? Proxy { get; init; }
 
     [JsonPropertyName("TaggedAddresses")]
-    public Dictionary<string, AddressBlock> AddressBlocks
-    {
-        init => TaggedAddresses = value.ToImmutableSortedDictionary(
-            tagged => tagged.Key, tagged => new ServiceAddress(tagged.Value.Address, tagged.Value.Port), StringComparer.Ordinal);
-    }
+    public Dictionary<string, AddressBlock> AddressBlocks { get; init; } = [];
 
     [JsonPropertyName("Locality")]
     public LocalityBlock Place { init => Locality = new(value.Region, value.Zone); }
@@ -56,8 +52,8 @@ public abstract class ServiceRequest
     public ConnectBlock Connect { get; init; } = new();
 
     [JsonIgnore]
-    public ImmutableSortedDictionary<string, ServiceAddress> TaggedAddresses { get; private init; } =
-        ImmutableSortedDictionary<string, ServiceAddress>.Empty;
+    public ImmutableSortedDictionary<string, ServiceAddress> TaggedAddresses => AddressBlocks.ToImmutableSortedDictionary(
+        tagged => tagged.Key, tagged => new ServiceAddress(tagged.Value.Address, tagged.Value.Port), StringComparer.Ordinal);
 
     [JsonIgnore]
     public ServiceLocality? Locality { get; private init; }

@@ -16,12 +16,12 @@ internal sealed class JwtConfig : IHasFieldRules
     [JsonIgnore]
     public JwtRequirements Rules { get; private init; } = new() { ClockSkew = DefaultSkew };
 
-    public ImmutableArray<string> BoundAudiences { init => Rules = Rules with { Audiences = value }; }
+    public ImmutableArray<string> BoundAudiences { get => Rules.Audiences; init => Rules = Rules with { Audiences = value }; }
 
     public string BoundIssuer { init => Rules = Rules with { Issuer = value }; }
 
     [JsonPropertyName("JWTSupportedAlgs")]
-    public ImmutableArray<string> Algorithms { init => Rules = Rules with { Algorithms = value }; }
+    public ImmutableArray<string> Algorithms { get => Rules.Algorithms; init => Rules = Rules with { Algorithms = value }; }
 
     public TimeSpan ClockSkewLeeway { init => Rules = Rules with { ClockSkew = value > TimeSpan.Zero ? value : DefaultSkew }; }
 

@@ -17,7 +17,11 @@ internal sealed partial class LdapConfig
     public ImmutableArray<Uri> Urls { get; private init; } = [];
 
     [JsonPropertyName("URLs")]
-    public ImmutableArray<string> UrlTexts { init => Urls = [.. value.Select(ParseUrl)]; }
+    public ImmutableArray<string> UrlTexts
+    {
+        get => [.. Urls.Select(url => url.OriginalString)];
+        init => Urls = [.. value.Select(ParseUrl)];
+    }
 
     [JsonPropertyName("StartTLS")]
     public bool StartTls { get; init; }

@@ -49,7 +49,7 @@ internal abstract class PeeringRequest
 
     internal sealed class GenerateBody : PeeringRequest
     {
-        public ImmutableArray<string> ServerExternalAddresses { init => Addresses = value; }
+        public ImmutableArray<string> ServerExternalAddresses { get => Addresses; init => Addresses = value; }
     }
 
     internal sealed class EstablishBody : PeeringRequest

@@ -41,16 +41,14 @@ internal sealed class SessionRequest : IHasFieldRules
         init => field = [.. (field ?? []).Union((value ?? []).Where(check => check.Length > 0), StringComparer.Ordinal)];
     }
 
-    public ImmutableArray<string> Checks { init => NodeChecks = value; }
-
-    [JsonIgnore]
-    public ImmutableArray<SessionServiceCheck>? ServiceChecks { get; private init; }
+    public ImmutableArray<string> Checks { get => NodeChecks ?? []; init => NodeChecks = value; }
 
     [JsonPropertyName("ServiceChecks")]
-    public ImmutableArray<ServiceCheckBlock> ServiceCheckBlocks
-    {
-        init => ServiceChecks = [.. value.Select(check => new SessionServiceCheck(check.Id, check.Namespace))];
-    }
+    public ImmutableArray<ServiceCheckBlock>? ServiceCheckBlocks { get; init; }
+
+    [JsonIgnore]
+    public ImmutableArray<SessionServiceCheck>? ServiceChecks =>
+        ServiceCheckBlocks?.Select(check => new SessionServiceCheck(check.Id, check.Namespace)).ToImmutableArray();
 
     FieldRules IHasFieldRules.FieldRules => new() { IsOpen = true };
 

@@ -43,7 +43,7 @@ internal class OidcRequest : IHasFieldRules
     internal class StartBody : OidcRequest
     {
         [JsonPropertyName("Meta")]
-        public ImmutableSortedDictionary<string, string> GivenMeta { init => Meta = value; }
+        public ImmutableSortedDictionary<string, string> GivenMeta { get => Meta; init => Meta = value; }
     }
 
     internal sealed class AuthUrlBody : StartBody
