@@ -16,11 +16,8 @@ public static class RequestJson
     private delegate void Rewrite(CanonicalRequest json, ref Utf8JsonReader reader);
 
     /// <summary>A <c>null</c> body keeps every default, like a null field.</summary>
-    public static T Decode<T>(this JsonTypeInfo<T> type, ReadOnlySpan<byte> body)
-    {
-        CheckLimits(body);
-        return Read(type, body, MaxDepth, (json, ref reader) => json.WriteBody(ref reader, type));
-    }
+    public static T Decode<T>(this JsonTypeInfo<T> type, ReadOnlySpan<byte> body) =>
+        ReadWithinLimits(type, body, (json, ref reader) => json.WriteBody(ref reader, type));
 
     /// <summary>Without the limit on objects and lists, for a type that skips its large fields with <see cref="ObjectRanges"/>.</summary>
     public static T DecodeLarge<T>(this JsonTypeInfo<T> type, ReadOnlySpan<byte> body) =>
@@ -31,8 +28,7 @@ public static class RequestJson
     /// <param name="tooMany">Creates the exception for too many items.</param>
     public static List<T> DecodeList<T>(this JsonTypeInfo<List<T>> type, ReadOnlySpan<byte> body, int max, Func<int, Exception> tooMany)
     {
-        CheckLimits(body);
-        return Read(type, body, MaxDepth, (json, ref reader) =>
+        return ReadWithinLimits(type, body, (json, ref reader) =>
         {
             var count = json.WriteListBody(ref reader, type, max);
             if (count > max)
@@ -40,6 +36,29 @@ public static class RequestJson
                 throw tooMany(count);
             }
         });
+    }
+
+    /// <summary>
+    /// Checking the limits takes a pass over the body, which most bodies do not need: they have too few brackets to exceed the number
+    /// of objects and lists, and the reader itself stops at too deep a level. The check then only names the cause.
+    /// </summary>
+    private static T ReadWithinLimits<T>(JsonTypeInfo<T> type, ReadOnlySpan<byte> body, Rewrite rewrite)
+    {
+        var brackets = body.Count((byte)'{') + body.Count((byte)'[');
+        if (brackets > JsonLimits.MaxContainers)
+        {
+            CheckLimits(body);
+        }
+
+        try
+        {
+            return Read(type, body, MaxDepth, rewrite);
+        }
+        catch (DecodeException)
+        {
+            CheckLimits(body);
+            throw;
+        }
     }
 
     private static void CheckLimits(ReadOnlySpan<byte> body)

@@ -10,12 +10,6 @@ public static class JsonLimits
     /// <returns>The limit that is exceeded, or null. Syntax errors are left to the decoder.</returns>
     public static string? Check(ReadOnlySpan<byte> json, int maxDepth)
     {
-        // Counting brackets is much faster than parsing, and clears most requests.
-        if (json.Count((byte)'{') + json.Count((byte)'[') <= maxDepth)
-        {
-            return null;
-        }
-
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = maxDepth + 1 });
         try
         {
