@@ -12,8 +12,7 @@ public sealed class LaneMetrics
     internal LaneMetrics(MetricRegistry registry)
     {
         _requests = registry.Counter(
-            "konsul.proxy.lane.requests", "{request}", "HTTP requests by forwarding path: fast, pipeline, reject. direct is always 0.",
-            "lane");
+            "konsul.proxy.lane.requests", "{request}", "HTTP requests by forwarding path: fast, pipeline, reject.", "lane");
         _fallbacks = registry.Counter(
             "konsul.proxy.fast_path.fallbacks", "{request}", "HTTP requests that the fast path did not take, by reason.", "reason");
     }

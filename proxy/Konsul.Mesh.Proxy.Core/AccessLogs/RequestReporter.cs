@@ -32,10 +32,6 @@ internal sealed class RequestReporter
         _lanes = [.. Enum.GetNames<Lane>().Select(lane => metrics.Lanes.Requests(lane.ToLowerInvariant()))];
         _fallbacks =
             [.. Enum.GetNames<FallbackReason>().Select(JsonNamingPolicy.SnakeCaseLower.ConvertName).Select(metrics.Lanes.Fallbacks)];
-
-        // Queries written for earlier releases may need these series.
-        metrics.Lanes.Requests("direct");
-        Array.ForEach(["rejected", "upstream_failure", "retry", "response", "early_response"], reason => metrics.Lanes.Fallbacks(reason));
     }
 
     /// <summary>Null when traffic is not reported.</summary>

@@ -30,10 +30,10 @@ internal static class LimitOptions
         Count("max-request-line", "Maximum size of an HTTP/1.1 request line, in bytes",
             Defaults.MaxRequestLineBytes, (o, n) => o with { MaxRequestLineBytes = n }),
         Count("retry-buffer-bytes", "Bytes of a request body buffered for retries; a request that sends more is not retried",
-            Defaults.RetryBufferBytes, (o, n) => o with { RetryBufferBytes = n }, "max-held-body"),
+            Defaults.RetryBufferBytes, (o, n) => o with { RetryBufferBytes = n }),
         Count("max-canceled-requests",
             "Burst of canceled requests after which an HTTP/2 client is asked to reconnect, or new kmux streams wait for a round trip",
-            Defaults.MaxCanceledRequests, (o, n) => o with { MaxCanceledRequests = n }, "max-given-up"),
+            Defaults.MaxCanceledRequests, (o, n) => o with { MaxCanceledRequests = n }),
         Count("max-early-resets",
             "Ingress: burst of unanswered HTTP/2 streams that a client may reset within two seconds of opening (rapid reset); "
                 + "default: twice --max-streams",
@@ -73,8 +73,8 @@ internal static class LimitOptions
     }
 
     private static (OptionSpec, Func<ProxyEngineOptions, OptionValues, string, ProxyEngineOptions>) Count(
-        string name, string help, int? defaultValue, Func<ProxyEngineOptions, int, ProxyEngineOptions> set, params string[] aliases) => (
-            OptionSpec.Integer(name, help, defaultValue, 1) with { Aliases = aliases },
+        string name, string help, int? defaultValue, Func<ProxyEngineOptions, int, ProxyEngineOptions> set) => (
+            OptionSpec.Integer(name, help, defaultValue, 1),
             (options, values, option) => values.IntegerOrNull(option) is { } number ? set(options, number) : options);
 
     private static (OptionSpec, Func<ProxyEngineOptions, OptionValues, string, ProxyEngineOptions>) Time(

@@ -66,8 +66,8 @@ internal static class ProxySchema
         .Add(RedisOptionsReader.Options)
         .Add(
             OptionSpec.Choice(
-                "fastest-lane", "Fastest data path that requests may take (direct is an alias of pipeline); affects performance only",
-                "fast", "fast", "direct", "pipeline"),
+                "fastest-lane", "Fastest data path that requests may take; pipeline also rejects a few HTTP/2 requests in another way",
+                "fast", "fast", "pipeline"),
             OptionSpec.Flag("pin-event-loops", "Pin each event loop to a CPU core; use only with dedicated cores"),
             OptionSpec.Choice("kmux", "Use kmux/1 instead of HTTP/2 with peers that support it", "true", "true", "false"),
             OptionSpec.Choice(
