@@ -14,9 +14,6 @@ internal static class CertificateProfiles
     private const int SerialNumberSize = 16;
     private static readonly X509Name EmptyName = X509Name.GetInstance(new DerSequence());
 
-    /// <summary>Microsoft's Application Policies extension. .NET and Windows prefer it to the extended key usage.</summary>
-    private static readonly DerObjectIdentifier ApplicationPolicies = new("1.3.6.1.4.1.311.21.10");
-
     /// <summary>A CA certificate: self-signed if subject and issuer are the same, otherwise cross-signed.</summary>
     public static X509V3CertificateGenerator Authority(CaSubject subject, CaSubject issuer, TrustDomain domain, int? pathLength = null)
     {
@@ -48,13 +45,6 @@ internal static class CertificateProfiles
         certificate.AddExtension(X509Extensions.KeyUsage, critical: true, new KeyUsage(KeyUsage.DigitalSignature));
         certificate.AddExtension(X509Extensions.ExtendedKeyUsage, critical: false, purposes);
         certificate.AddExtension(X509Extensions.SubjectAlternativeName, critical: true, new GeneralNames(names));
-        if (id.QualifiedService != id.Service)
-        {
-            // A 0.1.0 sidecar ignores the namespace and would authorize prod/web as web. With this, it refuses the leaf as a client
-            // instead. The leaf remains a valid X.509-SVID, and OpenSSL and Go ignore the extension.
-            var serverOnly = new CertificatePolicies(new PolicyInformation(KeyPurposeID.id_kp_serverAuth));
-            certificate.AddExtension(ApplicationPolicies, critical: false, serverOnly);
-        }
 
         if (!embeddedIssuer.IsEmpty)
         {

@@ -12,7 +12,7 @@ namespace Konsul.Mesh.AspNetCore;
 /// <remarks>It resolves the options late, because the app may configure them with a client that depends on the mesh.</remarks>
 internal sealed class AppSettings(IServiceProvider services, IHostEnvironment environment, SharedMember shared)
 {
-    /// <summary>The injector sets it. It is outside the mesh's section, where earlier versions of the library would refuse it.</summary>
+    /// <summary>The injector sets it. It is outside the mesh's section, which holds only the app's own settings.</summary>
     private const string PodUpstreamPorts = "Konsul:Pod:UpstreamPorts";
 
     public KonsulMeshOptions Options => Monitor.CurrentValue;

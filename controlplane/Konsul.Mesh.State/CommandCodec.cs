@@ -5,30 +5,20 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
-using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.State;
 
 /// <summary>
 /// Commands as bytes: 'K', kind, version, then JSON; of a batch, each command behind its length (u32, little endian).
-/// A change that an older reader would misread raises the version of that kind.
+/// A change that an older reader would misread writes that kind in a version above <see cref="NewestVersion"/>, and raises it.
 /// </summary>
 public static class CommandCodec
 {
     private const byte Magic = (byte)'K';
     private const byte Version = 1;
 
-    /// <summary>The same encoding, for commands whose <see cref="Command.UsesNamespaces"/> is true.</summary>
-    private const byte NamespacesVersion = 2;
-
-    /// <summary>For a member that an older server would ignore: the cluster of manual addresses, or a revision's stamp.</summary>
-    private const byte ExtendedVersion = 3;
-
-    /// <summary>For <see cref="ConfigCommand.UsesBudgets"/>, which 0.2.0 would ignore.</summary>
-    private const byte BudgetsVersion = 4;
-
-    /// <summary>For <see cref="RevisionStamp.Username"/>, which 0.3.0 would ignore.</summary>
-    private const byte UsernameVersion = 5;
+    /// <summary>Stored logs have versions up to this one. All have the same encoding: they differ only in who may read them.</summary>
+    private const byte NewestVersion = 5;
 
     private const int HeaderSize = 3;
     private const byte BatchKind = 1;
@@ -42,7 +32,7 @@ public static class CommandCodec
 
         var type = StateView.Schema.TypeOf(command);
         using var stream = new MemoryStream();
-        stream.Write([Magic, type.Kind, VersionOf(command)]);
+        stream.Write([Magic, type.Kind, Version]);
         JsonSerializer.Serialize(stream, command, type.Json);
         return stream.ToArray();
     }
@@ -51,7 +41,7 @@ public static class CommandCodec
     public static void Encode(Register command, IBufferWriter<byte> output)
     {
         var type = StateView.Schema.TypeOf(command);
-        output.Write([Magic, type.Kind, VersionOf(command)]);
+        output.Write([Magic, type.Kind, Version]);
         using var writer = new Utf8JsonWriter(output);
         JsonSerializer.Serialize(writer, command, type.Json);
     }
@@ -66,10 +56,7 @@ public static class CommandCodec
         }
 
         var type = StateView.Schema.Commands.GetValueOrDefault(bytes[1]);
-        var newest = type?.Type.BaseType == typeof(ConfigCommand) ? UsernameVersion
-            : type?.Type == typeof(AssignManualAddresses) ? ExtendedVersion
-            : NamespacesVersion;
-        if (bytes[2] < Version || bytes[2] > newest || (type is null && bytes[1] != BatchKind))
+        if (bytes[2] < Version || bytes[2] > NewestVersion || (type is null && bytes[1] != BatchKind))
         {
             throw new UnknownCommandException(
                 $"The log contains an unsupported command (kind {bytes[1]}, version {bytes[2]}): a newer version wrote it. Upgrade "
@@ -86,14 +73,6 @@ public static class CommandCodec
         [Magic, BatchKind, _, ..] => "batch",
         [Magic, var kind, _, ..] when StateView.Schema.Commands.TryGetValue(kind, out var type) => type.Name,
         _ => "unknown",
-    };
-
-    private static byte VersionOf(Command command) => command switch
-    {
-        ConfigCommand change when change.HasUsername() => UsernameVersion,
-        ConfigCommand { UsesBudgets: true } => BudgetsVersion,
-        AssignManualAddresses { Cluster: not null } or ConfigCommand { Stamp: not null } => ExtendedVersion,
-        _ => command.UsesNamespaces() ? NamespacesVersion : Version,
     };
 
     private static byte[] EncodeBatch(Batch batch)

@@ -10,19 +10,16 @@ public sealed record ApiError(string Code, string Feature = "")
     public static ApiError Unknown { get; } = new("");
 
     /// <summary>
-    /// Recognizes the errors of Consul and of the releases up to 0.2.0, which send no code. No other client code may depend on the
-    /// wording of an error, and this list never grows, because later servers send the code.
+    /// Recognizes the errors of Consul, which sends no code. No other client code may depend on the wording of an error.
     /// </summary>
-    public static ApiError FromReleasedText(string text)
+    public static ApiError FromConsulText(string text)
     {
         return text switch
         {
-            _ when Starts("The feature ") => new(ApiErrorCode.FeatureUnavailable, QuotedName()),
             _ when Starts("Invalid URL path: not a recognized") => new(ApiErrorCode.UnknownRoute),
             _ when Starts("Permission denied") => new(ApiErrorCode.PermissionDenied),
             "ACL not found" => new(ApiErrorCode.UnknownToken),
-            _ when Starts("Peering not found") || Starts("Service \"") => new(ApiErrorCode.NotFound),
-            _ when Contains("is not a known remote datacenter") => new(ApiErrorCode.NotFound),
+            _ when Starts("Peering not found") => new(ApiErrorCode.NotFound),
 
             // Consul may put the path of its RPC before these.
             _ when Contains("ACL support disabled") => new(ApiErrorCode.AclDisabled),
@@ -34,10 +31,5 @@ public sealed record ApiError(string Code, string Feature = "")
         bool Starts(string prefix) => text.StartsWith(prefix, StringComparison.Ordinal);
 
         bool Contains(string part) => text.Contains(part, StringComparison.Ordinal);
-
-        string QuotedName() => text.Split('"').ElementAtOrDefault(1) ?? "";
     }
-
-    /// <summary>Whether the request failed because some server does not have this feature yet.</summary>
-    public bool IsLackOf(string feature) => Code == ApiErrorCode.FeatureUnavailable && Feature == feature;
 }

@@ -21,7 +21,7 @@ public record ServerResponse(HttpResponseMessage Message, byte[] Body)
     /// <summary>Why the request failed. It means nothing for a successful response.</summary>
     public ApiError Error => Header(ApiErrorHeaders.Code) is { } code
         ? new(code, Header(ApiErrorHeaders.Feature) ?? "")
-        : ApiError.FromReleasedText(Text);
+        : ApiError.FromConsulText(Text);
 
     /// <summary>For the next blocking query; 0 without one.</summary>
     public ulong Index => ulong.TryParse(Header(IndexHeader), NumberStyles.None, CultureInfo.InvariantCulture, out var index) ? index : 0;

@@ -15,7 +15,7 @@ public static class Annotations
     /// <summary>Label and annotation that the injector sets to "injected".</summary>
     public const string Status = "konsul.io/status";
 
-    /// <summary>"true" or "false": whether peers reach ports that no Service lists. Pods with an older sidecar lack it.</summary>
+    /// <summary>"true" or "false": whether peers reach ports that no Service lists. Pods of old releases lack it.</summary>
     public const string UnlistedPorts = "konsul.io/unlisted-ports";
 
     /// <summary>The pod's identity within its namespace. The injector always sets it; on a ServiceAccount it renames it.</summary>

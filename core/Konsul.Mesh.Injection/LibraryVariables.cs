@@ -23,7 +23,7 @@ internal static class LibraryVariables
     private const string RedisUser = $"{Prefix}RedisUser";
     private const string RedisPassword = $"{Prefix}RedisPassword";
 
-    /// <summary>Outside the mesh's section, where the library of 0.3.0 would refuse it.</summary>
+    /// <summary>Outside the mesh's section, because the library refuses keys there that it does not know.</summary>
     private const string UpstreamPorts = "Konsul__Pod__UpstreamPorts";
 
     // The app may have a POD_NAME of its own, with any meaning.

@@ -12,11 +12,8 @@ internal readonly record struct ApiResult(HttpStatusCode? Status, string Reason)
     /// <summary>The catalog node that holds the registration.</summary>
     public string? Node { get; init; }
 
-    /// <summary>Null from a 0.1.0 server, which has no anti-entropy.</summary>
+    /// <summary>Null unless the response confirms a registration.</summary>
     public RegistrationVersion? Version { get; init; }
-
-    /// <summary>Whether the servers have taken a registration's request for a guard.</summary>
-    public bool SupportsGuard { get; init; }
 
     /// <summary>X-Consul-Index, for the next blocking query.</summary>
     public string? Index { get; init; }

@@ -61,17 +61,6 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
             version,
             cancellation);
 
-    /// <returns>Whether any node has the instance; null when the server cannot tell.</returns>
-    public async Task<bool?> IsInCatalogAsync(string service, string id, CancellationToken cancellation)
-    {
-        using var request = new HttpRequestMessage();
-        var target = Scoped($"/v1/catalog/service/{service}?consistent");
-        var result = await SendAsync(servers.Link(servers.Preferred), request, target, isBlocking: false, cancellation);
-        return result.IsSuccess
-            ? result.Body.StartsWith('[') && JsonNode.Parse(result.Body)!.AsArray().Any(entry => (string?)entry?["ServiceID"] == id)
-            : null;
-    }
-
     /// <returns>An instance on this proxy's node with its checks, or a null Service; null when the server cannot tell.</returns>
     public async Task<JsonNode?> InstanceHealthAsync(string id, CancellationToken cancellation)
     {
@@ -84,7 +73,7 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
         return result.Body.StartsWith('{') ? JsonNode.Parse(result.Body) : null;
     }
 
-    /// <summary>A call about an existing registration. One without a version is known only to the 0.1.0 server that took it.</summary>
+    /// <summary>A call about an existing registration.</summary>
     private async Task<ApiResult> ReportAsync(string target, JsonObject? body, RegistrationVersion version, CancellationToken cancellation)
     {
         if (version.ModifyIndex > 0 && Discovery is { State: { Denial: null } stream, Server: var server }
@@ -165,7 +154,6 @@ internal sealed class ServerApi(ServerPool servers, string ns, TimeProvider time
                 Body = text,
                 Index = response.Header(ServerResponse.IndexHeader),
                 Node = response.Header(RegistrationVersion.NodeHeader),
-                SupportsGuard = response.Header(GuardedVersions.SupportHeader) is not null,
                 Version = RegistrationVersion.Parse(response.Header(RegistrationVersion.Header)),
             };
         }

@@ -142,7 +142,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         try
         {
-            // A 0.1.0 server's echo does not say whether it has a leader.
+            // A probe has no result if the stream has closed meanwhile.
             var hasLeader = (hasStream ? await discovery.ProbeAsync().WaitAsync(either.Token) : null)
                 ?? await link.HasLeaderAsync(either.Token);
             var failsHeartbeats = link.LastServerError > link.LastHeartbeat && time.GetElapsedTime(link.LastServerError) < ErrorValidity;

@@ -25,7 +25,7 @@ internal sealed class HeartbeatSender(ServerPool pool, ServerClient servers, Tim
     {
         NoResponse,
 
-        /// <summary>The server has no leader or is too old, but can serve stale reads.</summary>
+        /// <summary>The server has no leader, but can serve stale reads.</summary>
         Failed,
         Acknowledged,
     }

@@ -145,7 +145,7 @@ internal sealed class NodeSync(
     {
         var isAnswered = await RegisterAsync(registration, cancellation);
         ReportRejections();
-        return isAnswered && !_remote.NeedsManifest ? Outcome.Synced : Outcome.Unfinished;
+        return isAnswered ? Outcome.Synced : Outcome.Unfinished;
     }
 
     /// <summary>One round: a heartbeat if it is due or has something to carry, and then the outdated registrations.</summary>
@@ -174,7 +174,7 @@ internal sealed class NodeSync(
         }
 
         ReportRejections();
-        return isUnfinished || _remote.NeedsManifest ? Outcome.Unfinished : Outcome.Synced;
+        return isUnfinished ? Outcome.Unfinished : Outcome.Synced;
     }
 
     private void ReportRejections()
@@ -190,7 +190,7 @@ internal sealed class NodeSync(
         var sending = heartbeats.SendAsync(ToJson(request with { Metrics = report }), cancellation);
         var response = await (request.Leave ? sending : heartbeats.WhileWaitingAsync(sending, () => ToJson(Heartbeat()), cancellation));
         metrics.Online.With().Set(servers.IsOnline ? 1 : 0);
-        var problem = response.Status switch { 200 => null, 404 => "the server is too old for agents; upgrade it", _ => response.Text };
+        var problem = response.Status == 200 ? null : response.Text;
         if (problem is null && Problem is not null)
             log.LogInformation("Node {Node} is registered.", local.NodeName);
         else if (problem is not null && problem != Problem && (Problem is null || !response.IsUnreachable || _remote.Manifest is null))

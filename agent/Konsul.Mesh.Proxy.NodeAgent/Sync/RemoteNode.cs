@@ -10,8 +10,8 @@ namespace Konsul.Mesh.Proxy.NodeAgent.Sync;
 /// <param name="retryInterval">How long a rejected registration is not sent again, unless it or its token changes.</param>
 internal sealed class RemoteNode(string node, TimeSpan retryInterval, TimeProvider time)
 {
-    /// <summary>With the index that the registration gave the service in the catalog, once that is known.</summary>
-    private readonly Dictionary<string, (CatalogRegistration Registration, ulong? Index)> _accepted = [];
+    /// <summary>With the index that the registration gave the service in the catalog.</summary>
+    private readonly Dictionary<string, (CatalogRegistration Registration, ulong Index)> _accepted = [];
 
     private readonly Dictionary<string, (CatalogRegistration Registration, string? Token, long At, string Reason)> _rejected = [];
 
@@ -21,9 +21,6 @@ internal sealed class RemoteNode(string node, TimeSpan retryInterval, TimeProvid
     /// <summary>The servers' version of <see cref="Manifest"/>; empty once a registration has changed it.</summary>
     public string Version { get; private set; } = "";
 
-    /// <summary>Whether a server has accepted a registration without saying its index, as servers up to 0.3.0 do.</summary>
-    public bool NeedsManifest { get; private set; }
-
     public int RejectedCount => _rejected.Count;
 
     public (string Id, string Reason)? FirstRejection => _rejected.Count > 0 && _rejected.Values.First() is var first
@@ -32,19 +29,15 @@ internal sealed class RemoteNode(string node, TimeSpan retryInterval, TimeProvid
 
     public void RecordManifest(SyncResponse response)
     {
-        (Version, Manifest, NeedsManifest) = (response.Version, response.Manifest ?? Manifest, false);
-        foreach (var (id, accepted) in _accepted.Where(entry => entry.Value.Index is null).ToList())
-        {
-            _accepted[id] = accepted with { Index = Manifest!.Services.GetValueOrDefault(id)?.ModifyIndex ?? 0 };
-        }
+        Version = response.Version;
+        Manifest = response.Manifest ?? Manifest;
     }
 
-    /// <param name="index">The service's index in the catalog; 0 if the server did not say.</param>
+    /// <param name="index">The service's index in the catalog.</param>
     public void RecordAccepted(CatalogRegistration registration, ulong index)
     {
         _rejected.Remove(registration.Id);
-        _accepted[registration.Id] = (registration, index == 0 ? null : index);
-        NeedsManifest |= index == 0;
+        _accepted[registration.Id] = (registration, index);
         Version = "";
         if (registration.Service is { } service)
         {

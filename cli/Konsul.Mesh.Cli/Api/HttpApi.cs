@@ -64,8 +64,6 @@ internal sealed class HttpApi : IDisposable
     public async Task UsePrimaryAsync(CancellationToken cancellation)
     {
         var self = await GetAsync("/v1/agent/self", cancellation);
-
-        // A 0.1.0 server knows only "dc".
         (_datacenter, _isGlobal) = (self.Object()["Config"].Text("PrimaryDatacenter"), true);
     }
 

@@ -21,7 +21,7 @@ public static class CheckCredentials
         var definition = check.Definition;
         return check with
         {
-            // Older servers and agents put the URL into the output.
+            // An output that an earlier release stored may contain the URL.
             Output = definition.Http.Length == 0
                 ? check.Output
                 : check.Output.Replace(definition.Http, MaskQuery(definition.Http), StringComparison.Ordinal),

@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Api.Authorization;
 internal static class CheckTargets
 {
     /// <summary>
-    /// Marks a restricted check. It is stored among the headers, because a new field would change the state digest of older servers.
+    /// Marks a restricted check. It is stored among the headers, because a new field would change the state digest.
     /// It is neither shown nor sent.
     /// </summary>
     public const string RestrictedHeader = "X-Konsul-Restricted";

@@ -36,8 +36,8 @@ public sealed class ApiException(int status, string text) : Exception(text)
     /// <summary>For the token of the request itself.</summary>
     public static ApiException UnknownToken(string text) => new(403, text) { Code = ApiErrorCode.UnknownToken };
 
-    public static ApiException FeatureUnavailable(int status, string feature, string text) =>
-        new(status, text) { Code = ApiErrorCode.FeatureUnavailable, Feature = feature };
+    public static ApiException FeatureUnavailable(string feature, string text) =>
+        new(503, text) { Code = ApiErrorCode.FeatureUnavailable, Feature = feature };
 
     /// <summary>The same error in other words.</summary>
     public ApiException WithText(string other) => new(Status, other) { Code = Code, Feature = Feature };

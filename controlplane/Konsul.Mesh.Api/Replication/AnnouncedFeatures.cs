@@ -26,14 +26,15 @@ public static class AnnouncedFeatures
 
     public static IReadOnlyList<string> Of(StateView view, ServerMember server)
     {
-        // A restored record may come from another version. Only 0.1.0 can lack the features that its second build has.
+        // A restored record may come from another version.
         if (view.Catalog.Instance(server.Name, Names.ServerService)?.Meta is not { } meta
             || meta.GetValueOrDefault(VersionKey) != server.Version)
         {
-            return server.Version == "0.1.0" ? [] : ServerFeatures.ImpliedByNamespaces;
+            return ServerFeatures.Baseline;
         }
 
-        var announced = meta.Keys.Where(k => k.StartsWith(Prefix, StringComparison.Ordinal)).Select(k => k[Prefix.Length..]).ToList();
-        return announced is [ServerFeatures.Namespaces] ? ServerFeatures.ImpliedByNamespaces : announced;
+        // A stopped server whose record lacks a baseline feature can return only as a supported version, so it holds none of them back.
+        var announced = meta.Keys.Where(k => k.StartsWith(Prefix, StringComparison.Ordinal)).Select(k => k[Prefix.Length..]);
+        return [.. ServerFeatures.Baseline.Union(announced)];
     }
 }

@@ -24,8 +24,8 @@ public sealed class FeatureGate(ReplicatedState state)
         return [.. lacking.Select(server => server.Name).Distinct().Order(StringComparer.Ordinal)];
     }
 
-    /// <exception cref="ApiException">A server of this datacenter lacks the feature.</exception>
-    public async Task RequireAsync(string feature, CancellationToken cancellationToken, int status = 503)
+    /// <exception cref="ApiException">503: a server of this datacenter lacks the feature.</exception>
+    public async Task RequireAsync(string feature, CancellationToken cancellationToken)
     {
         if (IsEnabled(feature))
             return;
@@ -33,7 +33,6 @@ public sealed class FeatureGate(ReplicatedState state)
         if (ServersLacking(feature) is [_, ..] servers)
         {
             throw ApiException.FeatureUnavailable(
-                status,
                 feature,
                 $"The feature \"{feature}\" is not available until all servers support it: upgrade and restart, or remove, "
                 + string.Join(", ", servers));
@@ -50,7 +49,6 @@ public sealed class FeatureGate(ReplicatedState state)
         }
         else if (command is ApplyConfigSet set)
         {
-            await RequireAsync(set.RequiredFeature(), cancellationToken);
             foreach (var write in set.Changes.Writes)
                 await RequireAsync(write, cancellationToken);
         }
@@ -66,16 +64,12 @@ public sealed class FeatureGate(ReplicatedState state)
     public async Task RequireInSecondariesAsync(string feature, CancellationToken cancellationToken)
     {
         // Once such a record exists, a refusal would protect no secondary and would block changes such as a deny intention.
-        // The exceptions are those that 0.1.0 stored and ignored.
-        if (Secondaries is not { } secondaries || secondaries.Lacking(feature).Count == 0
-            || (feature is not (ServerFeatures.Egress or ServerFeatures.ExternalAuthorization or ServerFeatures.Peering)
-                && ReplicatedRecords.Use(state.View, feature)))
+        if (Secondaries is not { } secondaries || secondaries.Lacking(feature).Count == 0 || ReplicatedRecords.Use(state.View, feature))
             return;
         await secondaries.RefreshAsync(cancellationToken);
         if (secondaries.Lacking(feature) is [_, ..] datacenters)
         {
             throw ApiException.FeatureUnavailable(
-                503,
                 feature,
                 $"The feature \"{feature}\" is not available in replicated records until all datacenters support it: "
                 + "upgrade, reconnect or remove " + string.Join(", ", datacenters));

@@ -2,7 +2,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
@@ -18,9 +17,6 @@ namespace Konsul.Mesh.Api.Replication;
 /// </summary>
 public sealed class ReplicatedState(StateStore store, string nodeName, LogMetrics metrics, TimeProvider time)
 {
-    /// <summary>The largest command that a leader of 0.2.0 or earlier accepts, in bytes.</summary>
-    private const int OldestMaxCommand = 1536 * 1024;
-
     private volatile IReplicatedLog _log = PendingLog.Instance;
 
     /// <summary>This server's catalog node.</summary>
@@ -92,14 +88,8 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
         await Features.RequireAsync(command, cancellationToken);
         if (command is ConfigCommand change)
         {
-            if (change.HasUsername() && !Features.IsEnabled(ServerFeatures.OidcLogin))
-                change = change.WithoutUsername();
             var stamp = (change.Stamp ?? new()) with { Time = time.GetUtcNow() };
-            command = change with
-            {
-                Stamp = Features.IsEnabled(ServerFeatures.ConfigHistory) ? stamp : null,
-                UsesBudgets = Features.IsEnabled(ServerFeatures.HistoryBudgets),
-            };
+            command = change with { Stamp = stamp, UsesBudgets = true };
         }
 
         var result = await ResultIfNoEffectAsync(command, authorizedIn, cancellationToken)
@@ -120,11 +110,10 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
         return StateStore.ResultIfNoEffect(View, command);
     }
 
-    private async Task<ApplyResult> AppendAsync(Command command, CancellationToken cancellationToken)
+    /// <summary>Writes a log entry even if it changes nothing, and passes no gate. Prefer <see cref="ProposeAsync"/>.</summary>
+    public async Task<ApplyResult> AppendAsync(Command command, CancellationToken cancellationToken)
     {
         var (started, bytes) = (time.GetTimestamp(), CommandCodec.Encode(command));
-        if (bytes.Length > OldestMaxCommand)
-            await Features.RequireAsync(ServerFeatures.LargeValues, cancellationToken);
         try
         {
             var committed = await Log.ProposeAsync(bytes, cancellationToken);

@@ -68,7 +68,7 @@ internal sealed class ProxyStream(
                 .. errors[true].Take(1).Select(nack => new ConnectedProxyType("xds", 1, 0, 1, $"{nack.Setting}: {nack.Reason}", [])),
             ])
         {
-            Features = ProxyFeatures.Resolve(proxy.Features, sendsHost: proxy.Host.Length > 0),
+            Features = [.. ProxyFeatures.Current.Where(proxy.Features.Contains)],
             AdminAddress = proxy.AdminAddress,
             SettingErrors = [.. errors[false]],
             UnreadableClusters = (translation?.Unreadable ?? []).Union(_directory?.Unreadable ?? []),

@@ -126,7 +126,7 @@ internal static class EndpointsTranslator
 
         endpoints.Sort((a, b) => string.CompareOrdinal(a.Id, b.Id));
 
-        // A 0.1.0 proxy does not know silent endpoints. It balances over them only while they outnumber the healthy ones.
+        // Direct-only endpoints are not exported, so other datacenters and peers get the silent ones only while those are the majority.
         return endpoints.Count(e => e.IsSilent) is > 0 and var silent && silent <= endpoints.Count(IsHealthy)
             ? endpoints.ConvertAll(e => e.IsSilent ? e with { IsDirectOnly = true } : e)
             : endpoints;

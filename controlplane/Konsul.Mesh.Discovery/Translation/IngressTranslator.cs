@@ -111,7 +111,7 @@ internal static class IngressTranslator
         }
     }
 
-    /// <summary>Each name matches on any port, which is all that older proxies know. Its other services get their own ports.</summary>
+    /// <summary>Each name matches on any port. Its other services get their own ports.</summary>
     private static IEnumerable<IngressHost> ByPort(IEnumerable<IngressHost> hosts) =>
         from named in hosts.DistinctBy(h => h.Host).GroupBy(h => IngressNames.WithoutPort(h.Host))
         let anyPort = named.FirstOrDefault(h => h.Host == named.Key) ?? named.First() with { Host = named.Key }

@@ -46,6 +46,6 @@ internal sealed class GateInjector(ClusterCache cache, VersionClient versions) :
 
         // Only the servers remember a released version that has no pods. If they do not answer, its gate opens once they do.
         var answer = await versions.GlanceAsync(Guardability.IdentityOf(pod), version, cancellation);
-        return !answer.IsUnsupported && answer.Version?.State != VersionState.Released;
+        return answer.Version?.State != VersionState.Released;
     }
 }

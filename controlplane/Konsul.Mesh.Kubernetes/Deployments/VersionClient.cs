@@ -3,14 +3,13 @@ using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Kubernetes.Runtime;
-using Konsul.Mesh.Model.Versioning;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Deployments;
 
 /// <summary>What the servers say about a version.</summary>
 /// <param name="Version">Null if they do not know it, or did not say.</param>
-internal sealed record VersionAnswer(GuardedVersion? Version = null, bool IsUnsupported = false, bool IsUnavailable = false);
+internal sealed record VersionAnswer(GuardedVersion? Version = null, bool IsUnavailable = false);
 
 /// <summary>Asks the servers about guarded versions. A failure is an answer too, because no caller may depend on them.</summary>
 internal sealed class VersionClient(ServerClient server, TimeProvider time, ILogger log)
@@ -36,15 +35,8 @@ internal sealed class VersionClient(ServerClient server, TimeProvider time, ILog
         var path = $"{RolloutRoutes.Versions.Path}?ns=*&version={Uri.EscapeDataString(version)}{consistency}";
         try
         {
-            // Servers that lack the route respond with 404.
             var versions = (await server.GetAsync(path, linked.Token))?.Deserialize(MeshJson.Default.IReadOnlyListGuardedVersion);
-            return versions is null
-                ? new(IsUnsupported: true)
-                : new(versions.FirstOrDefault(found => found.Service == service && found.Version == version));
-        }
-        catch (ServerException e) when (e.Error.IsLackOf(ServerFeatures.GuardedDeployments))
-        {
-            return new(IsUnsupported: true);
+            return new(versions?.FirstOrDefault(found => found.Service == service && found.Version == version));
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {

@@ -12,7 +12,6 @@ internal static class VersionTranslator
 
     public static GateCondition Translate(string version, VersionAnswer answer, string ns) => answer switch
     {
-        { IsUnsupported: true } => GateCondition.NotJudged(version, "not every server of the mesh can guard a deployment; upgrade them"),
         { IsUnavailable: true } => new(GateReason.ServersUnavailable, $"Version {version} stays held until the mesh's servers answer."),
         { Version: { State: VersionState.Released } found } => Released(version, found.Rollout),
         { Version: { State: VersionState.Rejected } found } => Rejected(version, found.Rollout, ns),

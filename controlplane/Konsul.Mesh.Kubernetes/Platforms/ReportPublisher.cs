@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.Platforms;
@@ -31,10 +30,6 @@ internal sealed class ReportPublisher(ServerClient server, string cluster, TimeP
         {
             await server.PutAsync(PlatformReport.Route, body, cancellationToken);
             _sentAt = time.GetTimestamp();
-        }
-        catch (ServerException e) when (e.Status == (int)HttpStatusCode.NotFound)
-        {
-            log.LogDebug("The server is too old to store the findings about this cluster");
         }
         catch (Exception e) when (e is ServerException or HttpRequestException)
         {

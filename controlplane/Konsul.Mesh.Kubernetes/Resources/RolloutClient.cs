@@ -8,15 +8,12 @@ using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
-using Konsul.Mesh.Model.Versioning;
 
 namespace Konsul.Mesh.Kubernetes.Resources;
 
 /// <summary>Rollouts and entries' histories. The primary datacenter answers, so they may be ahead of the local entries.</summary>
 internal sealed class RolloutClient(ServerClient server)
 {
-    public static bool IsUnsupported(ServerException e) => e.Status == 404 || e.Error.IsLackOf(ServerFeatures.ConfigHistory);
-
     /// <summary>Null for a deletion.</summary>
     public static ManagedEntry? EntryOf(EntryRevision revision) =>
         revision.Entry is { } json ? new(ConfigEntryReader.ReadStored(JsonSerializer.SerializeToUtf8Bytes(json))) : null;
@@ -65,17 +62,7 @@ internal sealed class RolloutClient(ServerClient server)
         return (await server.PostAsync(RolloutRoutes.Start.Path, body, cancellationToken)).Deserialize(MeshJson.Default.RolloutReport)!;
     }
 
-    /// <summary>Null if there is no such object, or the servers are too old to have one.</summary>
+    /// <summary>Null if there is no such object.</summary>
     private async Task<T?> ReadAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
-        where T : class
-    {
-        try
-        {
-            return (await server.GetAsync(path, cancellationToken))?.Deserialize(type);
-        }
-        catch (ServerException e) when (IsUnsupported(e))
-        {
-            return null;
-        }
-    }
+        where T : class => (await server.GetAsync(path, cancellationToken))?.Deserialize(type);
 }

@@ -62,10 +62,6 @@ internal sealed class RolloutStep(RolloutClient client, EntryStore store, string
                 first.Guard.RolloutId, longest.Duration, first.Resource.RevisionName, writes, cancellationToken);
             return Translate(rollout, first);
         }
-        catch (ServerException e) when (RolloutClient.IsUnsupported(e))
-        {
-            return new(GuardReason.Unsupported, $"not every server can guard a change; upgrade them, or remove {GuardAnnotation.Key}");
-        }
         catch (ServerException e) when (e.Status is 409 or 429)
         {
             return new(GuardReason.Pending, "waiting for other changes to end");

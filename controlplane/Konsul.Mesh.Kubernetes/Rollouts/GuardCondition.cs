@@ -12,6 +12,8 @@ internal enum GuardReason
     Pending,
     NotApplied,
     InvalidAnnotation,
+
+    /// <summary>Only in statuses that an earlier release wrote.</summary>
     Unsupported,
     Refused,
     Progressing,

@@ -100,7 +100,7 @@ internal static class RolloutTranslator
         if (evidence.Route.Length > 0)
             calls += $" on {evidence.Route}";
 
-        // A server of 0.2.0 has the figures only in its sentence.
+        // A rollout that 0.2.0 stored has the figures only in its sentence.
         return evidence.Figures.Length > 0
             ? $"Of the calls {calls}, {evidence.Figures}."
             : $"The calls {calls} regressed ({evidence.Metric}).";

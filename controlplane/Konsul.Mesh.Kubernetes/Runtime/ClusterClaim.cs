@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Hosting.Admin;
-using Konsul.Mesh.Model.Versioning;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Kubernetes.Runtime;
@@ -72,9 +71,6 @@ internal sealed class ClusterClaim(ServerClient server, string name, string uid,
         var stored = await server.GetAsync($"/v1/kv/{Key}?stale", cancellationToken);
         if (stored is null)
         {
-            var features = (await server.GetAsync("/v1/operator/features", cancellationToken))?.AsArray() ?? [];
-            if (!features.Any(f => (string?)f!["Name"] == ServerFeatures.KubernetesClusters && (bool?)f["Enabled"] == true))
-                return $"not every server has the feature {ServerFeatures.KubernetesClusters}; upgrade the servers";
             await server.PutAsync($"/v1/kv/{Key}?cas=0", claim, cancellationToken);
             stored = await server.GetAsync($"/v1/kv/{Key}?consistent", cancellationToken);
         }

@@ -62,7 +62,7 @@ internal static class ControllerProgram
 
         var gateways = new GatewayCache(cache, settings.RunsGateways);
         var versions = new VersionClient(server, time, loggers.CreateLogger<VersionClient>());
-        var validator = new WorkloadValidator(versions, new ResourceValidator(settings.Namespace, gateways));
+        var validator = new WorkloadValidator(new ResourceValidator(settings.Namespace, gateways));
         await using var webhooks = new WebhookHost(
             context, settings, kubernetes, cache, injectorConfig, validator, new GateInjector(cache, versions));
         await webhooks.StartAsync(stopping);

@@ -70,7 +70,7 @@ internal sealed partial class RaftCore
     /// <summary>A heartbeat names the last entry that this node has acknowledged. If that is gone, its disk was put back in time.</summary>
     private void HandleHeartbeat(Message message)
     {
-        // A leader of release 0.4.0 or older sends only the commit index, which is never beyond that entry.
+        // The commit index is never beyond that entry, so it counts as acknowledged too.
         var acknowledged = Math.Max(message.Index, message.Commit);
         var knowsTerm = message.LogTerm != 0;
         var hasOtherEntry = knowsTerm && message.Index > Log.Committed && !Log.Matches(new EntryId(message.LogTerm, message.Index));

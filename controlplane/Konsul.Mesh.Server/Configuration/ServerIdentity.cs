@@ -54,7 +54,7 @@ internal sealed record ServerIdentity(
     {
         return new ServerIdentity(
             settings.NodeName, NodeIdOf(settings.Datacenter, settings.NodeName), settings.Datacenter, settings.PrimaryDatacenter,
-            settings.Advertise ?? AdvertisedAddress.Of(settings.Http), ServerOptions.ProgramVersion)
+            settings.Advertise ?? AdvertisedAddress.Of(settings.Http), settings.Version)
         { RaftPort = settings.Raft.Port, Meta = settings.NodeMeta.ContainsKey(VersionKey) ? settings.NodeMeta : settings.NodeMeta.Add(VersionKey, ConsulRelease.Version) };
     }
 

@@ -146,6 +146,9 @@ internal sealed record ServerSettings
     /// <summary>How long open requests may take to end after the server was asked to stop.</summary>
     public TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>The version that the server announces. Tests set it to play a server of another release.</summary>
+    public string Version { get; init; } = ServerOptions.ProgramVersion;
+
     /// <summary>Lets tests override the log options.</summary>
     public Func<ConsensusLogOptions, ConsensusLogOptions> TuneLog { get; init; } = static options => options;
 

@@ -2,12 +2,9 @@ using Konsul.Mesh.Raft.Host.Cluster;
 
 namespace Konsul.Mesh.Server.Replication;
 
-/// <summary>The RPCs between servers, other than consensus. The numbers are part of the wire protocol.</summary>
+/// <summary>The RPCs between servers, other than consensus. The numbers are part of the wire protocol, and 0 is retired.</summary>
 internal static class PeerCallKind
 {
-    /// <summary>Fetches the key-encryption key that the CA's key is sealed under.</summary>
-    public const ushort GetKeyEncryptionKey = ClusterNode.FirstHostKind;
-
     /// <summary>Lists a server's connected proxies as JSON; the body names one proxy, or is empty for all.</summary>
     public const ushort ListProxies = ClusterNode.FirstHostKind + 1;
 
@@ -52,4 +49,7 @@ internal static class PeerCallKind
 
     /// <summary>Lists the services that the proxyless clients on a server's streams have dialed, as JSON.</summary>
     public const ushort ListDialed = ClusterNode.FirstHostKind + 15;
+
+    /// <summary>Has no handler: a server of any release shows that it runs by responding that it does not know this kind.</summary>
+    public const ushort Ping = ClusterNode.FirstHostKind + 16;
 }

@@ -17,7 +17,7 @@ internal sealed class StateMachine(StateStore store, LogMetrics metrics, TimePro
 
     public UInt128? Digest() => StateDigest.Of(store.View);
 
-    /// <summary>Servers compare digests only if these strings are equal. The suffix is fixed, because 0.1.0 sends its version.</summary>
+    /// <summary>Servers compare digests only if these strings are equal. The suffix means nothing, but 0.5.0 sends it too.</summary>
     public string DigestForm { get; } = $"{StateDigest.Version} 0.1.0";
 
     public ICapturedSnapshot Capture() => new Captured(store.View);

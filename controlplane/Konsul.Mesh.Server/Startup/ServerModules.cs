@@ -142,14 +142,14 @@ internal sealed class ServerModules
         // Self-contained endpoints need no module.
         server.Map(
             new NodeAgentEndpoints(
-                new(state, server.Heartbeats, server.Identity, time), new(parts.Metrics) { Time = time }, _diagnostics.Agents, queries,
-                server.Acl, api, () => Queries.Dns),
+                new(state, server.Heartbeats, server.Identity, time), new(parts.Metrics) { Time = time }, _diagnostics.Agents,
+                _diagnostics.Outdated, queries, server.Acl, api, () => Queries.Dns),
             new EventEndpoints(state, queries),
             new CoordinateEndpoints(state, queries, Cluster.Members, api),
             new TxnEndpoints(state, queries, api, server.Settings.ValueLimits),
             new EtcdJsonEndpoints(_etcd, parts.Drain.Draining),
             new IntentionEndpoints(state, queries, server.Security, time),
-            new RehearsalEndpoints(state, queries, Traffic.Store, api, server.Security),
+            new RehearsalEndpoints(queries, Traffic.Store, api, server.Security),
             new ConfigEndpoints(state, queries, time),
             new ConfigSetEndpoints(state, time),
             new HistoryEndpoints(state, queries, api, new(_discovery.Options), time),
@@ -200,7 +200,7 @@ internal sealed class ServerModules
         Listeners = _server.Own(await ServerListeners.StartAsync(
             settings, parts, _ca.Certificate, _https, protection, gate, transition, _server.Shedder, Api,
             new CertificatesService(_ca.Issuer, _callers, _ca.Certificate),
-            new AuthorizedDiscovery(_discovery, _callers, _server.Acl), Traffic.Reports, _peering.Acceptor,
+            new AuthorizedDiscovery(_discovery, _callers, _server.Acl, _diagnostics.Outdated), Traffic.Reports, _peering.Acceptor,
             _server.Clients,
             _diagnostics.Misdirected, _audit, cancellation));
         if (settings.EtcdAddress is { } address)
@@ -231,8 +231,8 @@ internal sealed class ServerModules
         Sessions.Start();
         var membership = Cluster.Open(Log.Node, Log.Etcd, ready);
         var orphans = Checks.Open();
-        var rotation = _roots.Open(async (root, isIntermediate, c) =>
-            await _links.IsTrustedRemotelyAsync(root, isIntermediate, c) && await _peering.Streams.AreRootsAcknowledgedAsync(c));
+        var rotation = _roots.Open(async (root, c) =>
+            await _links.IsTrustedRemotelyAsync(root, c) && await _peering.Streams.AreRootsAcknowledgedAsync(c));
         var liveness = _liveness.Open(Checks.Workloads);
         await Log.RunUntilStoppedAsync(stop => JoinAsync(membership, stop), cancellation);
 

@@ -11,6 +11,4 @@ public sealed record SetAcl<T> : Command
 
     /// <summary>If true, the ID must be unused. If false, it must exist, so an update cannot revive a deleted record.</summary>
     public bool IsNew { get; init; }
-
-    public override bool UsesNamespaces() => AclCompatibility.UsesNamespaces(Record);
 }

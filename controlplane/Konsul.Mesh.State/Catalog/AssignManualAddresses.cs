@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Catalog;
@@ -22,9 +21,11 @@ public sealed record AssignManualAddresses : Command
 
     internal string Key => KeyOf(Service, Cluster);
 
-    public override bool UsesNamespaces() => Cluster is not null || Addresses.Any(a => a.Contains(':', StringComparison.Ordinal));
+    /// <summary>Whether only the Kubernetes controller sends such addresses: those with a port, or those of a named cluster.</summary>
+    public bool IsForKubernetes() => Cluster is not null || Addresses.Any(a => a.Contains(':', StringComparison.Ordinal));
 
-    public override string? RequiredFeature() => Cluster is null ? base.RequiredFeature() : ServerFeatures.KubernetesClusters;
+    /// <inheritdoc cref="IsForKubernetes"/>
+    public bool UsesNamespaces() => IsForKubernetes();
 
     internal static string KeyOf(string service, string? cluster) => cluster is null ? service : $"{service}\n{cluster}";
 }

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Catalog;
@@ -28,20 +26,4 @@ public sealed record Register : Command
 
     /// <summary>A check that exists keeps its status and output: a registration that is repeated does not undo what the check has found.</summary>
     public bool KeepCheckStatus { get; init; }
-
-    public override bool UsesNamespaces() =>
-        (!SkipNodeUpdate && KubernetesCatalog.IsPod(Node)) || Services.Any(UsesNamespaces) || Checks.Any(c => c.Namespace is not null);
-
-    public override string? RequiredFeature() => FeatureOf(Services) ?? base.RequiredFeature();
-
-    /// <summary>The newest feature beyond namespaces that the instances need.</summary>
-    internal static string? FeatureOf(params IReadOnlyCollection<ServiceInstance> services)
-    {
-        if (services.Any(service => service.IsProxyless()))
-            return ServerFeatures.Proxyless;
-        return services.Any(s => s.Proxy?.Upstreams.Any(u => u.DestinationPeer is not null) == true) ? ServerFeatures.Peering : null;
-    }
-
-    internal static bool UsesNamespaces(ServiceInstance service) => service.Namespace is not null
-        || (service.Proxy?.Upstreams ?? []).Any(u => u.DestinationName.Contains(QualifiedName.Separator, StringComparison.Ordinal));
 }

@@ -8,6 +8,4 @@ public sealed record Batch : Command
     public const int MaxCommands = 1024;
 
     public required ImmutableArray<Command> Commands { get; init; }
-
-    public override bool UsesNamespaces() => Commands.Any(c => c.UsesNamespaces());
 }

@@ -1,5 +1,3 @@
-using Konsul.Mesh.Model.Versioning;
-
 namespace Konsul.Mesh.State.ConfigEntries;
 
 /// <summary>
@@ -10,6 +8,4 @@ public sealed record ApplyConfigSet : ConfigCommand
 {
     /// <summary>Names no entry twice.</summary>
     public required ChangeSet Changes { get; init; }
-
-    public override string RequiredFeature() => ServerFeatures.ConfigSets;
 }

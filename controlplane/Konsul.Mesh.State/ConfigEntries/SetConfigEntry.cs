@@ -16,8 +16,4 @@ public sealed record SetConfigEntry : ConfigCommand
 
     /// <summary>Creation and update time of those intentions.</summary>
     public DateTimeOffset At { get; init; }
-
-    public override bool UsesNamespaces() => EntryNamespaces.AreUsedBy(Entry);
-
-    public override string? RequiredFeature() => EntryFeatures.RequiredBy(Entry) ?? base.RequiredFeature();
 }

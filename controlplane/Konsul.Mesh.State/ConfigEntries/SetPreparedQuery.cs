@@ -10,6 +10,4 @@ public sealed record SetPreparedQuery : Command
 
     /// <summary>Fails as not found when there is none of that id.</summary>
     public bool UpdateOnly { get; init; }
-
-    public override bool UsesNamespaces() => Query.Service?.Namespace is not null;
 }

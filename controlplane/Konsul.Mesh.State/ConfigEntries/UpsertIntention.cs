@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
 
 namespace Konsul.Mesh.State.ConfigEntries;
@@ -14,8 +13,4 @@ public sealed record UpsertIntention : ConfigCommand
 
     /// <summary>Fails as a conflict when there is one for the pair.</summary>
     public bool CreateOnly { get; init; }
-
-    public override bool UsesNamespaces() => Intention.UsesNamespaces();
-
-    public override string? RequiredFeature() => EntryFeatures.RequiredBy(Intention) ?? base.RequiredFeature();
 }

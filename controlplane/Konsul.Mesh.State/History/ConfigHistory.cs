@@ -22,9 +22,6 @@ public sealed record ConfigHistory
 
     internal long Bytes { get; private init; }
 
-    /// <summary>Whether it holds data that servers without the budgets would lose.</summary>
-    internal bool UsesBudgets => !Floors.IsEmpty || All.Any(revision => revision.IsLateCreation || revision.IsReleaseIncomplete);
-
     /// <summary>Each entry's revisions, oldest first.</summary>
     internal IEnumerable<List<Revision>> ByEntry => All.GroupBy(revision => (revision.Kind, revision.Name), (_, own) => own.ToList());
 

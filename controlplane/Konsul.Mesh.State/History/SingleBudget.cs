@@ -4,8 +4,8 @@ using Konsul.Mesh.State.ConfigEntries;
 namespace Konsul.Mesh.State.History;
 
 /// <summary>
-/// How 0.2.0 records changes: all entries share one budget, and the largest namespaces lose their oldest revisions. It applies until every
-/// server has <see cref="HistoryBudgets"/>, and to older log entries, so its results must never change.
+/// How 0.2.0 records changes: all entries share one budget, and the largest namespaces lose their oldest revisions. It applies to the log
+/// entries from before <see cref="HistoryBudgets"/>, so its results must never change.
 /// </summary>
 internal static class SingleBudget
 {

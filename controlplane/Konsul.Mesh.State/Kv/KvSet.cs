@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Kv;
@@ -18,8 +17,4 @@ public sealed record KvSet : Command
 
     /// <summary>Time from this write until deletion; zero for no expiry.</summary>
     public TimeSpan Ttl { get; init; }
-
-    public override bool UsesNamespaces() => Model.NamespacedKey.IsSecret(Key);
-
-    public override string? RequiredFeature() => UsesNamespaces() ? ServerFeatures.Secrets : null;
 }

@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Peerings;
@@ -7,6 +6,4 @@ namespace Konsul.Mesh.State.Peerings;
 public sealed record DeletePeering : Command
 {
     public required string Name { get; init; }
-
-    public override string? RequiredFeature() => ServerFeatures.Peering;
 }

@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Peerings;
@@ -9,6 +8,4 @@ namespace Konsul.Mesh.State.Peerings;
 public sealed record SetPeering : Command
 {
     public required Peering Peering { get; init; }
-
-    public override string? RequiredFeature() => ServerFeatures.Peering;
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Peerings;
@@ -14,6 +13,4 @@ public sealed record UpdateImports : Command
     public ImmutableArray<string> Removed { get; init; } = [];
 
     public ImmutableArray<ImportedService> Services { get; init; } = [];
-
-    public override string? RequiredFeature() => ServerFeatures.Peering;
 }

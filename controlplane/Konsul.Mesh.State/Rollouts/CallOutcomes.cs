@@ -6,7 +6,7 @@ namespace Konsul.Mesh.State.Rollouts;
 /// <param name="Retried">A retry saved them from being errors.</param>
 /// <param name="Redirects">The destination answered with a redirect.</param>
 /// <param name="Unrouted">They matched no host or route. They are not among the other counts of calls.</param>
-/// <param name="Unexamined">Their proxies are too old to report any of this.</param>
+/// <param name="Unexamined">Their proxies reported none of this. Only baselines that an earlier release stored have such calls.</param>
 public readonly record struct CallOutcomes(
     long Unanswered = 0, long Unfinished = 0, long Retried = 0, long Redirects = 0, long Unrouted = 0, long Unexamined = 0)
 {

@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Rollouts;
@@ -9,6 +8,4 @@ public sealed record ForgetRejection : Command
     public required string Service { get; init; }
 
     public required string Version { get; init; }
-
-    public override string RequiredFeature() => ServerFeatures.GuardedDeployments;
 }

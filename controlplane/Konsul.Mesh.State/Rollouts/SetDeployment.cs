@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Rollouts;
@@ -11,6 +10,4 @@ public sealed record SetDeployment : Command
 {
     /// <summary>Its ModifyIndex must be the stored one, or 0 for a new rollout.</summary>
     public required Rollout Rollout { get; init; }
-
-    public override string RequiredFeature() => ServerFeatures.GuardedDeployments;
 }

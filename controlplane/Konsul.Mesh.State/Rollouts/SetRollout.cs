@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.State.Rollouts;
@@ -11,11 +10,4 @@ public sealed record SetRollout : ConfigCommand
 
     /// <summary>Refused if any entry of the rollout has been edited.</summary>
     public ChangeSet? Changes { get; init; }
-
-    public override string RequiredFeature() => ServerFeatures.ConfigHistory;
-
-    public override bool HasUsername() => base.HasUsername() || Rollout.Stamp.Username is not null;
-
-    public override ConfigCommand WithoutUsername() =>
-        (SetRollout)base.WithoutUsername() with { Rollout = Rollout with { Stamp = Rollout.Stamp with { Username = null } } };
 }

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 
@@ -18,11 +16,4 @@ public sealed record Transaction : Command
     public const int MaxResults = 65_536;
 
     public required ImmutableArray<TxnOperation> Operations { get; init; }
-
-    public override bool UsesNamespaces() => Operations.Any(o =>
-        KubernetesCatalog.IsPod(o.Node) || (o.Service is { } service && Register.UsesNamespaces(service))
-        || o.Check?.Namespace is not null);
-
-    public override string? RequiredFeature() =>
-        Register.FeatureOf([.. Operations.Select(o => o.Service).OfType<ServiceInstance>()]) ?? base.RequiredFeature();
 }

@@ -56,7 +56,7 @@ public static class ApiErrorCode
 
     /// <summary>
     /// Another server or datacenter must be upgraded first. The header `X-Konsul-Error-Feature` names the feature that it lacks. The status
-    /// is usually 503.
+    /// is 503.
     /// </summary>
     public const string FeatureUnavailable = "feature-unavailable";
 

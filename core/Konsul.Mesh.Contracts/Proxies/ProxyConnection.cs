@@ -15,7 +15,7 @@ public sealed record ProxyConnection
     /// <summary>The proxy stands for this service. It is empty while the server awaits the registration.</summary>
     public string Service { get; set; } = "";
 
-    /// <summary>The proxy reports this version. It is empty if the proxy or its server is too old to tell.</summary>
+    /// <summary>The proxy reports this version. It is empty if the proxy sends none.</summary>
     public string Version { get; set; } = "";
 
     /// <summary>The proxy supports these optional features of the discovery protocol.</summary>
@@ -28,8 +28,7 @@ public sealed record ProxyConnection
     public DateTimeOffset ConnectedSince { get; set; }
 
     /// <summary>
-    /// The proxy has accepted every write up to this index that concerns it. It is 0 while an update is under way or rejected, and null if
-    /// the proxy's server is too old to tell.
+    /// The proxy has accepted every write up to this index that concerns it. It is 0 while an update is under way or rejected.
     /// </summary>
     public ulong? SyncedIndex { get; set; }
 

@@ -30,7 +30,7 @@ public sealed record CallStats
 
     /// <summary>
     /// This is like the success rate, but an abandoned request counts as failed. One that was abandoned after 20 s or more may be a long
-    /// poll, and does not count. Servers before 0.5.0 leave the field out.
+    /// poll, and does not count.
     /// </summary>
     public double? CompletionRate { get; set; }
 

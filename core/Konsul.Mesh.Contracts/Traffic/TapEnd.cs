@@ -6,6 +6,6 @@ public sealed record TapEnd
     /// <summary>This sentence says why the tap ended.</summary>
     public string Error { get; set; } = "";
 
-    /// <summary>This is the general error code of the cause, such as `permission-denied`. An older server leaves it out.</summary>
+    /// <summary>This is the general error code of the cause, such as `permission-denied`.</summary>
     public string Code { get; set; } = "";
 }

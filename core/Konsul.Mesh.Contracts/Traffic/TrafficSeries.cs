@@ -12,7 +12,7 @@ public sealed record TrafficSeries
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Subset { get; set; }
 
-    /// <summary>These are the figures of the same calls as the points. An older server leaves it out.</summary>
+    /// <summary>These are the figures of the same calls as the points.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public CallStats? Total { get; set; }
 

@@ -41,7 +41,7 @@ public static class RuleExpansion
             Match = new() { Http = http },
             Redirect = action.Redirect is null ? null : action.Redirect with { Path = filters.FullPath ?? "", PathPrefix = prefix ?? "" },
 
-            // Older proxies know only PrefixRewrite, which replaces all of an exact match.
+            // PrefixRewrite replaces all of an exact match, so only other matches need PathRewrite.
             Destination = action.Destination is null ? null
                 : filters.FullPath is { } path && http.PathExact.Length == 0 ? action.Destination with { PathRewrite = path }
                 : action.Destination with { PrefixRewrite = filters.FullPath ?? prefix ?? "" },

@@ -49,10 +49,6 @@ public static class AclRuleParser
             .Select(rule => rule with { IsGlobal = true })]
         : Parse(policy.Rules);
 
-    /// <summary>Whether it has a block that 0.1.0 cannot parse. An empty block counts too, though it has no rules.</summary>
-    internal static bool HasNewBlock(string text) => Read(text, tree => tree.Any(entry =>
-        IsNamespace(entry.Key) || entry.Key is "secret" or "secret_prefix" or "database" or "database_prefix"));
-
     private static bool IsNamespace(string word) => word is "namespace" or "namespace_prefix";
 
     private static T Read<T>(string text, Func<JsonObject, T> read)

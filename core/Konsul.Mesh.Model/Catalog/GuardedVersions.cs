@@ -21,7 +21,7 @@ public static class GuardedVersions
     /// <summary>Followed by the instance's ID, the ID of the check by which the servers hold it.</summary>
     public const string CheckPrefix = "konsul-guard:";
 
-    /// <summary>In the response to a self-registration: present if the servers can hold instances.</summary>
+    /// <summary>In the response to a guarded self-registration. A 0.5.0 proxy warns if it is missing.</summary>
     public const string SupportHeader = "X-Konsul-Guards";
 
     /// <summary>The most that held instances get of a service's calls, in percent.</summary>

@@ -15,7 +15,7 @@ public static class ConfigEntryReader
     /// <summary>All kinds, in order.</summary>
     public static ImmutableArray<string> Kinds { get; } = [.. ConfigEntryKind.All.Keys.Order(StringComparer.Ordinal)];
 
-    /// <summary>The kinds that people write. The others are <see cref="IAttachedEntry"/>, which Consul and older servers lack.</summary>
+    /// <summary>The kinds that people write. The others are <see cref="IAttachedEntry"/>, which Consul lacks.</summary>
     public static ImmutableArray<string> AuthoredKinds { get; } = Kinds.Remove(AttachedListeners.KindWord).Remove(AttachedRoute.KindWord);
 
     public static bool IsKind(string word) => ConfigEntryKind.All.ContainsKey(word);

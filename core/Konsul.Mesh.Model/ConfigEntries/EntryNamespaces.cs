@@ -45,10 +45,6 @@ public static class EntryNamespaces
     /// <summary>The field that <c>Namespace</c> qualifies in the JSON of an entry or a part of one; null if the type has none.</summary>
     public static string? QualifiedField(Type type) => QualifiedFields.GetValueOrDefault(type);
 
-    /// <summary>Whether the entry is, or refers to anything, outside the default namespace.</summary>
-    public static bool AreUsedBy(ConfigEntry entry) =>
-        References(entry).Append(entry.Name).Any(name => name?.Contains(QualifiedName.Separator, StringComparison.Ordinal) == true);
-
     /// <summary>The namespace of the references that name none. An entry for every namespace has none of its own.</summary>
     internal static string InheritedFrom(string entryName) =>
         QualifiedName.NamespaceOf(entryName) is var ns && ns != Intention.Wildcard ? ns : Names.DefaultNamespace;

@@ -36,7 +36,7 @@ internal sealed class PatternLimits(RegexBudget? budget = null)
         {
             if (pattern.Length > 0)
             {
-                _budget.CompileForProxies(pattern);
+                _budget.Compile(pattern);
             }
         }
         catch (FormatException e)

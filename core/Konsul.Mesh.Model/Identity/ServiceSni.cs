@@ -51,10 +51,7 @@ public static class ServiceSni
     public static string ForInstance(string endpointId, string service) =>
         InstanceLength + 1 + service.Length <= MaxLength ? $"{InstanceLabel(endpointId)}.{service}" : service;
 
-    /// <summary>
-    /// Asks a pod for a target port, if there is room. The label has the form of an instance's, so older sidecars skip it and select the
-    /// port by the service's name.
-    /// </summary>
+    /// <summary>Asks a pod for a target port, if there is room. The label has the form of an instance's.</summary>
     public static string ForPort(int port, string service) =>
         InstanceLength + 1 + service.Length <= MaxLength ? $"{PortMark}{port:D12}.{service}" : service;
 

@@ -45,9 +45,6 @@ public sealed record Intention
 
     public bool Matches(string source, string destination) => Covers(SourceName, source) && Covers(DestinationName, destination);
 
-    /// <summary>Whether either side reaches beyond the default namespace.</summary>
-    public bool UsesNamespaces() => !Covers(Wildcard, PeeredName.ServiceOf(SourceName)) || !Covers(Wildcard, DestinationName);
-
     public static bool IsWildcard(string pattern) => Wildcards(pattern) > 0;
 
     /// <summary>Whether a pattern includes a service, or everything that another pattern includes.</summary>

@@ -35,7 +35,7 @@ public sealed record Endpoint(string Id, string Address, int Port, int Weight)
 
     /// <summary>
     /// The service in its certificate, within the cluster's namespace; empty for the cluster's own. Behind mesh gateways, those of all
-    /// the cluster's instances, separated by commas, because an older gateway picks any of them.
+    /// the cluster's instances, separated by commas, because a gateway may pick any of them.
     /// </summary>
     public string Identities { get; init; } = "";
 

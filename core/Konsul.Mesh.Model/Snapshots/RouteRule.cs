@@ -43,11 +43,4 @@ public sealed record RouteRule
 
     /// <inheritdoc cref="AttachedRule.Precedence"/>
     public long Precedence { get; init; }
-
-    /// <summary>Whether it needs <see cref="Versioning.ProxyFeatures.ExtendedRoutes"/>.</summary>
-    public bool IsExtended() =>
-        this is { Cors: not null } or { PathRewrite: not "" } or { Redirect.ResponseHeaders: not null } or { Retry.Backoff.Ticks: > 0 };
-
-    /// <summary>Whether a proxy without <see cref="Versioning.ProxyFeatures.Edge"/> must fail its requests.</summary>
-    public bool RequiresEdge() => OriginatesTls || RegexRewrite is not null || Edge?.RestrictsAccess() == true;
 }

@@ -9,18 +9,14 @@ namespace Konsul.Mesh.Model.Text;
 /// </summary>
 public sealed partial class RegexBudget
 {
-    /// <summary>
-    /// Proxies up to 0.4.0 use .NET's NonBacktracking engine, which needs time and memory quadratic in a pattern's classes: about 2 KiB
-    /// per unit.
-    /// </summary>
-    private const int MaxComplexity = 65_536;
-    private const int MinClasses = 8;
-
     /// <summary>Without regard to case, .NET visits every character of a range: up to a millisecond each.</summary>
     private const int MaxWideRanges = 64;
 
+    /// <summary>A large Unicode class takes up to 0.1 ms to compile, but only one state. A typical path pattern has 14 classes.</summary>
+    private const int MaxTotalClasses = 16_384;
+
     private int _wideRanges;
-    private int _complexity;
+    private int _classes;
     private int _states;
 
     /// <exception cref="FormatException">The reason, to follow the pattern's name ("is longer than ...").</exception>
@@ -42,21 +38,11 @@ public sealed partial class RegexBudget
             throw new FormatException($"has more than {SafeRegex.MaxClasses} distinct characters and character classes");
         }
 
-        var classes = Math.Max(regex.Classes, MinClasses);
-        (_complexity, _states) = (_complexity + (classes * classes), _states + regex.States);
-        return _complexity <= MaxComplexity && _states <= NfaBuilder.MaxStates
+        _classes += regex.Classes;
+        _states += regex.States;
+        return _classes <= MaxTotalClasses && _states <= NfaBuilder.MaxStates
             ? regex
             : throw new FormatException("exceeds the total complexity allowed for the regular expressions of one request");
-    }
-
-    /// <summary>The same for a pattern that proxies will match. Those of earlier releases must accept it too.</summary>
-    /// <exception cref="FormatException">The reason, to follow the pattern's name.</exception>
-    public void CompileForProxies(string pattern)
-    {
-        if (SafeRegex.CheckForEarlierReleases(pattern, Compile(pattern)) is { } wrong)
-        {
-            throw new FormatException(wrong);
-        }
     }
 
     [GeneratedRegex(@"\(\?[-+mnsxMNSX]*[iI]")]

@@ -14,8 +14,6 @@ public static class SafeRegex
     /// <summary>Distinct characters and classes in a new pattern, see <see cref="RegexBudget"/>. All of printable ASCII fits.</summary>
     public const int MaxClasses = 128;
 
-    private const RegexOptions Options = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant;
-
     /// <summary>RE2's bound for one counted repetition.</summary>
     private const int MaxRepeat = 1000;
 
@@ -43,9 +41,6 @@ public static class SafeRegex
         }
     }
 
-    /// <summary>Whether releases up to 0.2.0 reject this valid pattern.</summary>
-    public static bool IsOnlyRe2(string pattern) => CheckAsDotNet(pattern) is not null;
-
     /// <summary>Why RE2 rejects the pattern, to follow its name; null if it does not.</summary>
     public static string? WhyNotRe2(string pattern)
     {
@@ -65,42 +60,6 @@ public static class SafeRegex
     public static WholeTextRegex CompileWhole(string pattern, bool ignoreCase = false) => Check(pattern) is { } wrong
         ? throw new FormatException($"the pattern {wrong}")
         : new WholeTextRegex(pattern, ignoreCase);
-
-    /// <summary>Why a proxy of an earlier release would reject a pattern that <see cref="Check"/> accepts; null if it would not.</summary>
-    /// <remarks>This builds .NET's engine, which can take tens of megabytes. A proxy must never call it.</remarks>
-    internal static string? CheckForEarlierReleases(string pattern, NfaRegex compiled) => compiled switch
-    {
-        { Syntax: PatternSyntax.DotNet } => CheckAsDotNet(pattern),
-        { States: > (int)MaxAtoms } when IsOnlyRe2(pattern) => NfaBuilder.TooLarge,
-        _ => null,
-    };
-
-    private static string? CheckAsDotNet(string pattern)
-    {
-        if (Atoms(pattern) > MaxAtoms)
-        {
-            return NfaBuilder.TooLarge;
-        }
-
-        try
-        {
-            // Proxies of earlier releases match every pattern with .NET's engine, so it must accept new ones too.
-            if (new NfaRegex(pattern, PatternSyntax.DotNet).Classes <= MaxClasses)
-            {
-                _ = new Regex(pattern, Options);
-            }
-
-            return null;
-        }
-        catch (FormatException e)
-        {
-            return e.Message;
-        }
-        catch (NotSupportedException)
-        {
-            return DotNetParser.Unsupported;
-        }
-    }
 
     /// <summary>Counts atoms without understanding more than groups, classes and escapes; stops early at too many.</summary>
     private static long Atoms(string pattern)

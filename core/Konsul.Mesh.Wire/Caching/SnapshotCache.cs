@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Wire.Caching;
 
 /// <summary>
 /// The last good resources of one proxy in one file: "KMR1", CRC-32C of the rest, then a <see cref="CachedResources"/> message.
-/// With "KMR2" they are incomplete without the <see cref="DirectoryLog"/> beside it, so a 0.1.0 proxy must reject them.
+/// With "KMR2" they are incomplete without the <see cref="DirectoryLog"/> beside it.
 /// Damage is reported, never thrown.
 /// </summary>
 public sealed class SnapshotCache(string directory, ProxyNode node)

@@ -3,7 +3,7 @@ using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Wire.Mapping;
 
-/// <summary>Moves what a check protects into fields that only proxies with external authorization read.</summary>
+/// <summary>Moves what a check protects into the fields where proxies expect it if a resource has checks.</summary>
 public static class ExternalCheckMapping
 {
     public static Intentions Guard(Intentions wire, IReadOnlyList<ExternalCheck> checks) =>
@@ -16,7 +16,6 @@ public static class ExternalCheckMapping
             wire.Checks.AddRange(checks.Select(ToWire));
             wire.CheckedIngress.AddRange(wire.Ingress);
             wire.Ingress.Clear();
-            wire.Ingress.AddRange(wire.CheckedIngress.Select(p => new IngressPort { Port = p.Port, Protocol = p.Protocol, Tls = p.Tls }));
         }
 
         return wire;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.V1;
@@ -14,21 +13,14 @@ public static class GatewayMapping
 
     private const int MaxHosts = 100_000;
 
-    public static Listener ToWire(Gateway gateway, string service) => ToWire(gateway, service, ServedPorts(gateway));
-
-    private static ImmutableArray<IngressPort> ServedPorts(Gateway gateway) =>
-        gateway.Checks.Count == 0 ? gateway.Ingress : [.. gateway.Ingress.Select(EdgePorts.OnlyRequests).OfType<IngressPort>()];
-
-    private static Listener ToWire(Gateway gateway, string service, ImmutableArray<IngressPort> ports) => new()
+    public static Listener ToWire(Gateway gateway, string service) => new()
     {
         Address = gateway.Address,
         Port = (uint)gateway.Port,
         Gateway = new Listener.Types.Gateway
         {
             Service = service,
-            Ingress = { ports.Select(EdgePorts.ForOlderProxies).OfType<IngressPort>().Select(ToWire) },
-            EdgeIngress = { ChangedBy(EdgePorts.ForOlderProxies, ports.Select(EdgePorts.WithoutBasicAuth).OfType<IngressPort>()) },
-            BasicAuthIngress = { ChangedBy(EdgePorts.WithoutBasicAuth, ports) },
+            Ingress = { ServedPorts(gateway).Select(ToWire) },
             Names = { gateway.Names },
             Outside = { gateway.Outside },
             PassesOn = gateway.PassesOn,
@@ -39,9 +31,11 @@ public static class GatewayMapping
         AccessLog = AccessLogMapping.ToWire(gateway.AccessLogs),
     };
 
-    /// <summary>The ports that an older proxy gets only in part, or not at all.</summary>
-    private static IEnumerable<V1.IngressPort> ChangedBy(Func<IngressPort, IngressPort?> restrict, IEnumerable<IngressPort> ports) =>
-        ports.Where(port => !ReferenceEquals(restrict(port), port)).Select(ToWire);
+    /// <summary>External authorization can check only requests, so a gateway with checks serves no TCP or TLS listener.</summary>
+    private static IEnumerable<IngressPort> ServedPorts(Gateway gateway) => gateway.Checks.Count == 0
+        ? gateway.Ingress
+        : gateway.Ingress.Where(port => port.Protocol != Model.Catalog.ServiceProtocol.Tcp)
+            .Select(port => port with { Listeners = port.Listeners.RemoveAll(listener => !listener.IsHttp()) });
 
     private static List<V1.IngressPort> Replace(IEnumerable<V1.IngressPort> ports, IReadOnlyCollection<V1.IngressPort> replacements)
     {

@@ -15,10 +15,7 @@ public static class IntentionsMapping
         var wire = new Intentions { DefaultAllow = defaultAllow, TokenProviders = { JwtProviderMapping.ToWire(providers) } };
         var byOrigin = intentions.ToLookup(i => PeeredName.IsPeered(i.SourceName));
         wire.PeerIntentions.AddRange(byOrigin[true].Select(Write));
-        var all = byOrigin[false].ToList();
-        var usesNamespaces = all.Exists(i => i.UsesNamespaces());
-        wire.Intentions_.AddRange((usesNamespaces ? WithoutNamespaces(all) : all).Select(Write));
-        wire.NamespacedIntentions.AddRange(usesNamespaces ? all.Select(Write) : []);
+        wire.Intentions_.AddRange(byOrigin[false].Select(Write));
         return wire;
     }
 
@@ -64,18 +61,6 @@ public static class IntentionsMapping
         }
 
         return fields.Error;
-    }
-
-    /// <summary>Intentions about one destination, reduced to the one that decides for each source in the default namespace.</summary>
-    private static IEnumerable<Intention> WithoutNamespaces(List<Intention> intentions)
-    {
-        var bySource = intentions.ToLookup(i => i.SourceName, StringComparer.Ordinal);
-        return
-            from source in bySource.Select(g => g.Key).Union([Intention.Wildcard], StringComparer.Ordinal)
-            where Intention.Covers(Intention.Wildcard, source)
-            let decisive = Intention.PatternsOf(source).SelectMany(pattern => bySource[pattern]).MaxBy(i => i.Precedence)
-            where decisive is not null
-            select decisive with { SourceName = source, DestinationName = Intention.Wildcard };
     }
 
     private static V1.Intention Write(Intention intention) => new()

@@ -19,14 +19,9 @@ public static class RouteTableMapping
     /// <summary>The chain compiler's bound for nested splitters.</summary>
     private const int MaxShares = 1000;
 
-    public static V1.RouteTable ToWire(RouteTable table) => ToWire(table, ToWire);
-
-    /// <summary>Without the stand-ins that older proxies get for some rules.</summary>
-    public static V1.RouteTable ForDisplay(RouteTable table) => ToWire(table, ToUnguardedWire);
-
-    private static V1.RouteTable ToWire(RouteTable table, Func<RouteRule, V1.RouteRule> mapRule) => new()
+    public static V1.RouteTable ToWire(RouteTable table) => new()
     {
-        Rules = { table.Rules.Select(mapRule) },
+        Rules = { table.Rules.Select(ToWire) },
         Attachment = table.Attachment is { } to
             ? new() { Listeners = { to.Listeners }, Hostnames = { to.Hostnames }, Order = to.Order }
             : null,
@@ -59,28 +54,7 @@ public static class RouteTableMapping
         return fields.Error;
     }
 
-    /// <summary>An older proxy must not forward what it cannot restrict, rewrite or encrypt. Its rule responds with 503.</summary>
     private static V1.RouteRule ToWire(RouteRule rule)
-    {
-        var wire = ToUnguardedWire(rule);
-        if (rule.Edge?.BasicAuth is not null)
-        {
-            // A proxy with the feature "edge" removes one guard, and must find another.
-            wire = Guard(wire);
-        }
-
-        return rule.RequiresEdge() ? Guard(wire) : wire;
-    }
-
-    private static V1.RouteRule Guard(V1.RouteRule wire) => new()
-    {
-        Match = wire.Match,
-        Precedence = wire.Precedence,
-        Response = new RouteResponse { Status = 503, Body = "the proxy must be upgraded to serve this route\n" },
-        Guarded = wire,
-    };
-
-    private static V1.RouteRule ToUnguardedWire(RouteRule rule)
     {
         var wire = new V1.RouteRule { Match = RouteMatchMapping.ToWire(rule.Match), Fault = RouteActionMapping.ToWire(rule.Fault) };
         (wire.Cors, wire.Precedence) = (RouteActionMapping.ToWire(rule.Cors), rule.Precedence);

@@ -11,14 +11,12 @@ internal sealed class RevisionReceiver(DiscoverySession session, ServiceLoader s
     /// <summary>Takes a response without a type: new names, or the echo of a probe.</summary>
     public async Task HandleAsync(DeltaResponse response, CacheWriter? writer)
     {
-        // An older server would change the configuration and leave the names as they are.
-        var areOutdated = !response.SendsRevisions && !session.Current.Revisions.IsEmpty;
-        if (response.Revisions is null && !areOutdated)
+        if (response.Revisions is not { } revisions)
             return;
 
         await services.ExclusiveAsync(() =>
         {
-            Set(response.Revisions?.Names ?? []);
+            Set(revisions.Names);
             if (session.Snapshot.Version > 0)
                 writer?.Offer(session.Current);
 

@@ -23,12 +23,12 @@ internal sealed class RouteTableDump(Func<RouteTable> read, ConfigurationBudget 
         get
         {
             var table = read();
-            return table.Rules.Select(rule => Show(RouteTableMapping.ForDisplay(table with { Rules = [rule] }).Rules[0]));
+            return table.Rules.Select(rule => Show(RouteTableMapping.ToWire(table with { Rules = [rule] }).Rules[0]));
         }
     }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public JsonNode? Attachment => RouteTableMapping.ForDisplay(read() with { Rules = [] }).Attachment is { } to ? Show(to) : null;
+    public JsonNode? Attachment => RouteTableMapping.ToWire(read() with { Rules = [] }).Attachment is { } to ? Show(to) : null;
 
     private JsonNode? Show(IMessage message)
     {

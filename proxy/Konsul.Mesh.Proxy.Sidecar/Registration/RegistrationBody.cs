@@ -9,7 +9,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Registration;
 /// <summary>Builds the Consul registration of a service and its sidecar.</summary>
 internal static class RegistrationBody
 {
-    /// <summary>How long a 0.1.0 server keeps the instance healthy without a heartbeat; later ones have their own timeouts.</summary>
+    /// <summary>Makes the app's check a TTL check. The servers replace this value with their own timeouts.</summary>
     public static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(5);
 
     public static string CheckId(string serviceId) => LivenessChecks.AppCheckPrefix + serviceId;

@@ -72,9 +72,6 @@ internal sealed class SelfRegistration(
 
     public bool IsDeregistered { get; private set; }
 
-    /// <summary>A 0.1.0 server keeps the registration on its own node and gives it no version.</summary>
-    private bool IsOnServerNode => _version.ModifyIndex == 0;
-
     private bool IsHoldingOff => api.Discovery?.Pacer.HoldOff > TimeSpan.Zero;
 
     private bool IsPaced => IsHoldingOff || api.Keepalive.PacesHeartbeats;
@@ -197,8 +194,6 @@ internal sealed class SelfRegistration(
 
         log.LogInformation(
             "Registered {Id} ({Service}) at {Address} on node {Node}: {Status}.", id, _service.Name, address.Current, result.Node, status);
-        if (_service.Meta.ContainsKey(GuardedVersions.GuardKey) && !result.SupportsGuard)
-            log.LogWarning("{Option} has no effect until all servers run 0.5.0 or later, so {Id} serves at once.", Spelling["guard"], id);
         _version = result.Version ?? _version with { ModifyIndex = 0 };
         Succeeded(status);
         OnRegistered(result.Node);
@@ -210,19 +205,11 @@ internal sealed class SelfRegistration(
         // The interval runs from the request, so that a slow response does not delay the next heartbeat further.
         _reportedAt = time.GetTimestamp();
         var result = await api.HeartbeatAsync(RegistrationBody.CheckId(id), status, output, _version, cancellation);
-        if (result.IsSuccess && (result.Version is not null || IsOnServerNode))
+        if (result.IsSuccess && result.Version is not null)
         {
             if (status != _reported)
                 log.LogInformation("{Id} is now {Status}: {Output}", id, status, output);
             Succeeded(status);
-        }
-        else if (result.Status == HttpStatusCode.NotFound && IsOnServerNode)
-        {
-            // A 0.1.0 server responds so after a deregistration, and also when the entry is on another server's node.
-            if (await api.IsInCatalogAsync(_service.BareName, id, cancellation) is var isListed && isListed == true)
-                _isStale = true;
-            else
-                Failed("Heartbeat", isListed is null ? result : result with { Status = HttpStatusCode.Gone });
         }
         else if (result.Status == HttpStatusCode.Conflict)
         {

@@ -38,7 +38,7 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <summary>The discovery responses; read for each new stream.</summary>
     public IReadOnlyList<DeltaResponse> Resources { get; set; } = [];
 
-    /// <summary>The leader state in probe echoes; null omits it, as 0.1.0 does.</summary>
+    /// <summary>The leader state in probe echoes; null omits it.</summary>
     public bool? HasLeader { get; set; }
 
     /// <summary>Whether probe echoes say that the server keeps revision names current.</summary>

@@ -41,7 +41,7 @@ public sealed class RevisionNamesTests : IDisposable
     }
 
     [Fact]
-    public async Task Restart_FromTheCache_ShowsTheNamesUntilAnOlderServerTakesOver()
+    public async Task Restart_FromTheCache_ShowsTheNames()
     {
         var port = FreePorts.Next();
         await using (var server = await StartServerAsync(port, "release-12"))
@@ -51,10 +51,6 @@ public sealed class RevisionNamesTests : IDisposable
         await using var second = await StartAsync($"127.0.0.1:{port}");
         await ShowsAsync(second, "release-12");
         Assert.Single(await SeriesAsync(second));
-
-        await using var older = await FakeServer.StartAsync(_certificates, port);
-        await ShowsAsync(second);
-        Assert.Empty(await SeriesAsync(second));
     }
 
     private static Task<TimeSpan> ShowsAsync(RunningProxy proxy, params string[] names) => Eventually.HoldsAsync("the names", async () =>

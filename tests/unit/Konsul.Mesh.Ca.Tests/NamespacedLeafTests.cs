@@ -7,22 +7,21 @@ namespace Konsul.Mesh.Ca.Tests;
 public sealed class NamespacedLeafTests : CaFixture
 {
     [Theory]
-    [InlineData("web", true)]
-    [InlineData("prod/web", false)]
-    public async Task Leaf_IsAValidSvid_ThatOlderSidecarsAcceptAsAClientOnlyInTheDefaultNamespace(string service, bool acceptedByOlder)
+    [InlineData("web")]
+    [InlineData("prod/web")]
+    public async Task Leaf_InAnyNamespace_IsAValidSvidAndClientCertificate(string service)
     {
         var root = Generate();
         var peer = Present(root, SpiffeId.ForService(Domain, "dc1", service));
         using var anchor = X509CertificateLoader.LoadCertificate(root.Certificate.Span);
 
-        // The chain policy of release 0.1.0.
-        using var older = new X509Chain();
-        older.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        older.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        older.ChainPolicy.CustomTrustStore.Add(anchor);
-        older.ChainPolicy.ApplicationPolicy.Add(new Oid("1.3.6.1.5.5.7.3.2"));
+        using var chain = new X509Chain();
+        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
+        chain.ChainPolicy.CustomTrustStore.Add(anchor);
+        chain.ChainPolicy.ApplicationPolicy.Add(new Oid("1.3.6.1.5.5.7.3.2"));
 
-        Assert.Equal(acceptedByOlder, older.Build(peer.TargetCertificate));
+        Assert.True(chain.Build(peer.TargetCertificate));
         Assert.All(
             Enum.GetValues<SvidUsage>(),
             usage => Assert.Equal(service, Trusting(root).Verify(peer.TargetCertificate, null, Now, usage).Id?.QualifiedService));

@@ -216,7 +216,7 @@ public sealed class ConfigFileFormatTests
             $"""
             konsulctl: skipping {folder.File("c.hcl.bak")}: not a .hcl, .json, .yaml or .yml file
             konsulctl: skipping {folder.File("d.yaml")}: it has no config entries
-            {ConfigSetVerbTests.OldServerWarning}Changed 2 of 2 entries.
+            {ConfigSetVerbTests.NoRouteWarning}Changed 2 of 2 entries.
 
             """,
             run.Error);

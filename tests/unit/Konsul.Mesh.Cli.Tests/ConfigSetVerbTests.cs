@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Cli.Tests;
 /// <summary>config apply of several entries, and config rollback --release.</summary>
 public sealed class ConfigSetVerbTests
 {
-    public const string OldServerWarning = Warning + "the servers are older than 0.3.0\n";
+    public const string NoRouteWarning = Warning + "this is not konsul-server\n";
 
     private const string Warning = "konsulctl: warning: writing the entries one at a time, not atomically: ";
     private const string Apply = "POST /v1/mesh/apply?ns=default";
@@ -33,8 +33,7 @@ public sealed class ConfigSetVerbTests
     }
 
     [Theory]
-    [InlineData(ScriptedCli.OldServer, "older than 0.3.0")]
-    [InlineData("503 The feature \"config_sets\" is not available: upgrade s2", "upgrade s2")]
+    [InlineData(ScriptedCli.OldServer, "not konsul-server")]
     [InlineData("413 The command is too large", "too large for one write")]
     public async Task Apply_ServersCannotApplyTheSet_WritesOneAtATimeAndSaysSo(string response, string reason)
     {

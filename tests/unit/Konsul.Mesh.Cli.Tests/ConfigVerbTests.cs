@@ -140,7 +140,7 @@ public sealed class ConfigVerbTests : IAsyncLifetime
             "update service-resolver/web\n  - Subsets.v2.OnlyPassing: true\n  - Subsets.v3: {}\n  + Subsets.v2: {}\ncreate", dry.Out, StringComparison.Ordinal);
         Assert.Contains("create service-router/web\n", dry.Out, StringComparison.Ordinal);
         Assert.Equal(dry.Out, run.Out);
-        Assert.Equal((0, ConfigSetVerbTests.OldServerWarning + "Changed 2 of 3 entries.\n"), (run.Code, run.Error));
+        Assert.Equal((0, ConfigSetVerbTests.NoRouteWarning + "Changed 2 of 3 entries.\n"), (run.Code, run.Error));
         Assert.Equal(["PUT /v1/config?cas=9", "PUT /v1/config?cas=0"], _server.Requests.Skip(requests).Where(r => r.StartsWith("PUT", StringComparison.Ordinal)));
         Assert.DoesNotContain(_server.Requests.Take(requests), r => r.StartsWith("PUT", StringComparison.Ordinal));
     }

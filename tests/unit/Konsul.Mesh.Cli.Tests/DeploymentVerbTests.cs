@@ -8,7 +8,6 @@ public sealed class DeploymentVerbTests
     private const string Watch = "rollout status api --service-version v2 --watch";
     private const string Suffix = "-0000-4000-8000-000000000000";
     private const string None = "[]";
-    private const string NoFeature = "503 The feature \"guarded_deployments\" is not available until all servers support it";
 
     private static readonly string Waiting = Version("waiting");
     private static readonly string OnTrial = Version("trial", Rollout("running"));
@@ -105,21 +104,6 @@ public sealed class DeploymentVerbTests
         using var cli = new ScriptedCli(None) { Versions = [.. Enumerable.Repeat(queued, 10), List(Version("released"))] };
 
         Assert.Equal(0, (await cli.RunAsync(Watch + " --start-timeout 3s")).Code);
-    }
-
-    [Theory]
-    [InlineData(ScriptedCli.OldServer, "this server has no guarded deployments; upgrade it")]
-    [InlineData(NoFeature, "guarded_deployments")]
-    public async Task OlderServers_RefuseAVersionAtOnce_AndStillListRollouts(string response, string message)
-    {
-        using var watching = new ScriptedCli(None) { Versions = [response] };
-        using var listing = new ScriptedCli(None) { Versions = [response] };
-
-        var run = await watching.RunAsync(Watch);
-
-        Assert.Equal((1, 1), (run.Code, watching.VersionRequests.Count));
-        Assert.Contains(message, run.Error, StringComparison.Ordinal);
-        Assert.Equal(0, (await listing.RunAsync("rollout list")).Code);
     }
 
     [Fact]

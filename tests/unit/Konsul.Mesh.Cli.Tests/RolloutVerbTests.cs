@@ -147,8 +147,8 @@ public sealed class RolloutVerbTests
     }
 
     [Theory]
+    [InlineData(ScriptedCli.LacksFeature, "The feature is not available")]
     [InlineData(ScriptedCli.OldServer, "this server has no rollouts; upgrade it")]
-    [InlineData("503 The feature is not available", "The feature is not available")]
     [InlineData("409 modified", "modified")]
     [InlineData("429 too many", "too many")]
     public async Task Guard_Refused_NeitherRetriesNorWritesUnguarded(string response, string message)

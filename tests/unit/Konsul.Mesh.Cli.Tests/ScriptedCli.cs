@@ -10,6 +10,7 @@ namespace Konsul.Mesh.Cli.Tests;
 internal sealed class ScriptedCli(params string[] script) : HttpMessageHandler
 {
     public const string Reset = "reset", Hang = "hang", CtrlC = "ctrl-c", HiddenProxies = "hidden proxies";
+    public const string LacksFeature = "503 The feature is not available";
     public const string OldServer = "404 Invalid URL path: not a recognized HTTP API endpoint";
 
     private readonly ManualTimeProvider _time = new();
@@ -21,7 +22,7 @@ internal sealed class ScriptedCli(params string[] script) : HttpMessageHandler
     public string Defaults { get; init; } = "[]";
 
     /// <summary>The responses to lists of guarded versions, which are not among the requests. The last one repeats.</summary>
-    public string[] Versions { get; init; } = [OldServer];
+    public string[] Versions { get; init; } = ["[]"];
 
     public List<string> VersionRequests { get; } = [];
 
@@ -70,6 +71,15 @@ internal sealed class ScriptedCli(params string[] script) : HttpMessageHandler
         cancellationToken.ThrowIfCancellationRequested();
         if (response == HiddenProxies)
             return new() { Content = new StringContent("[]"), Headers = { { "X-Konsul-All-Proxies-Hidden", "true" } } };
+        if (response == LacksFeature)
+        {
+            return new(HttpStatusCode.ServiceUnavailable)
+            {
+                Content = new StringContent(response[4..]),
+                Headers = { { "X-Konsul-Error-Code", "feature-unavailable" } },
+            };
+        }
+
         return int.TryParse(response.Split(' ')[0], out var status)
             ? new((HttpStatusCode)status) { Content = new StringContent(response[4..]) }
             : new() { Content = new StringContent(response) };

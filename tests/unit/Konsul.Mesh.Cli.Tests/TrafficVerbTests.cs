@@ -52,7 +52,6 @@ public sealed class TrafficVerbTests : IAsyncLifetime
 
     [Theory]
     [InlineData("x:1", "\"Exact\":true,", 0, "")]
-    [InlineData("x:1", "", 1, "older version")]
     [InlineData("x", "", 64, "NAME:VALUE")]
     [InlineData("Authorization:Bearer eyJh.eyJp.c2ln", "", 64, "--jwt")]
     public async Task Explain_HeaderAndJwt_AreNeverIgnored(string header, string exact, int code, string error)
@@ -93,7 +92,6 @@ public sealed class TrafficVerbTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("{\"Error\":\"ACL not found\"}\n", 77, "the tap ended: ACL not found")]
     [InlineData("{\"Error\":\"Any wording\",\"Code\":\"permission-denied\"}\n", 77, "the tap ended: Any wording")]
     [InlineData("{\"Error\":\"The server is shutting down\"}\n", 1, "shutting down")]
     [InlineData("{\"Time\":", 1, "truncated")]

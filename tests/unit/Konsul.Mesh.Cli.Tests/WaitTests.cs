@@ -17,7 +17,6 @@ public sealed class WaitTests
     private const string Rejecting =
         """[{"ProxyID":"api-proxy","Node":"n1","Service":"api","SyncedIndex":0,"Resources":[{"LastNackError":"port in use"}]}]""";
     private const string Blind = """[{"ProxyID":"api-proxy","Node":"n1","Service":"api","SyncedIndex":7,"UnreadableServices":["db"]}]""";
-    private const string OfAnOldServer = """[{"ProxyID":"api-proxy","Node":"n1","Service":"api","Resources":[{"Sent":2,"Acked":1}]}]""";
 
     [Fact]
     public async Task Wait_ThroughAStart_EndsWhenTheProxyIsInSync()
@@ -44,7 +43,6 @@ public sealed class WaitTests
     [InlineData("", App, Sidecar, "[]", "api has no healthy instance: the proxy api-proxy on n1 is not connected")]
     [InlineData(" --instances 2", App, Sidecar, Synced, "api has 1 of 2 healthy instances")]
     [InlineData("", App, Sidecar, Behind, "the proxy api-proxy on n1 has not accepted the latest configuration")]
-    [InlineData("", App, Sidecar, OfAnOldServer, "the proxy api-proxy on n1 has not accepted the latest configuration")]
     [InlineData("", App, Sidecar, Rejecting, "the proxy api-proxy on n1 rejected its configuration: port in use")]
     [InlineData(
         "", App, Sidecar, Blind,

@@ -25,7 +25,7 @@ public sealed class StoredBytesTests
     private static readonly Command[] Log =
     [
         .. CommandCodecTests.All.Select(row => row.Data)
-            .Where(command => command.RequiredFeature() is not ("peering" or "config_history" or "config_sets")),
+            .Where(command => command is not (SetPeering or DeletePeering or UpdateImports or SetRollout or ApplyConfigSet)),
         new Register { Node = NodeOf("n2"), Services = [Service("db", node: "n2"), Sidecar("db", "n2")] },
         new Deregister { Node = "n2", ServiceIds = ["db-sidecar-proxy"] },
         new Deregister { Node = "n2", ServiceIds = ["db"] },
@@ -136,10 +136,25 @@ public sealed class StoredBytesTests
 
     private static string Hash(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes))[..16];
 
+    /// <summary>The releases wrote some commands in a higher version, so that still older servers would stop at them.</summary>
+    private static byte[] EncodeAsReleased(Command command)
+    {
+        const int VersionOffset = 2;
+        var bytes = CommandCodec.Encode(command);
+        Assert.Equal(1, bytes[VersionOffset]);
+        bytes[VersionOffset] = command switch
+        {
+            ConfigCommand { UsesBudgets: true } => 4,
+            ConfigCommand { Stamp: not null } => 3,
+            _ => 1,
+        };
+        return bytes;
+    }
+
     private static List<string> Describe(StateStore store, Command[] log)
     {
         var lines = new List<string>();
-        foreach (var command in log.Select(CommandCodec.Encode))
+        foreach (var command in log.Select(EncodeAsReleased))
         {
             store.Apply(store.View.Index + 1, command);
             lines.Add($"command {command[1]} {CommandCodec.NameOf(command)} {Hash(command)} digest {StateDigest.Of(store.View):x32}");

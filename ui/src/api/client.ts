@@ -1,7 +1,6 @@
 import { storedValue } from '../lib/storage';
 import { chosenDatacenter } from '../lib/url';
 import type { ErrorCode } from './mesh.generated';
-import { errorCodeOf } from './olderServers';
 
 export const token = storedValue('sessionStorage', 'konsul.token');
 
@@ -22,9 +21,6 @@ export const hasCode = (error: unknown, code: ErrorCode) => error instanceof Api
 export const toError = (error: unknown) => (error instanceof Error ? error : new Error(String(error)));
 
 export const isUnreachable = (error: Error) => hasCode(error, 'datacenter-unreachable');
-
-/** The server predates the endpoint. */
-export const isUnsupported = (error: unknown) => hasCode(error, 'unknown-route');
 
 export const selfUrl = '/v1/acl/token/self';
 export const logoutUrl = '/v1/acl/logout';
@@ -50,7 +46,7 @@ export async function request(url: string, init: RequestInit = {}, secret = toke
   if (response.ok) return response;
 
   const message = (await response.text()).trim() || `HTTP ${response.status}`;
-  const code = (response.headers.get('X-Konsul-Error-Code') as ErrorCode | null) ?? errorCodeOf(response.status, message);
+  const code = (response.headers.get('X-Konsul-Error-Code') as ErrorCode | null) ?? undefined;
   if (code === 'unknown-token' && secret && secret === token.get()) {
     // A local token is unknown in other datacenters, so only this server's own answer ends the session.
     if (url === selfUrl) tokenEvents.dispatchEvent(new Event('rejected'));

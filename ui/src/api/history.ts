@@ -1,6 +1,6 @@
 import { withParams, type Params } from '../lib/url';
 import { serviceUrl, settingsOf, type ConfigEntry } from './catalog';
-import { get, hasCode, hasStatus, isUnsupported, post } from './client';
+import { get, hasStatus, post } from './client';
 import type { EntryRevision, RevisionSummary } from './mesh.generated';
 
 export type TimedChange = RevisionSummary & { Time: string };
@@ -12,13 +12,10 @@ export interface Revision extends Omit<EntryRevision, 'Entry'> {
 
 export const changesUrl = (params: Params) => withParams('/v1/mesh/changes', params);
 
-/** This server, or another of its cluster, is too old to keep a history. */
-export const lacksHistory = (error: unknown) => isUnsupported(error) || hasCode(error, 'feature-unavailable');
-
 /** Newest first. */
 export const readHistory = (kind: string, name: string, signal?: AbortSignal) =>
   get<Revision[]>(serviceUrl(`/v1/mesh/history/${kind}`, name), signal).catch((error: unknown) => {
-    if (hasStatus(error, 404) && !isUnsupported(error)) return [];
+    if (hasStatus(error, 404)) return [];
     throw error;
   });
 

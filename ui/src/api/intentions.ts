@@ -2,7 +2,7 @@ import { qualify, split, splitPeer, withPeer, type Named } from '../lib/names';
 import { withParams } from '../lib/url';
 import { serviceUrl, type ConfigEntry } from './catalog';
 import { send } from './client';
-import { entryText, lacksHistory, readHistory } from './history';
+import { entryText, readHistory } from './history';
 import type { ChangedCalls, IntentionSuggestions, RehearsalReport } from './mesh.generated';
 
 export type Action = 'allow' | 'deny';
@@ -62,10 +62,7 @@ export const rehearse = (changes: Change[], defaultDeny: boolean) => send<Rehear
 /** Writes go to the primary datacenter, whose indexes differ from a secondary's. The history comes from the primary, and has its index. */
 async function primaryIndex({ destination, index, stored }: Change) {
   if (!stored) return index;
-  const [newest] = await readHistory(stored.Kind, destination).catch((error: unknown) => {
-    if (lacksHistory(error)) return [];
-    throw error;
-  });
+  const [newest] = await readHistory(stored.Kind, destination);
   if (!newest) return index;
   return entryText(newest.Entry) === entryText(stored) ? newest.Entry?.ModifyIndex : undefined;
 }

@@ -609,7 +609,7 @@ export interface components {
             RequestsPerSecond: number;
             /** @description This is the share of calls that succeeded, from 0 to 1. Denied calls do not count, and it is null if there are no others. */
             SuccessRate: number | null;
-            /** @description This is like the success rate, but an abandoned request counts as failed. One that was abandoned after 20 s or more may be a long poll, and does not count. Servers before 0.5.0 leave the field out. */
+            /** @description This is like the success rate, but an abandoned request counts as failed. One that was abandoned after 20 s or more may be a long poll, and does not count. */
             CompletionRate: number | null;
             /** @description Half of the requests took at most this many milliseconds. It is null without requests. */
             LatencyP50Ms: number | null;
@@ -1009,7 +1009,7 @@ export interface components {
             Node: string;
             /** @description The proxy stands for this service. It is empty while the server awaits the registration. */
             Service: string;
-            /** @description The proxy reports this version. It is empty if the proxy or its server is too old to tell. */
+            /** @description The proxy reports this version. It is empty if the proxy sends none. */
             Version: string;
             /** @description The proxy supports these optional features of the discovery protocol. */
             Features: string[];
@@ -1020,7 +1020,7 @@ export interface components {
              * @description The stream began at this time.
              */
             ConnectedSince: string;
-            /** @description The proxy has accepted every write up to this index that concerns it. It is 0 while an update is under way or rejected, and null if the proxy's server is too old to tell. */
+            /** @description The proxy has accepted every write up to this index that concerns it. It is 0 while an update is under way or rejected. */
             SyncedIndex: number | null;
             /** @description The proxy is configured to call these services, but its token may read none of their instances. A name that the request's own token may not read is empty. */
             UnreadableServices: string[];
@@ -1369,7 +1369,7 @@ export interface components {
         TapEnd: {
             /** @description This sentence says why the tap ended. */
             Error: string;
-            /** @description This is the general error code of the cause, such as `permission-denied`. An older server leaves it out. */
+            /** @description This is the general error code of the cause, such as `permission-denied`. */
             Code: string;
         };
         /** @description One sampled request or TCP connection. */
@@ -1455,7 +1455,7 @@ export interface components {
             Window: components["schemas"]["ObservedWindow"];
             /** @description This repeats the parameter `subset`. A server that ignores the parameter leaves it out. */
             Subset?: string;
-            /** @description These are the figures of the same calls as the points. An older server leaves it out. */
+            /** @description These are the figures of the same calls as the points. */
             Total?: components["schemas"]["CallStats"];
             /**
              * Format: int64

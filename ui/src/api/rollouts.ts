@@ -1,6 +1,6 @@
 import { split } from '../lib/names';
 import { withParams } from '../lib/url';
-import { get, hasCode, isUnsupported, list, post, type Listing } from './client';
+import { get, list, post, type Listing } from './client';
 import type { GuardedVersion, RolloutReport } from './mesh.generated';
 
 export type Ending = 'abort' | 'promote';
@@ -20,12 +20,8 @@ function versionUrl({ Service, Version }: VersionName, action?: Ending) {
   return withParams(versionsPath, { service: Name, ns: Namespace, version: Version, action });
 }
 
-/** Empty if the servers are too old for guarded deployments. */
 export const listVersions = (ns: string, signal: AbortSignal): Promise<Listing<GuardedVersion>> =>
-  list<GuardedVersion>(withParams(versionsPath, { ns }), signal).catch((error: unknown) => {
-    if (isUnsupported(error) || hasCode(error, 'feature-unavailable')) return { items: [], partial: false };
-    throw error;
-  });
+  list<GuardedVersion>(withParams(versionsPath, { ns }), signal);
 
 /** Null if the servers do not know it, or the token may not read its service. */
 export async function readVersion(name: VersionName, signal: AbortSignal) {

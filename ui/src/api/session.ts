@@ -56,7 +56,7 @@ export async function restoreSession() {
 export async function signIn(secret: string) {
   if (!/^[\x20-\x7e]+$/.test(secret)) throw new Error('A token contains only printable ASCII characters.');
   const identified = await identify(secret).catch((error: unknown) => {
-    const unknown = toError(error).message === 'ACL not found';
+    const unknown = hasCode(error, 'unknown-token');
     throw unknown ? new Error('The server does not know this token. Enter its secret ID, not its accessor ID.') : error;
   });
   token.set(secret);

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { hasStatus, isUnsupported, toError } from '../api/client';
+import { hasStatus, toError } from '../api/client';
 import { listMethods, signInInTab, signInInWindow, type OidcMethod } from '../api/oidc';
 import { signIn } from '../api/session';
 import { useAbortable, useAction } from '../api/useQuery';
@@ -27,7 +27,6 @@ function useMethods() {
   useAbortable((signal) => {
     const load = () => void listMethods(signal).then((methods) => setState({ methods }), (error: unknown) => {
       if (signal.aborted) return;
-      if (isUnsupported(error)) return setState({ methods: [] });
       setState({ error: toError(error) });
       setTimeout(load, retryPauseMs);
     });

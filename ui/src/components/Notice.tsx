@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { hasStatus, isUnreachable, isUnsupported } from '../api/client';
+import { hasStatus, isUnreachable } from '../api/client';
 import type { ObservedWindow } from '../api/mesh.generated';
 import type { Query } from '../api/useQuery';
 import { count, plural } from '../lib/format';
@@ -29,7 +29,6 @@ export function errorTitle(error: Error) {
 }
 
 export function ErrorNotice({ error, title, retry }: { error: Error; title?: string; retry?: () => void }) {
-  if (isUnsupported(error)) return <Notice status="info" title={title}>This needs a newer version of konsul-server.</Notice>;
   const action = retry && <button type="button" class="button" onClick={retry}>Retry</button>;
   return <Notice status="error" title={title ?? errorTitle(error)} action={action}>{error.message}</Notice>;
 }

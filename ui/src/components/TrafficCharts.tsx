@@ -1,6 +1,6 @@
 import { get } from '../api/client';
 import { successRate } from '../api/health';
-import { changesUrl, lacksHistory, type TimedChange } from '../api/history';
+import { changesUrl, type TimedChange } from '../api/history';
 import type { CallRates, CallStats, TrafficSeries } from '../api/mesh.generated';
 import { isIdle, pointTimes, seriesUrl } from '../api/traffic';
 import { useApi, useQuery } from '../api/useQuery';
@@ -57,11 +57,8 @@ async function load(scope: Params, span: string, window: string, signal: AbortSi
   return { series, total: (recent ?? series).Total };
 }
 
-/**
- * Rate, success and latency of the calls to one service, or of all calls. The charts cover at least five minutes. `fallback` stands in for
- * the total on an older server; it is the sum of the listed services, without calls to peers, other hosts and other namespaces.
- */
-export function TrafficCharts({ service, fallback }: { service?: string; fallback?: CallStats }) {
+/** Rate, success and latency of the calls to one service, or of all calls. The charts cover at least five minutes. */
+export function TrafficCharts({ service }: { service?: string }) {
   const { ns, window } = useScope();
   const scope = service ? { to: service } : { ns };
   const span = window === '1m' ? '5m' : window;
@@ -77,10 +74,10 @@ export function TrafficCharts({ service, fallback }: { service?: string; fallbac
   );
   return (
     <Loaded query={query}>
-      {({ series, total = fallback }) => (
+      {({ series, total }) => (
         <>
           {series.Points.some(({ Stats }) => Stats && !isIdle(Stats)) ? <Charts series={series} total={total} changes={changes} /> : idle}
-          {error && !query.error && !lacksHistory(error) && <ErrorNotice title="Changes are missing from the charts" error={error} />}
+          {error && !query.error && <ErrorNotice title="Changes are missing from the charts" error={error} />}
           <ChangeList changes={changes} truncated={changes.length === maxChanges} />
         </>
       )}

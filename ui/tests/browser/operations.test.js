@@ -254,20 +254,6 @@ test('a read-only token gets partial lists, and neither routes nor rollbacks', a
   }
 });
 
-test('an older server still shows charts and entries', async () => {
-  await page.route(/\/v1\/mesh\/(changes|history|rollouts|traffic\/breakdown)/, (route) => route.continue({ url: `${server}/v1/unknown` }));
-  await open('proxies');
-  for (const [path, content] of [
-    ['services/api?window=15m', role('img', 'Latency over time')], ['config', role('link', 'shop/cart')], [cart, role('group', 'Content')],
-    ['rollouts', role('heading', 'Rollouts')],
-  ]) {
-    await follow(page, path);
-    await content.waitFor();
-    await shows('needs a newer version');
-    assert.equal(await page.getByRole('alert').count(), 0);
-  }
-});
-
 test('the pages pass axe and fit the window, also when it is dark and narrow', async () => {
   const pages = {
     'services/api?window=15m': 'api', config: 'Config entries', [`${cart}&revision=2`]: 'shop/cart', rollouts: 'Rollouts',

@@ -126,12 +126,10 @@ test('a canary is charted against the stable subset', async () => {
   await assertAccessible(page);
 });
 
-test('an older server’s series is not taken for a subset’s, and evidence of any metric is shown as text', async () => {
-  await editResponses('/v1/mesh/traffic/series', (series) => ({ ...series, Subset: undefined, Total: undefined }));
+test('evidence of any metric is shown as text', async () => {
   const Evidence = [{ Metric: 'cold-starts', Regressed: true, Message: 'Of the calls on GET /`x`, 9% waited.' }];
   await editResponses('/v1/mesh/rollout/', (running) => ({ ...running, Evidence }));
   await page.reload();
-  await shows('needs a newer version');
   await page.locator('.finding').filter({ hasText: 'Cold starts' }).getByText(Evidence[0].Message).waitFor();
 });
 

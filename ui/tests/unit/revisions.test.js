@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isUndone, rollbackCandidate } from '../../src/pages/config/revisions';
 
-/** From the oldest revision on: its content (null for a deletion), rollout and reason. */
-const history = (...writes) => writes.map(([content, Rollout = '', Reason = ''], index) =>
-  ({ Revision: index + 1, Entry: content && { Kind: 'service-router', Name: 'api', content }, Rollout, Reason })).reverse();
+/** From the oldest revision on: its content (null for a deletion), rollout, reason and whether it undoes a rollout. */
+const history = (...writes) => writes.map(([content, Rollout = '', Reason = '', UndoesRollout = false], index) =>
+  ({ Revision: index + 1, Entry: content && { Kind: 'service-router', Name: 'api', content }, Rollout, Reason, UndoesRollout })).reverse();
 
 const guarded = (content) => [content, 'r', 'guarded change'];
-const reverted = (content) => [content, 'r', 'rollout reverted'];
+const reverted = (content) => [content, 'r', 'rollout reverted', true];
 
 test('a rollback offers neither a rejected revision nor a canary’s step', () => {
   for (const [revisions, expected] of [
@@ -21,12 +21,6 @@ test('a rollback offers neither a rejected revision nor a canary’s step', () =
   ]) {
     assert.equal(rollbackCandidate(revisions)?.Revision, expected, JSON.stringify(revisions));
   }
-});
-
-test('the server’s field outranks the reason that older servers are recognized by', () => {
-  const [newest, ...older] = history(['a'], guarded('b'), ['a', 'r', 'another wording']);
-  const revisions = [{ ...newest, UndoesRollout: true }, ...older];
-  assert.equal(isUndone(revisions[1], revisions), true);
 });
 
 test('only what a rollout took back is undone', () => {

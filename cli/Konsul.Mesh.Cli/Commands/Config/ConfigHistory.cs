@@ -49,7 +49,7 @@ internal sealed record ConfigHistory(List<EntryRevision> Revisions, JsonArray Js
     public static Task WarnUnlessNamedAsync(Invocation run, ConfigEntry entry) =>
         WarnUnlessNamedAsync(run, entry.Kind, entry.Name, "?ns=default");
 
-    /// <summary>An older server ignores a revision's name, and a write that changes nothing makes no revision.</summary>
+    /// <summary>A write that changes nothing makes no revision.</summary>
     public static async Task WarnUnlessNamedAsync(Invocation run, string kind, string name, string query = "")
     {
         if (run.Value(RevisionName.Option) is not { } wanted)

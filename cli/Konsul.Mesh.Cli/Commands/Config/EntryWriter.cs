@@ -4,11 +4,10 @@ using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Contracts.Routes;
-using Konsul.Mesh.Model.Versioning;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
 
-/// <summary>Writes the entries of <c>config apply</c>: atomically if the servers can, and otherwise one at a time.</summary>
+/// <summary>Writes the entries of <c>config apply</c>: atomically if they fit into one request, and otherwise one at a time.</summary>
 /// <param name="steps">In dependency order.</param>
 internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
 {
@@ -48,10 +47,6 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
         {
             return TooLarge;
         }
-        catch (CliException e) when (e.Error.IsLackOf(ServerFeatures.ConfigSets))
-        {
-            return e.Message;
-        }
     }
 
     /// <summary>The indexes that were read in a secondary datacenter are not those that the primary compares.</summary>
@@ -87,7 +82,7 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
         // The entries' names are qualified already, so --namespace must not apply to them.
         var response = await run.Api.PostAsync(RevisionName.AddTo(run, $"{HistoryRoutes.Apply.Path}?ns=default"), body, run.Cancellation);
         run.Progress();
-        return response.IsFound ? null : "the servers are older than 0.3.0";
+        return response.IsFound ? null : "this is not konsul-server";
     }
 
     private async Task WriteOneAsync(EntryChange step)

@@ -21,7 +21,7 @@ internal static class DatacenterCommands
         CliExit.Failed,
         response.Error.Code == ApiErrorCode.NotFound
             ? TableView.Printable(response.Text)
-            : "this server runs an older version, or is not konsul-server");
+            : "this server is not konsul-server");
 
     private static async Task<CommandResult> RemoveAsync(Invocation run)
     {

@@ -51,8 +51,6 @@ internal static class ExplainCommand
         var query = $"{ApiPath.Pair(source, destination)}&method={Uri.EscapeDataString(method)}&path={Uri.EscapeDataString(path)}{exact}";
         var response = FindingText.Found(await run.Api.GetAsync($"{DiagnosisRoutes.Explain.Path}?{query}", run.Cancellation));
         var explanation = response.Read(MeshJson.Default.CallExplanation);
-        if (exact.Length > 0 && !explanation.Exact)
-            throw new CliException(CliExit.Failed, "this server runs an older version, which ignores --header and --jwt");
 
         var text = new FindingText(run.Settings.Color, "endpoints".Length + 2);
         foreach (var step in explanation.Steps)

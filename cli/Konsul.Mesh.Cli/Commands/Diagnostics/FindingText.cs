@@ -21,7 +21,7 @@ internal sealed class FindingText(bool color, int nameWidth)
 
     public static ApiResponse Found(ApiResponse response) => response.IsFound
         ? response
-        : throw new CliException(CliExit.Failed, "this server has no diagnostics: it runs an older version, or is not konsul-server");
+        : throw new CliException(CliExit.Failed, "this server has no diagnostics: it is not konsul-server");
 
     public void Line(string status, string name, string text)
     {

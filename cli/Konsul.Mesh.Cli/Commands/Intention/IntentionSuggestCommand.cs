@@ -41,8 +41,6 @@ internal static class IntentionSuggestCommand
         if (run.Value(Gateway) is not null && !run.Value(Egress)) throw new CliException(CliExit.Usage, "--gateway requires --egress");
         var response = ObservedTraffic.Found(await run.Api.GetAsync(RehearsalRoutes.Suggest.Path + Query(run), run.Cancellation));
         var suggestions = response.Read(MeshJson.Default.IntentionSuggestions);
-        if (run.Value(Egress) && !suggestions.Egress)
-            throw new CliException(CliExit.Failed, "this server runs an older version, which ignores --egress");
 
         var entries = suggestions.Entries;
         using var documents = new MemoryStream();

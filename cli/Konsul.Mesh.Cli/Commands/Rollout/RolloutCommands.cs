@@ -25,7 +25,7 @@ internal static class RolloutCommands
         }.Runs(environment, run => EndAsync(run, "promote", RolloutStatusName.Promoted, RolloutStatusName.Passed)),
     };
 
-    /// <summary>KIND/NAME of the entries that running rollouts watch; none if the servers are too old for rollouts.</summary>
+    /// <summary>KIND/NAME of the entries that running rollouts watch; none on a Consul server, which has no rollouts.</summary>
     public static async Task<HashSet<string>> WatchedEntriesAsync(Invocation run)
     {
         try

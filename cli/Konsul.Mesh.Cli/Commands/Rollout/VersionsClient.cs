@@ -1,4 +1,3 @@
-using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model;
 
@@ -7,19 +6,9 @@ namespace Konsul.Mesh.Cli.Commands.Rollout;
 /// <summary>The routes of guarded versions. Unlike those of rollouts, each datacenter serves them itself.</summary>
 internal static class VersionsClient
 {
-    /// <summary>Empty if the servers are too old for guarded deployments.</summary>
     /// <param name="query">Empty, or with its question mark.</param>
-    public static async Task<List<VersionView>> ListAsync(Invocation run, string query)
-    {
-        try
-        {
-            return VersionView.ReadList(await run.Api.GetAsync(RolloutRoutes.Versions.Path + query, run.Cancellation));
-        }
-        catch (CliException e) when (e.Status == 404 || e.Error.Code == ApiErrorCode.FeatureUnavailable)
-        {
-            return [];
-        }
-    }
+    public static async Task<List<VersionView>> ListAsync(Invocation run, string query) =>
+        VersionView.ReadList(await run.Api.GetAsync(RolloutRoutes.Versions.Path + query, run.Cancellation));
 
     /// <summary>The parameters that select a service by its qualified name, whatever --namespace says.</summary>
     public static string QueryOf(string service) =>

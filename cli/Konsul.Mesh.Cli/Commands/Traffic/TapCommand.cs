@@ -4,7 +4,6 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using Konsul.Mesh.ApiClient;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Contracts;
@@ -131,8 +130,7 @@ internal static class TapCommand
 
     private static CliException Failure(TapEnd end)
     {
-        var code = end.Code.Length > 0 ? end.Code : ApiError.FromReleasedText(end.Error).Code;
-        var isDenied = code is ApiErrorCode.PermissionDenied or ApiErrorCode.UnknownToken;
+        var isDenied = end.Code is ApiErrorCode.PermissionDenied or ApiErrorCode.UnknownToken;
         return new CliException(isDenied ? CliExit.PermissionDenied : CliExit.Failed, $"the tap ended: {TableView.Printable(end.Error)}");
     }
 

@@ -54,7 +54,7 @@ internal static class TrafficClient
             return response;
         if (response.Error.Code == ApiErrorCode.NotFound)
             throw new CliException(CliExit.Failed, TableView.Printable(response.Text));
-        throw new CliException(CliExit.Failed, $"this server does not {verb} traffic: it runs an older version, or is not konsul-server");
+        throw new CliException(CliExit.Failed, $"this server does not {verb} traffic: it is not konsul-server");
     }
 
     /// <summary>The warnings, then a hint if there was no traffic.</summary>

@@ -135,8 +135,5 @@ internal sealed class ReadinessPoll(HttpApi api, string[] services, int instance
         return null;
     }
 
-    /// <summary>An older server tells only whether the updates that it has sent so far were accepted.</summary>
-    private bool HasReachedIndex(ProxyConnection proxy) => proxy.SyncedIndex is { } synced
-        ? synced >= _index
-        : proxy.Resources.All(type => type.LastNackError.Length == 0 && type.Sent == type.Acked + type.Nacked);
+    private bool HasReachedIndex(ProxyConnection proxy) => proxy.SyncedIndex >= _index;
 }

@@ -40,7 +40,7 @@ internal static class ProxyResponse
             writer.WriteRawValue(proxy.ConfigJson);
         }
 
-        // Sidecars that self-registered with older versions have upstreams only in this form.
+        // Registrations that an earlier release stored have upstreams only in this form.
         if (proxy.Upstreams.Length > 0 && !proxy.Kept.ContainsKey(nameof(proxy.Upstreams)))
         {
             writer.WritePropertyName("Upstreams");

@@ -174,7 +174,7 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
         var (key, flags) = (KeyOf(context), Number(query, "flags") ?? 0);
         context.Access.Require(AclResource.Key, AclAccess.Write, key);
         var value = await context.BodyAsync();
-        await ValueLimits.AdmitAsync(context, state.Features, value.Length);
+        ValueLimits.CheckGlobal(context, value.Length);
         if (query.Has("acquire"))
             await LockAsync(context, new KvLock { Key = key, Value = value, Flags = flags, Session = query.Value("acquire") });
         else if (query.Has("release"))

@@ -1,8 +1,6 @@
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Kv;
-using Konsul.Mesh.Model.Versioning;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Api.Features.Kv;
@@ -13,19 +11,14 @@ public sealed record ValueLimits(int Value = KvSizes.DefaultLimit, int Transacti
     /// <summary>As in Consul, raising the limit of values raises that of transactions, with which Vault writes its values.</summary>
     public int TransactionBody => Math.Max(Value, Transaction);
 
-    /// <summary>Holds back a write above the default limit where a server could not replicate it.</summary>
-    /// <exception cref="ApiException">413 for a global key, and 503 while a server lacks the feature.</exception>
-    public static Task AdmitAsync(ApiContext context, FeatureGate features, int bytes)
+    /// <exception cref="ApiException">413 for a write of global keys above the default limit.</exception>
+    public static void CheckGlobal(ApiContext context, int bytes)
     {
-        if (bytes <= KvSizes.DefaultLimit)
-            return Task.CompletedTask;
-        if (context.IsGlobal)
+        if (context.IsGlobal && bytes > KvSizes.DefaultLimit)
         {
             throw new ApiException(
                 StatusCodes.Status413PayloadTooLarge,
                 $"A write of global keys is limited to {KvSizes.DefaultLimit} bytes, because every datacenter must accept it");
         }
-
-        return features.RequireAsync(ServerFeatures.LargeValues, context.Aborted);
     }
 }

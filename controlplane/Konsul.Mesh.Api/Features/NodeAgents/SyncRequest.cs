@@ -18,10 +18,10 @@ public sealed record SyncRequest(string Node, string NodeId, string Address, Dic
     /// <summary>Deregisters the node.</summary>
     public bool Leave { get; init; }
 
-    /// <summary>Set on some heartbeats of an edge agent. Older servers ignore it.</summary>
+    /// <summary>Set on some heartbeats of an edge agent.</summary>
     public MetricsReport? Metrics { get; init; }
 
-    /// <summary>The agent's lasting faults; null for none. Older servers ignore them.</summary>
+    /// <summary>The agent's lasting faults; null for none.</summary>
     public IReadOnlyList<LastingCondition>? Conditions { get; init; }
 
     public bool HasChanges() => Updates is not null || RemoveServices is not null || RemoveChecks is not null;

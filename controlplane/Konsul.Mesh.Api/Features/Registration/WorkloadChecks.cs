@@ -6,10 +6,7 @@ namespace Konsul.Mesh.Api.Features.Registration;
 /// <summary>Recognizes and indexes the checks of self-registered workloads. Thread-safe.</summary>
 public sealed class WorkloadChecks
 {
-    /// <summary>
-    /// The stored TTL of a check whose heartbeats the leader monitors. It is long so that a 0.1.0 server, which sees an ordinary
-    /// TTL check, leaves it alone.
-    /// </summary>
+    /// <summary>The stored TTL of a check whose heartbeats the leader monitors. This value marks it, so it never changes.</summary>
     public static readonly TimeSpan MonitoredTtl = TimeSpan.FromHours(24);
 
     private readonly NodeProjection<HealthCheck> _appChecks = new((catalog, node) => catalog.Checks(node.Name).Where(IsAppCheck));

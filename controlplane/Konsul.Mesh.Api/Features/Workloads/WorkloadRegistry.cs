@@ -5,7 +5,6 @@ using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
@@ -37,8 +36,7 @@ public sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeat
         var node = WorkloadPlacement.NodeFor(view.Catalog, services, datacenter);
         var definition = app.Definition with { Ttl = WorkloadChecks.MonitoredTtl, DeregisterCriticalServiceAfter = default };
         var aliases = checks.Where(c => c != app).Select(c => c with { Status = app.Status });
-        var canHold = service.IsGuarded() && state.Features.IsEnabled(ServerFeatures.GuardedDeployments);
-        var holds = canHold ? VersionHolds.For(view, services) : [];
+        var holds = service.IsGuarded() ? VersionHolds.For(view, services) : [];
         var register = new Register
         {
             Node = node ?? view.Catalog.Node(caller.Node)!,
@@ -56,7 +54,7 @@ public sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeat
         await state.WriteAsync(
             context.Access, register, context.Aborted,
             (now, c) => new Batch { Commands = [c, .. WorkloadPlacement.Superseded(now, service), .. LiftStaleHolds(now, register)] });
-        if (canHold)
+        if (service.IsGuarded())
             context.Http.Response.Headers[GuardedVersions.SupportHeader] = "true";
         var since = caller.Version.Since > 0 ? caller.Version.Since : Math.Max(view.Index, 1);
         await RespondAsync(context, caller with { Version = new(since, ModifyIndex(state.View.Catalog, caller.Node, service.Id)) });
@@ -95,7 +93,7 @@ public sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeat
                 : null;
     }
 
-    /// <summary>Records a heartbeat. A 0.1.0 proxy that failed over from its server is monitored by the leader from here on.</summary>
+    /// <summary>Records a heartbeat. The leader monitors the check from here on, even if it was stored as an ordinary TTL check.</summary>
     public async Task ReportAsync(HealthCheck check, CheckStatus status, string output, CancellationToken cancellationToken)
     {
         // An instance that took a node's name before its pod existed is reaped.

@@ -16,7 +16,7 @@ internal sealed class BundlePropagation(
     public TrustReport Own()
     {
         var (connected, behind) = discovery.TrustBundleHolders();
-        return new TrustReport(authority.Index, connected, behind, ExtendedCa: true);
+        return new TrustReport(authority.Index, connected, behind);
     }
 
     /// <summary>How many servers and connected proxies lack the roots of this index. Unreachable servers count as lacking them.</summary>

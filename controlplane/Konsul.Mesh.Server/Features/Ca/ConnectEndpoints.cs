@@ -10,7 +10,6 @@ using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.State.Authority;
 using Konsul.Mesh.State.Events;
@@ -51,9 +50,6 @@ internal sealed class ConnectEndpoints(
         if (Names.CheckName(service) is { } wrong)
             throw ApiException.BadRequest($"Invalid service name: \"{JsonValues.Shown(service)}\" {wrong}");
 
-        // An older server would take the certificate for one of the default namespace.
-        if (context.SingleNamespace.Length > 0)
-            await state.Features.RequireAsync(ServerFeatures.Namespaces, context.Aborted);
         var leaf = await leaves.GetAsync(context, context.Qualify(service));
         AuditScope.Current?.Add($"certificate:{leaf.Issued.SerialNumber}");
         context.SetReadHeaders(leaf.Index);

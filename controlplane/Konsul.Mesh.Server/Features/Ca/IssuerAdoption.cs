@@ -4,7 +4,6 @@ using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Import;
 using Konsul.Mesh.Ca.Rotation;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Issuers;
 using Konsul.Mesh.Server.Features.Keys;
@@ -33,7 +32,6 @@ internal sealed class IssuerAdoption(ReplicatedState state, RootPublisher roots,
     /// <exception cref="ApiException">409: the cluster cannot start a rotation now.</exception>
     public async Task<SealedRoot?> FetchNextAsync(IIssuer issuer, KeySpec key, bool isForced, CancellationToken cancellation)
     {
-        await state.Features.RequireAsync(ServerFeatures.CaIssuer, cancellation, status: 409);
         var ca = state.View.Ca ?? throw ApiException.Failed("The CA is not ready yet");
         RootPublisher.RequireNoRotation(ca);
         var active = IssuerTerm.Of(ca.Active.Certificate, ca.Active.SealedKey);

@@ -3,7 +3,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Import;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.State.Authority;
@@ -54,8 +53,6 @@ internal sealed class RootPublisher(
         var description = RootDescription.FromDer(next.Certificate.Span);
         if (ca.Roots.Any(r => r.Id == description.Id))
             throw new ApiException(409, $"Root {description.Id} is already trusted");
-        if (NeedsExtendedCa(next) && !NeedsExtendedCa(CaManager.Sealed(ca)))
-            await state.Features.RequireAsync(ServerFeatures.ExtendedCa, cancellationToken, status: 409);
         var root = new CaRoot
         {
             Id = description.Id,
@@ -92,10 +89,6 @@ internal sealed class RootPublisher(
         if (ca.Rotation is { } other)
             throw new ApiException(409, $"A rotation is in progress: root {other.RootId} is waiting for activation");
     }
-
-    /// <summary>A server without that feature cannot open such a key and would drop out of the cluster.</summary>
-    public static bool NeedsExtendedCa(SealedRoot root) =>
-        !root.Chain.IsEmpty || RootDescription.FromDer(root.Certificate.Span).Key.Type == KeySpec.Rsa;
 
     private SealedRoot WithKek(CaTable ca, Func<KeyEncryptionKey, SealedRoot> seal)
     {

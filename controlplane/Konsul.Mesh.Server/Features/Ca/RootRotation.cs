@@ -1,6 +1,5 @@
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Ca;
 using Konsul.Mesh.Ca.Rotation;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Configuration;
@@ -35,7 +34,7 @@ internal sealed class RootRotation : IAsyncDisposable
     private readonly BundlePropagation _propagation;
     private readonly IssuerChoice _issuers;
     private readonly Func<CaSettings> _settings;
-    private readonly Func<string, bool, CancellationToken, Task<bool>> _isTrustedRemotely;
+    private readonly Func<string, CancellationToken, Task<bool>> _isTrustedRemotely;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private DateTimeOffset _warnedAt;
@@ -45,7 +44,7 @@ internal sealed class RootRotation : IAsyncDisposable
     /// <param name="isTrustedRemotely">Whether other datacenters have a root, given its ID and whether it is an intermediate.</param>
     public RootRotation(
         ReplicatedState state, CaManager authority, RootPublisher roots, RootRepair repair, BundlePropagation propagation,
-        IssuerChoice issuers, Func<CaSettings> settings, Func<string, bool, CancellationToken, Task<bool>> isTrustedRemotely,
+        IssuerChoice issuers, Func<CaSettings> settings, Func<string, CancellationToken, Task<bool>> isTrustedRemotely,
         TimeProvider time, ILogger<RootRotation> log)
     {
         _issuers = issuers;
@@ -143,7 +142,7 @@ internal sealed class RootRotation : IAsyncDisposable
     private async Task<bool> IsAcknowledgedAsync(CaTable ca) =>
         ca.Roots.FirstOrDefault(r => r.Id == ca.Rotation?.RootId) is { } root
         && await _propagation.MissingAsync(ca.Index, _stopping.Token) is (0, 0)
-        && await _isTrustedRemotely(root.Id, !SealedRoot.ChainOf(root.SealedKey).IsEmpty, _stopping.Token);
+        && await _isTrustedRemotely(root.Id, _stopping.Token);
 
     private void WarnOfExpiry(RotationStatus status, RotationPolicy policy)
     {

@@ -30,7 +30,7 @@ internal sealed class RootsModule(
         server.PeerCalls.Add(PeerCallKind.GetTrustReport, _ => Propagation.Own().ToJson());
     }
 
-    public RootRotation Open(Func<string, bool, CancellationToken, Task<bool>> isTrustedRemotely) => server.Own(new RootRotation(
+    public RootRotation Open(Func<string, CancellationToken, Task<bool>> isTrustedRemotely) => server.Own(new RootRotation(
         server.State, ca.Authority, Publisher, new RootRepair(server.State, ca.Authority, Publisher, keys, server.Logger<RootRepair>()),
         Propagation, _issuers, ca.Settings, isTrustedRemotely, server.Time, server.Logger<RootRotation>()));
 

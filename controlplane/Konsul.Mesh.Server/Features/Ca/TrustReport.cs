@@ -6,8 +6,7 @@ namespace Konsul.Mesh.Server.Features.Ca;
 /// <param name="Index">The index of the roots in use on the server.</param>
 /// <param name="Proxies">The number of proxies connected to it.</param>
 /// <param name="Behind">How many of them have not acknowledged its trust bundle.</param>
-/// <param name="ExtendedCa">For 0.1.0 servers, which read this instead of the feature <c>extended_ca</c>.</param>
-internal sealed record TrustReport(ulong Index, int Proxies, int Behind, bool ExtendedCa)
+internal sealed record TrustReport(ulong Index, int Proxies, int Behind)
 {
     public byte[] ToJson()
     {
@@ -18,7 +17,6 @@ internal sealed record TrustReport(ulong Index, int Proxies, int Behind, bool Ex
             writer.WriteNumber(nameof(Index), Index);
             writer.WriteNumber(nameof(Proxies), Proxies);
             writer.WriteNumber(nameof(Behind), Behind);
-            writer.WriteBoolean(nameof(ExtendedCa), ExtendedCa);
             writer.WriteEndObject();
         }
 
@@ -35,8 +33,7 @@ internal sealed record TrustReport(ulong Index, int Proxies, int Behind, bool Ex
             return new TrustReport(
                 root.GetProperty(nameof(Index)).GetUInt64(),
                 root.GetProperty(nameof(Proxies)).GetInt32(),
-                root.GetProperty(nameof(Behind)).GetInt32(),
-                root.TryGetProperty(nameof(ExtendedCa), out var extended) && extended.GetBoolean());
+                root.GetProperty(nameof(Behind)).GetInt32());
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {

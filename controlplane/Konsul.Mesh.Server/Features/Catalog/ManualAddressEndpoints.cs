@@ -46,7 +46,7 @@ internal sealed class ManualAddressEndpoints(ReplicatedState state, BlockingQuer
         var found = VirtualServices.AddressOf(state.View, command.Service) is not null;
 
         // A cluster IP exists before the pods behind it, and must be released after they are gone.
-        var isStored = found || command.UsesNamespaces() || command.Addresses.IsEmpty
+        var isStored = found || command.IsForKubernetes() || command.Addresses.IsEmpty
             || !state.View.Catalog.ManualAddresses(command.Service).IsEmpty;
         var result = isStored ? await state.ProposeAsync(command, context.Aborted) : null;
         await context.JsonAsync(w =>

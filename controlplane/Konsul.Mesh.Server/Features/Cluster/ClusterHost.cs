@@ -57,11 +57,8 @@ internal sealed class ClusterHost(
     {
         ReadOnlyMemory<byte> answer = kind switch
         {
-            PeerCallKind.GetKeyEncryptionKey or PeerCallKind.GetKeyring when !keys.UsesFile =>
+            PeerCallKind.GetKeyring when !keys.UsesFile =>
                 throw new PeerCallException(PeerCallError.Unavailable, "This server does not share keys that come from a command."),
-            PeerCallKind.GetKeyEncryptionKey => state.View.Ca is { } ca && keys.Find(ca) is { } key
-                ? key.Bytes.ToArray()
-                : throw new PeerCallException(PeerCallError.Unavailable, "This server has no key-encryption key yet."),
             PeerCallKind.GetKeyring => keys.Stored.SelectMany(k => k.Bytes.ToArray()).ToArray(),
             PeerCallKind.RenewSession => SessionRenewal.OnCall(deadlines, body),
             _ => Report(kind, body) ?? throw new PeerCallException(PeerCallError.UnknownKind,

@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.State.Cluster;
@@ -49,8 +50,9 @@ internal sealed class MemberList(ReplicatedState state, ServerIdentity identity,
     {
         var (node, alive) = (state.View.Catalog.Node(server.Name), state.View.Catalog.Check(server.Name, OwnRegistration.SerfHealth));
         var (address, port) = HostPort.TryParse(server.RaftAddress, out var raft) ? (raft.Host, raft.Port) : (node?.Address ?? "", 0);
+        var isFailed = alive is { Status: CheckStatus.Critical } || SupportedVersions.IsOutdated(server.Version);
         return new ClusterMember(
             server.Name, node?.Id ?? "", address, port, identity.Datacenter, server.Version,
-            alive is { Status: CheckStatus.Critical } ? MemberStatusCode.Failed : MemberStatusCode.Alive, IsAlone: false);
+            isFailed ? MemberStatusCode.Failed : MemberStatusCode.Alive, IsAlone: false);
     }
 }

@@ -8,6 +8,7 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Raft.Host;
 using Konsul.Mesh.Raft.Host.Cluster;
+using Konsul.Mesh.Raft.Host.Peers.Calls;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Acl;
@@ -28,6 +29,7 @@ internal sealed class Membership : IAsyncDisposable
 {
     private static readonly TimeSpan RetryEvery = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ReconcileInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _following = new();
     private readonly ReplicatedState _state;
@@ -36,6 +38,7 @@ internal sealed class Membership : IAsyncDisposable
     private readonly ServerHealthEvaluator _evaluator;
     private readonly RaftAutopilot? _raftAutopilot;
     private readonly EtcdAutopilot? _etcdAutopilot;
+    private readonly OutdatedServers _outdated;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private Task _loop = Task.CompletedTask;
@@ -52,6 +55,7 @@ internal sealed class Membership : IAsyncDisposable
         _evaluator = new ServerHealthEvaluator(distrusted, time);
         _raftAutopilot = node is null ? null : new RaftAutopilot(state, node, _evaluator, time, log);
         _etcdAutopilot = node is null ? new EtcdAutopilot(state, PresentAsync, time, log) : null;
+        _outdated = new OutdatedServers(state, node is null ? state.NodeName : ServerId.Format(node.NodeId), IsRunningAsync, time, log);
         state.Changed += OnChanged;
         Follow();
     }
@@ -63,7 +67,7 @@ internal sealed class Membership : IAsyncDisposable
 
     /// <summary>
     /// Registers this server, its node, its security options, the initial token and the configured definitions. Returns once they are
-    /// committed, which requires a leader.
+    /// committed, which requires a leader, and that no <see cref="OutdatedServers">outdated server</see> runs.
     /// </summary>
     /// <exception cref="StartupException">A configured definition is invalid (64).</exception>
     public async Task EnterAsync(
@@ -83,6 +87,8 @@ internal sealed class Membership : IAsyncDisposable
                 }
 
                 _identity = identity;
+                await _outdated.WaitUntilStoppedAsync(cancellationToken);
+                await _outdated.FenceOffAsync(cancellationToken);
                 await token.MigrateAsync(cancellationToken);
                 await security.RegisterAsync(cancellationToken);
                 await token.EnsureAsync(cancellationToken);
@@ -119,21 +125,18 @@ internal sealed class Membership : IAsyncDisposable
             Version = identity.Version,
         };
 
-    /// <summary>A <see cref="PeerKeyLookup"/>. A server of an earlier release only gives the key in use.</summary>
+    /// <summary>A <see cref="PeerKeyLookup"/>.</summary>
     public async Task<ImmutableArray<KeyEncryptionKey>> FetchKeysAsync(Func<KeyEncryptionKey, bool> wanted, CancellationToken cancellation)
     {
         if (_node is null)
             return [];
         foreach (var member in _node.Consensus.Members.Where(m => m.Id != _node.NodeId).OrderByDescending(m => m.IsLeader))
         {
-            foreach (var kind in (ushort[])[PeerCallKind.GetKeyring, PeerCallKind.GetKeyEncryptionKey])
-            {
-                var response = await RaftPeers.CallAsync(_node, member.Id, kind, default, cancellation);
-                var keys = response.ToArray().Chunk(KeyEncryptionKey.Size).Where(k => k.Length == KeyEncryptionKey.Size)
-                    .Select(k => new KeyEncryptionKey(k)).ToImmutableArray();
-                if (keys.Any(wanted))
-                    return keys;
-            }
+            var response = await RaftPeers.CallAsync(_node, member.Id, PeerCallKind.GetKeyring, default, cancellation);
+            var keys = response.ToArray().Chunk(KeyEncryptionKey.Size).Where(k => k.Length == KeyEncryptionKey.Size)
+                .Select(k => new KeyEncryptionKey(k)).ToImmutableArray();
+            if (keys.Any(wanted))
+                return keys;
         }
 
         return [];
@@ -179,6 +182,25 @@ internal sealed class Membership : IAsyncDisposable
         catch (TimeoutException e)
         {
             throw ApiException.Failed(e.Message);
+        }
+    }
+
+    /// <exception cref="ApiException">etcd is unreachable.</exception>
+    private async Task<bool> IsRunningAsync(ServerMember server, CancellationToken cancellationToken)
+    {
+        if (_node is null)
+        {
+            return (await PresentAsync(cancellationToken)).Contains(server.Id);
+        }
+
+        try
+        {
+            await _node.CallAsync(Parse(server.Id), PeerCallKind.Ping, default, PingTimeout, cancellationToken);
+            return true;
+        }
+        catch (PeerCallException e)
+        {
+            return e.Error is PeerCallError.UnknownKind or PeerCallError.Busy;
         }
     }
 
@@ -251,6 +273,7 @@ internal sealed class Membership : IAsyncDisposable
             try
             {
                 await Task.Delay(_time.UntilNextRound(ReconcileInterval), _time, _stopping.Token);
+                await _outdated.FenceOffAsync(_stopping.Token);
                 await (_raftAutopilot?.RunRoundAsync(_stopping.Token) ?? _etcdAutopilot!.RunRoundAsync(_stopping.Token));
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)

@@ -38,7 +38,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
     {
         var body = await context.BodyAsync();
         var entry = Read(body.Span, context, ConfigPermissions.RequireWrite);
-        var stamp = RevisionNames.StampOf(context, state);
+        var stamp = RevisionNames.StampOf(context);
         var command = CommandOf(SourceOrder.Record(entry), time.GetUtcNow()) with { Cas = CasParameter.Of(context.Query), Stamp = stamp };
         var result = await _writes.WriteAsync(context, command, (entry.Kind, entry.Name));
         if (result.CasHeld)
@@ -132,7 +132,7 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
         if (name.Length == 0)
             throw ApiException.BadRequest(Both);
         var cas = CasParameter.Of(context.Query);
-        var command = new DeleteConfigEntry { Kind = kind, Name = name, Cas = cas, Stamp = RevisionNames.StampOf(context, state) };
+        var command = new DeleteConfigEntry { Kind = kind, Name = name, Cas = cas, Stamp = RevisionNames.StampOf(context) };
         var result = await _writes.WriteAsync(context, command, (kind, name));
         if (cas is not null)
         {

@@ -34,7 +34,7 @@ internal sealed class ConfigSetEndpoints(ReplicatedState state, TimeProvider tim
     {
         var isDryRun = TrafficQuery.Flag(context, "dry-run");
         var changes = ConfigSetRequest.Read(await context.BodyAsync(), context, time.GetUtcNow());
-        var command = new ApplyConfigSet { Changes = changes, Stamp = RevisionNames.StampOf(context, state) };
+        var command = new ApplyConfigSet { Changes = changes, Stamp = RevisionNames.StampOf(context) };
         var (before, after) = await _writes.WriteAsync(context, command, isDryRun);
         var applied = changes.Targets().Select(target => new AppliedEntry
         {

@@ -1,10 +1,7 @@
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Model.ConfigFiles;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Rollouts;
 
@@ -24,10 +21,6 @@ internal sealed class ConfigSetWrites(ReplicatedState state)
         var preview = StateStore.Preview(before, [command]);
         var after = preview.View ?? throw ReplicatedState.Refused(preview.Result);
 
-        // An older secondary replicates entries one at a time, and would never arrive at a state that only the whole set reaches.
-        if (state.Features.Secondaries?.Lacking(ServerFeatures.ConfigSets) is [_, ..] && !IsValidOneByOne(before, command.Changes))
-            await state.Features.RequireInSecondariesAsync(ServerFeatures.ConfigSets, context.Aborted);
-
         var index = after.Index;
         if (!isDryRun)
         {
@@ -43,14 +36,5 @@ internal sealed class ConfigSetWrites(ReplicatedState state)
 
         ConfigEndpoints.Warn(context, after, [.. command.Changes.Writes.Select(write => write.Entry)]);
         return (before, after);
-    }
-
-    /// <summary>Tries the order in which entries depend on each other, and its reverse for the deletions.</summary>
-    private static bool IsValidOneByOne(StateView view, ChangeSet changes)
-    {
-        var writes = changes.Writes.OrderBy(write => EntryOrder.Of(write.Entry));
-        var deletes = changes.Deletes.Where(delete => view.Config.Find(delete.Kind, delete.Name) is not null)
-            .OrderByDescending(delete => EntryOrder.Of(view.Config.Find(delete.Kind, delete.Name)!));
-        return StateStore.Preview(view, writes.Concat<Command>(deletes)).View is not null;
     }
 }

@@ -1,7 +1,5 @@
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
-using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.Server.Features.ConfigEntries;
@@ -12,13 +10,7 @@ internal static class RevisionNames
     private const int MaxLength = 128;
 
     /// <summary>Reads ?revision-name=.</summary>
-    public static RevisionStamp StampOf(ApiContext context, ReplicatedState state)
-    {
-        var name = Check(context.Query.Value("revision-name"));
-        if (name.Length > 0 && !state.Features.IsEnabled(ServerFeatures.ConfigHistory))
-            context.Warn("The revision name is not stored: no history is kept until every server is upgraded");
-        return new(Name: name);
-    }
+    public static RevisionStamp StampOf(ApiContext context) => new(Name: Check(context.Query.Value("revision-name")));
 
     public static string Check(string name) =>
         name.Length > MaxLength || name.Any(char.IsControl) || (name.Length > 0 && name.All(char.IsAsciiDigit))

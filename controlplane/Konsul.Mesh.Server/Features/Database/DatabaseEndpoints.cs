@@ -4,7 +4,6 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Features.Secrets;
 using Konsul.Mesh.Server.Features.Vault;
@@ -146,13 +145,6 @@ internal sealed class DatabaseEndpoints(
         await state.BarrierAsync(context.Aborted);
         var before = state.View;
         var connection = ReadConnection(request, store.Connection(before, name));
-
-        // An older leader could not revoke the users.
-        if (connection.MySql is not null)
-            await state.Features.RequireAsync(ServerFeatures.MySqlCredentials, context.Aborted);
-        if (connection.PostgresRoots is not null)
-            await state.Features.RequireAsync(ServerFeatures.PostgresRoots, context.Aborted);
-
         var warning = request.Flag("verify_connection") == false ? null : await VerifyAsync(connection, context.Aborted);
         var encrypted = await store.EncryptAsync(name, connection, context.Aborted);
         await state.UpdateAsync(

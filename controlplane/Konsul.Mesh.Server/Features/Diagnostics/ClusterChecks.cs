@@ -5,6 +5,7 @@ using Konsul.Mesh.Server.Features.Autopilot;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 using Konsul.Mesh.Server.Features.Federation;
+using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Federation;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics;
@@ -54,7 +55,7 @@ internal sealed class ClusterChecks(MeshFacts facts)
         {
             yield return Finding.Warning(
                 "The server is healthy but did not report, so its clock and its proxies are not checked.",
-                "Upgrade it if it runs an older version; otherwise check the network between the servers.").About(report.Name);
+                "Check the network between the servers.").About(report.Name);
         }
 
         foreach (var finding in SharedNames(health))
@@ -88,11 +89,7 @@ internal sealed class ClusterChecks(MeshFacts facts)
     {
         var versions = facts.View.Cluster.Servers.Where(s => s.Version.Length > 0).GroupBy(s => s.Version)
             .Select(g => $"{g.Key} ({Finding.List(g.Select(s => s.Name))})").ToList();
-        var lacking =
-            from server in AnnouncedFeatures.Members(facts.View)
-            let missing = string.Join(", ", ServerFeatures.Current.Except(AnnouncedFeatures.Of(facts.View, server)))
-            where missing.Length > 0
-            select Finding.Warning($"The server holds back these features: {missing}.", "Upgrade and restart it.").About(server.Name);
+        var lacking = AnnouncedFeatures.Members(facts.View).Select(server => Shortfall(server)?.About(server.Name)).OfType<Finding>();
         return versions.Count < 2 ? lacking :
         [
             .. lacking,
@@ -143,6 +140,13 @@ internal sealed class ClusterChecks(MeshFacts facts)
     {
         foreach (var name in links.Features.Datacenters)
         {
+            if (links.Statuses.OutdatedVersion(name) is { } version)
+            {
+                var message = $"The datacenter runs {version}, so no config entries or ACLs may be replicated to it.";
+                yield return Finding.Error(message, SupportedVersions.Advice).About(name);
+                continue;
+            }
+
             if (links.Features.Of(name) is not { } features || ServerFeatures.Current.Except(features).ToList() is not [_, ..] missing)
                 continue;
             var isStalled = missing.Exists(feature => ReplicatedRecords.Use(facts.View, feature));
@@ -169,5 +173,18 @@ internal sealed class ClusterChecks(MeshFacts facts)
                 "The leader's log says why. If the primary is lost, run `konsulctl datacenter failover --from PRIMARY --to SECONDARY`.")
                 .About(links.Role.Own);
         }
+    }
+
+    private Finding? Shortfall(ServerMember server)
+    {
+        if (SupportedVersions.IsOutdated(server.Version))
+        {
+            return Finding.Error(
+                $"The server last ran {server.Version}, which the other servers refuse.",
+                $"{SupportedVersions.Advice} If it is lost, remove it with `konsulctl raft remove-peer --id {server.Id}`.");
+        }
+
+        var missing = string.Join(", ", ServerFeatures.Current.Except(AnnouncedFeatures.Of(facts.View, server)));
+        return missing.Length > 0 ? Finding.Warning($"The server holds back these features: {missing}.", "Upgrade and restart it.") : null;
     }
 }

@@ -13,7 +13,6 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Platforms;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Autopilot;
@@ -165,8 +164,7 @@ internal sealed class DiagnosticsEndpoints(
     {
         if (!facts.Deployments.HasGuarded(includes))
             return [];
-        var isSupported = state.Features.IsEnabled(ServerFeatures.GuardedDeployments);
-        var findings = Sorted(facts.Deployments.All(includes, isSupported));
+        var findings = Sorted(facts.Deployments.All(includes));
         return [new("services", "deployments", "No guarded version is rejected or stuck", findings)];
     }
 

@@ -29,6 +29,8 @@ internal sealed class DiagnosticsModule(
 
     public AgentConditions Agents { get; } = new(server.Time);
 
+    public OutdatedClients Outdated => field ??= new(server.State, _refusals, server.Logger<OutdatedClients>());
+
     public void WatchRefusals(ApiMiddleware api, CallerIdentity callers)
     {
         var recorder = new RefusalRecorder(_refusals, server.Acl, certificate, server.Datacenter);

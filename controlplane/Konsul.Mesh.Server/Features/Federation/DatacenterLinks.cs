@@ -51,7 +51,7 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
         _signed = new SignedClient(settings.Datacenter, Proof, time);
         Role = new PrimaryRole(state, settings.Datacenter, settings.PrimaryDatacenter);
         Prober = new DatacenterProber(state, Directory, Client, settings.RetryJoinWan, settings.Wan is not null, time, log);
-        Statuses = new StatusClient(state, Directory, _signed, Role, Prober.Write);
+        Statuses = new StatusClient(state, Directory, _signed, Role, Prober.Write, log);
         state.Features.Secondaries = Features = new DatacenterFeatures(state, Directory, Statuses, Role);
         _store = new DirectoryStore(state, Directory, Services, Statuses);
         Replication = new ReplicationControl(state, security, Directory, Client, Role, time, log);
@@ -134,12 +134,11 @@ internal sealed class DatacenterLinks : IRemoteDatacenters, IAsyncDisposable
 
     /// <summary>
     /// Whether the primary may activate a root. Every secondary is signed again by it at once, so all of them must trust it before. A
-    /// secondary's own root needs no such wait, because it is cross-signed. An older secondary cannot tell: it is waited for only if the
-    /// root is an imported intermediate, whose leaves carry no cross-signed certificate.
+    /// secondary's own root needs no such wait, because it is cross-signed.
     /// </summary>
-    public async Task<bool> IsTrustedRemotelyAsync(string rootId, bool isIntermediate, CancellationToken cancellation) =>
+    public async Task<bool> IsTrustedRemotelyAsync(string rootId, CancellationToken cancellation) =>
         Role.Source is not null || (await Statuses.QueryAllAsync(rootId, cancellation)).All(other =>
-            other.Status?.TrustsRoot ?? (other.Responds ? !isIntermediate : other.Name == Role.Recorded.Replaced));
+            other.Status?.TrustsRoot ?? other.Name == Role.Recorded.Replaced);
 
     /// <summary>Before this server takes writes: recalls the other datacenters and, in the primary, asks whether it still is.</summary>
     public async Task RecallAsync(CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Model.Versioning;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 
@@ -15,6 +16,10 @@ internal sealed record DatacenterStatus(
     string Datacenter, Guid ClusterId, PrimaryClaim Primary, string[] Reaches, WanMember[] Members, bool TrustsRoot,
     ReplicationProgress? Progress, TimeSpan? Lag, ReplicationConfig Config)
 {
-    /// <summary>The features that all of its servers support; null from 0.1.0.</summary>
+    /// <summary>The features that all of its servers support.</summary>
     public string[]? Features { get; init; }
+
+    /// <summary>The version of a running server that is too old; null if it has none.</summary>
+    public string? OutdatedVersion() =>
+        Members.FirstOrDefault(server => server.IsAlive && SupportedVersions.IsOutdated(server.Version))?.Version;
 }

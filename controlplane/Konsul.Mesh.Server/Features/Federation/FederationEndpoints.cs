@@ -16,7 +16,8 @@ namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary><c>/v1/internal/federation/*</c>: calls between datacenters, authenticated by server certificates.</summary>
 internal sealed class FederationEndpoints(
-    ReplicatedState state, BlockingQueries queries, DatacenterProber prober, Func<DnsServer?> names, string datacenter) : IEndpoints
+    ReplicatedState state, BlockingQueries queries, DatacenterProber prober, StatusClient statuses, Func<DnsServer?> names,
+    string datacenter) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -54,6 +55,9 @@ internal sealed class FederationEndpoints(
     {
         var view = await queries.ReadAsync(context, ReplicatedRecords.Topics, view =>
             new BlockingResult<StateView>(ReplicatedRecords.Index(view), view));
+
+        // An outdated server would store a record without the fields that it does not know, such as a restriction of access.
+        await statuses.RequireSupportedAsync(context.Peer, context.Aborted);
         await context.JsonAsync(w => PrimaryReplicator.Write(w, view));
     }
 

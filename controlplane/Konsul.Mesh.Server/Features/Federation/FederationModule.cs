@@ -16,7 +16,7 @@ internal sealed class FederationModule(ServerContext server, CaModule ca, AgentT
     {
         var (state, log) = (server.State, server.Logger<FederationEndpoints>());
         server.Map(
-            new FederationEndpoints(state, server.Queries, Links.Prober, dns, server.Datacenter),
+            new FederationEndpoints(state, server.Queries, Links.Prober, Links.Statuses, dns, server.Datacenter),
             new TrustEndpoints(state, Links, ca.Authority, propagation, members, server.Time, log),
             new OperatorEndpoints(state, Links, new Promotion(state, Links, server.Security, server.Time), log),
             new FeatureEndpoints(state, Links.Features));

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.State.Commands;
@@ -10,11 +9,9 @@ namespace Konsul.Mesh.Server.Features.Federation;
 /// <summary>
 /// Copies the global keys from the primary. Only changed values cross the network, and the list of names after a deletion.
 /// </summary>
-internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient client, PrimaryRole role, TimeProvider time) : IReplicator
+internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient client, PrimaryRole role) : IReplicator
 {
     public const string Path = "/v1/internal/federation/keys";
-
-    private static readonly TimeSpan RetryOldPrimary = TimeSpan.FromSeconds(5);
 
     private Dictionary<string, ulong> _versions = [];
     private bool _needsVersions = true;
@@ -28,15 +25,6 @@ internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient clie
         var known = _needsVersions ? "versions" : $"digest={KeyChanges.DigestOf(_versions)}";
         var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?after={Index}&{known}");
         using var response = await client.PollAsync(primary, target, IReplicator.Wait, cancellation);
-        if (response.StatusCode == HttpStatusCode.NotFound)
-        {
-            // Release 0.1.0 has no global keys to replicate.
-            lag.Received();
-            lag.Applied();
-            await Task.Delay(RetryOldPrimary, time, cancellation);
-            return;
-        }
-
         var body = await DatacenterClient.ReadAsync(response, cancellation);
         var changes = JsonSerializer.Deserialize(body, FederationJson.Default.KeyChanges) ?? throw new InvalidDataException("No changes.");
         if (role.Latest.Name != primary)

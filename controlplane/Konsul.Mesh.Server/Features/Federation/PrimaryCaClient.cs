@@ -40,7 +40,7 @@ internal sealed class PrimaryCaClient(string primary, DatacenterDirectory direct
                 var body = await client.QueryAsync(server, Path, new TrustRequest { Root = root }, Timeout, cancellation);
                 var trust = PrimaryTrust.Shape.Decode(body ?? throw ApiException.Failed("it is not a Konsul server"));
                 return trust.Roots.IsEmpty ? throw ApiException.Failed("the response contains no CA roots")
-                    : trust.Datacenter.Length > 0 && trust.Datacenter != primary ? throw ApiException.Failed($"it is in {trust.Datacenter}")
+                    : trust.Datacenter != primary ? throw ApiException.Failed($"it is in {trust.Datacenter}")
                     : trust;
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested && SignedClient.IsFailure(e))

@@ -3,7 +3,6 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State;
@@ -88,11 +87,10 @@ internal sealed class PrimaryReplicator(
     private async Task<List<Command>?> TryApplyEntriesAsync(
         IReadOnlyList<Command> changes, RevisionStamp stamp, CancellationToken cancellation)
     {
-        var enabled = state.Features.Enabled.ToHashSet();
         var entries = changes.OfType<ConfigCommand>()
-            .Where(change => change.RequiredFeature() is not { } needed || enabled.Contains(needed))
+            .Where(change => change.RequiredFeature() is not { } needed || state.Features.IsEnabled(needed))
             .ToList();
-        if (entries.Count < 2 || !enabled.Contains(ServerFeatures.ConfigSets))
+        if (entries.Count < 2)
             return null;
 
         var set = new ChangeSet([.. entries.OfType<SetConfigEntry>()], [.. entries.OfType<DeleteConfigEntry>()]);

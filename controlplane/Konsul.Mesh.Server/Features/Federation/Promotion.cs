@@ -2,7 +2,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
@@ -25,8 +24,6 @@ internal sealed class Promotion(ReplicatedState state, DatacenterLinks links, Cl
             throw Refused(primary == own ? $"{own} is already the primary" : $"the primary is {primary}, not {DisplayText.Of(from)}");
         if (links.Role.Source != from)
             throw Refused($"{own} has not caught up with the previous failover yet");
-        if (!state.Features.IsEnabled(ServerFeatures.DatacenterFailover))
-            throw Refused($"a server of {own} runs an older version, which cannot follow a failover");
         var witnesses = others.Where(o => o.Name == from ? o.Responds : o.Status?.Reaches.Contains(from) == true)
             .Select(o => o.Name == from ? own : o.Name)
                 .Concat(links.Directory.Find(from) is { IsReachable: true } ? [own] : []).Distinct().ToList();
@@ -37,12 +34,10 @@ internal sealed class Promotion(ReplicatedState state, DatacenterLinks links, Cl
         var (progress, risks) = (links.Replication.Progress, new List<string>());
         if (progress is not { HasSynced: true })
             risks.Add($"{own} has never finished replicating from {from}");
-        foreach (var (name, responds, status) in others.Where(o => o.Name != from))
+        foreach (var (name, _, status) in others.Where(o => o.Name != from))
         {
-            if (status is null || links.Features.Of(name)?.Contains(ServerFeatures.DatacenterFailover) == false)
-                risks.Add(responds
-                    ? $"{name} runs an older version, which will keep following {from}"
-                    : $"{name} is unreachable and may still use {from}");
+            if (status is null)
+                risks.Add($"{name} is unreachable and may still use {from}");
             else if (status.Progress is { } theirs && theirs.Primary == from && IsAhead(theirs, progress))
                 risks.Add($"{name} has replicated later changes, which this failover would undo; promote {name} instead");
         }

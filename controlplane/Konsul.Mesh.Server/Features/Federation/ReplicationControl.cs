@@ -36,7 +36,7 @@ internal sealed class ReplicationControl
         (_state, _directory, _role, _time, _log) = (state, directory, role, time, log);
         Records = new PrimaryReplicator(state, security, client, role, time);
         _records = new Stream(Records, new ReplicationLag(time, Overdue));
-        _keys = new Stream(new KeyReplicator(state, client, role, time), new ReplicationLag(time, Overdue));
+        _keys = new Stream(new KeyReplicator(state, client, role), new ReplicationLag(time, Overdue));
     }
 
     public PrimaryReplicator Records { get; }

@@ -1,54 +1,89 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Versioning;
+using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary>Asks other datacenters for their <see cref="DatacenterStatus"/>. That is how word of a failover spreads.</summary>
 /// <param name="announce">This datacenter's <see cref="DatacenterAnnouncement"/>.</param>
 internal sealed class StatusClient(
-    ReplicatedState state, DatacenterDirectory directory, SignedClient client, PrimaryRole role, Func<byte[]> announce)
+    ReplicatedState state, DatacenterDirectory directory, SignedClient client, PrimaryRole role, Func<byte[]> announce, ILogger log)
 {
     public const string Path = "/v1/internal/federation/status";
+
+    /// <summary>The only release with a build that lacks the route.</summary>
+    private const string VersionWithoutStatus = "0.1.0";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<string, DatacenterStatus> _last = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, string[]> _features = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _outdated = new(StringComparer.Ordinal);
 
     /// <summary>The features that all servers of a datacenter support; null if it has not responded to this process.</summary>
-    public string[]? LastFeatures(string datacenter) => _features.GetValueOrDefault(datacenter);
+    public string[]? LastFeatures(string datacenter) => Last(datacenter)?.Features;
+
+    /// <summary>The version of a running server that is too old, as of the last query; null if there is none, or no response.</summary>
+    public string? OutdatedVersion(string datacenter) => _outdated.GetValueOrDefault(datacenter);
 
     /// <summary>The last status of a datacenter; null if it has sent none to this process.</summary>
     public DatacenterStatus? Last(string datacenter) => _last.GetValueOrDefault(datacenter);
 
-    /// <summary>Asks all at once, and takes no longer than one timeout, or two for a datacenter on 0.1.0.</summary>
+    /// <summary>Asks all at once, and takes no longer than one timeout.</summary>
     /// <param name="rootId">For <see cref="DatacenterStatus.TrustsRoot"/>.</param>
     /// <returns>The status is null for a datacenter that is unreachable or too old to have one.</returns>
     public Task<(string Name, bool Responds, DatacenterStatus? Status)[]> QueryAllAsync(string rootId, CancellationToken cancellation) =>
-        Task.WhenAll(directory.Others.Select(async datacenter =>
+        Task.WhenAll(directory.Others.Select(datacenter => QueryAsync(datacenter, rootId, cancellation)));
+
+    /// <summary>Refuses only on a fresh response, so that a datacenter that this server cannot reach is still served.</summary>
+    /// <exception cref="ApiException">400: the datacenter runs a server that is too old.</exception>
+    public async Task RequireSupportedAsync(string name, CancellationToken cancellation)
+    {
+        var isKnownToBeSupported = Last(name) is not null && OutdatedVersion(name) is null;
+        if (isKnownToBeSupported || directory.Find(name) is not { } datacenter)
         {
-            // One server of a datacenter that responds, and every server of one that does not.
-            var calls = datacenter.ServersByPreference.Take(datacenter.IsReachable ? 1 : int.MaxValue)
-                .Select(s => QueryAsync(datacenter.Name, s, rootId, cancellation));
-            await foreach (var call in Task.WhenEach(calls))
+            return;
+        }
+
+        await QueryAsync(datacenter, "", cancellation);
+        if (OutdatedVersion(name) is not null)
+        {
+            // The other side logs only the first 64 characters.
+            throw ApiException.BadRequest($"Upgrade this datacenter: the primary needs {SupportedVersions.Oldest} or later.");
+        }
+    }
+
+    private async Task<(string Name, bool Responds, DatacenterStatus? Status)> QueryAsync(
+        KnownDatacenter datacenter, string rootId, CancellationToken cancellation)
+    {
+        // One server of a datacenter that responds, and every server of one that does not.
+        var calls = datacenter.ServersByPreference.Take(datacenter.IsReachable ? 1 : int.MaxValue)
+            .Select(server => QueryAsync(datacenter.Name, server, rootId, cancellation));
+        await foreach (var call in Task.WhenEach(calls))
+        {
+            if (await call is (true, var status))
             {
-                if (await call is not (true, var status))
-                    continue;
-                _features[datacenter.Name] = status is null ? []
-                    : status.Features ?? await InferFeaturesAsync(datacenter, cancellation);
+                RecordOutdated(datacenter.Name, status is null ? VersionWithoutStatus : status.OutdatedVersion());
                 return (datacenter.Name, true, status);
             }
+        }
 
-            return (datacenter.Name, false, (DatacenterStatus?)null);
-        }));
+        RecordOutdated(datacenter.Name, version: null);
+        return (datacenter.Name, false, null);
+    }
 
-    /// <summary>0.1.0 announces no features: commit 5846d51e has the status route, and 64895f8 does not.</summary>
-    private async Task<string[]> InferFeaturesAsync(KnownDatacenter datacenter, CancellationToken cancellation)
+    private void RecordOutdated(string datacenter, string? version)
     {
-        var calls = datacenter.Servers.Except(datacenter.Silent).Select(server => QueryAsync(datacenter.Name, server, "", cancellation));
-        var responses = await Task.WhenAll(calls);
-        return responses.Any(response => response is (true, null)) ? [] : [.. ServerFeatures.ImpliedByNamespaces];
+        if (version is null)
+        {
+            _outdated.TryRemove(datacenter, out _);
+        }
+        else if (_outdated.TryAdd(datacenter, version))
+        {
+            log.LogError("{Refusal}", SupportedVersions.Refusal($"A server of datacenter {datacenter} runs", version));
+        }
     }
 
     private async Task<(bool Responds, DatacenterStatus? Status)> QueryAsync(

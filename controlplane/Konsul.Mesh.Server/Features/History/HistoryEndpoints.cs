@@ -11,11 +11,9 @@ using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.History;
 
@@ -75,7 +73,6 @@ internal sealed class HistoryEndpoints(
     {
         var (kind, name) = KeyOf(context);
         ConfigPermissions.RequireRead(context.Access, kind, name);
-        await state.Features.RequireAsync(ServerFeatures.ConfigHistory, context.Aborted);
         var view = await queries.ViewAsync(context);
         var revisions = RevisionsOf(view, kind, name).AsEnumerable().Reverse();
         var removed = new RemovedCredentials(view.Config.Find(kind, name));
@@ -88,11 +85,10 @@ internal sealed class HistoryEndpoints(
         var (kind, name) = KeyOf(context);
         ConfigPermissions.RequireWrite(context.Access, kind, name);
         ConfigPermissions.RequireRead(context.Access, kind, name);
-        await state.Features.RequireAsync(ServerFeatures.ConfigHistory, context.Aborted);
         await state.BarrierAsync(context.Aborted);
         var revisions = RevisionsOf(state.View, kind, name);
         var (current, target) = (revisions[^1], Target(revisions, context.Query.Value("to")));
-        var stamp = RevisionNames.StampOf(context, state) with { Reason = $"rollback to revision {target.Number}" };
+        var stamp = RevisionNames.StampOf(context) with { Reason = $"rollback to revision {target.Number}" };
         var index = current.Entry?.ModifyIndex ?? 0;
         ConfigCommand command = target.Entry is { } entry
             ? ConfigEndpoints.CommandOf(entry, time.GetUtcNow()) with { Cas = index, Stamp = stamp }

@@ -6,7 +6,6 @@ using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State.ConfigEntries;
@@ -70,13 +69,12 @@ internal sealed class ReleaseEndpoints(ReplicatedState state, EmptySubsets empty
     {
         var (isDryRun, isForced) = (TrafficQuery.Flag(context, "dry-run"), TrafficQuery.Flag(context, "force"));
         var name = RevisionNames.Check(context.Query.Value("name"));
-        var stamp = RevisionNames.StampOf(context, state) with { Reason = Reason };
+        var stamp = RevisionNames.StampOf(context) with { Reason = Reason };
         if (name.Length == 0)
             throw ApiException.BadRequest("Must provide the name of the release");
         if (stamp.Name == name)
             throw ApiException.BadRequest("The rollback of a release cannot have the release's name");
 
-        await state.Features.RequireAsync(ServerFeatures.ConfigSets, context.Aborted);
         await state.BarrierAsync(context.Aborted);
         var view = state.View;
         var release = NamedRelease.Find(context, view.History, name, context.Query.Value("actor"));

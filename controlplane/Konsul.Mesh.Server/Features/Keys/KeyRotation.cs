@@ -4,7 +4,6 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Hosting.Lifecycle;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
@@ -35,7 +34,6 @@ internal sealed class KeyRotation(
     public async Task<(string Previous, string Current, List<string> Unreachable)> RotateAsync(CancellationToken cancellation)
     {
         await state.BarrierAsync(cancellation);
-        await state.Features.RequireAsync(ServerFeatures.KeyRotation, cancellation);
         var from = keys.InUse(state.View.Ca);
         var to = await NextKeyAsync(from, cancellation);
         var reports = await QueryEachAsync(server => PrepareAsync(server, to.Id, cancellation));
@@ -90,7 +88,6 @@ internal sealed class KeyRotation(
         var view = state.View;
         if (view.Ca is null || !from.Opens(view.Ca))
             throw new ApiException(409, "Another rotation has replaced the key-encryption key");
-        await state.Features.RequireAsync(ServerFeatures.KeyRotation, cancellation);
         var result = await state.TryProposeAsync(Rewrap(view, from, to), cancellation);
         return result.Success || (result.Failure == ApplyFailure.Conflict ? false : throw ApiException.Failed(result.Reason));
     }

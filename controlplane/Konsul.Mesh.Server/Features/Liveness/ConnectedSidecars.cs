@@ -30,19 +30,19 @@ internal sealed class ConnectedSidecars(LocalPresence local, FleetPace pace, ISe
 
         var answers = await peers.CallEachAsync(PeerCallKind.ListConnected, request.ToByteArray(), cancellationToken);
         var updates = answers.Where(a => !a.Response.IsEmpty)
-            .ToDictionary(a => a.Server, a => PresenceText.Decode(a.Response.Span) ?? PresenceUpdate.Parser.ParseFrom(a.Response.Span));
+            .ToDictionary(a => a.Server, a => PresenceUpdate.Parser.ParseFrom(a.Response.Span));
         updates[""] = local.Read(request);
         foreach (var (server, update) in updates)
             Apply(server, update);
         Expire(updates);
 
-        // A 0.1.0 server does not count its streams, and an unresponsive one may still have some.
-        var isCounted = updates.Count > answers.Count && updates.Values.All(u => u.Run != 0);
+        // An unresponsive server may still have streams.
+        var isCounted = updates.Count > answers.Count;
         _fairShare = isCounted ? (uint)Math.Ceiling(updates.Values.Average(u => u.Streams)) : 0;
         if (peers.ServeWhileUnreachable && answers.FirstOrDefault(a => a.Response.IsEmpty).Server is { } silent)
         {
             if (++_incomplete % 60 == 10)
-                log.LogWarning("Proxy liveness is suspended: server {Server} needs an upgrade, or its gRPC port is unreachable", silent);
+                log.LogWarning("Proxy liveness is suspended: the gRPC port of server {Server} is unreachable", silent);
             return null;
         }
 

@@ -53,12 +53,7 @@ internal sealed class LocalPresence(
             presence.Release(key);
     }
 
-    /// <summary>Serves <see cref="PresenceRequest"/>, or the empty request of a 0.1.0 leader.</summary>
-    public byte[] OnCall(ReadOnlyMemory<byte> body)
-    {
-        var update = Read(PresenceRequest.Parser.ParseFrom(body.Span));
-        return body.IsEmpty ? PresenceText.Encode(update) : update.ToByteArray();
-    }
+    public byte[] OnCall(ReadOnlyMemory<byte> body) => Read(PresenceRequest.Parser.ParseFrom(body.Span)).ToByteArray();
 
     public PresenceUpdate Read(PresenceRequest request)
     {

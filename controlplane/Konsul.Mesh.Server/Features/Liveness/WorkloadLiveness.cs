@@ -107,7 +107,7 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
     private static CheckUpdate NoHeartbeat(HealthCheck check) =>
         new() { Node = check.Node, CheckId = check.CheckId, Status = CheckStatus.Critical, Output = LivenessChecks.NoHeartbeat };
 
-    /// <summary>A 0.1.0 proxy never registers again, so its own, long DeregisterCriticalServiceAfter applies.</summary>
+    /// <summary>Only a registration that 0.1.0 stored has a DeregisterCriticalServiceAfter of its own.</summary>
     private static TimeSpan ReapDelay(CatalogView catalog, HealthCheck check) =>
         SidecarTranslator.WithSidecar(catalog, check.Node, check.ServiceId).SelectMany(id => catalog.ChecksOf(check.Node, id))
             .Any(c => c.ServiceId.Length > 0 && c.CheckId != check.CheckId && c.Type is not (CheckKind.Sidecar or CheckKind.Alias))

@@ -1,25 +1,20 @@
-using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Keys;
 
 namespace Konsul.Mesh.Server.Features.Login;
 
 /// <summary>Prepares an auth method for storage: checks its provider, sets its defaults and encrypts its secrets.</summary>
-internal sealed class AuthMethodPreparer(IDataCipher cipher, FeatureGate gate, TimeProvider time)
+internal sealed class AuthMethodPreparer(IDataCipher cipher, TimeProvider time)
 {
     /// <summary>Groups are read only at login, so a person's token must expire.</summary>
     private static readonly TimeSpan DefaultTtlForPeople = TimeSpan.FromHours(1);
 
-    /// <summary>
-    /// The method as it is to be stored. An older server stores any type and configuration, but would deny the logins of those that it
-    /// does not know, so they wait for the upgrade.
-    /// </summary>
+    /// <summary>The method as it is to be stored.</summary>
     /// <exception cref="FormatException">The configuration is invalid.</exception>
     /// <exception cref="IdentityProviderException">OIDC discovery fails, or libldap is missing.</exception>
     public Task<AclAuthMethod> PrepareAsync(AclAuthMethod method, AclAuthMethod? old, CancellationToken cancellation) => method.Type switch
     {
-        AuthMethodTypes.Jwt => PrepareJwtAsync(method, old, cancellation),
+        AuthMethodTypes.Jwt => PrepareJwtAsync(method, old),
         AuthMethodTypes.Ldap => PrepareLdapAsync(Expiring(method), old, cancellation),
         AuthMethodTypes.Oidc => PrepareOidcAsync(Expiring(method), old, cancellation),
         _ => Task.FromResult(method),
@@ -28,13 +23,12 @@ internal sealed class AuthMethodPreparer(IDataCipher cipher, FeatureGate gate, T
     private static AclAuthMethod Expiring(AclAuthMethod method) =>
         method.MaxTokenTtl > TimeSpan.Zero ? method : method with { MaxTokenTtl = DefaultTtlForPeople };
 
-    private async Task<AclAuthMethod> PrepareJwtAsync(AclAuthMethod method, AclAuthMethod? old, CancellationToken cancellation)
+    private async Task<AclAuthMethod> PrepareJwtAsync(AclAuthMethod method, AclAuthMethod? old)
     {
         var config = JwtConfig.Parse(method.Config);
         if (config.Remote is not { } remote)
             return method;
 
-        await gate.RequireAsync(ServerFeatures.LoginMethods, cancellation);
         var before = old is null ? null : JwtConfig.Parse(old.Config);
         var isSameIssuer = before?.Remote == remote && before.Rules.Issuer == config.Rules.Issuer;
         if (remote.IsDiscovery && !isSameIssuer)
@@ -44,7 +38,6 @@ internal sealed class AuthMethodPreparer(IDataCipher cipher, FeatureGate gate, T
 
     private async Task<AclAuthMethod> PrepareLdapAsync(AclAuthMethod method, AclAuthMethod? old, CancellationToken cancellation)
     {
-        await gate.RequireAsync(ServerFeatures.LoginMethods, cancellation);
         var config = LdapConfig.Parse(method.Config);
         LdapSession.RequireLibrary(config);
         var kept = old is not null && LdapConfig.Parse(old.Config).BindsLike(config) ? old : null;
@@ -54,7 +47,6 @@ internal sealed class AuthMethodPreparer(IDataCipher cipher, FeatureGate gate, T
     private async Task<AclAuthMethod> PrepareOidcAsync(AclAuthMethod method, AclAuthMethod? old, CancellationToken cancellation)
     {
         const string Destination = "OIDCDiscoveryURL, OIDCDiscoveryCACert or OIDCClientID";
-        await gate.RequireAsync(ServerFeatures.OidcLogin, cancellation);
         var config = OidcConfig.Parse(method.Config);
         if (config.Assertion is { PemKey: not AuthMethodSecret.Hidden } assertion)
             ClientAssertionConfig.RequireKey(assertion.PemKey);

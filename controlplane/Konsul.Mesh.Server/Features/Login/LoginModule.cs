@@ -15,7 +15,7 @@ internal static class LoginModule
         var authenticator = new Authenticator(kubernetes, health.Keys, cipher, server.Time, server.Logger<Authenticator>());
         var logins = new LoginService(acl, authenticator, health, server.Datacenter, server.Time, server.Logger<LoginEndpoints>());
         server.Map(
-            new AuthMethodEndpoints(acl, new AuthMethodPreparer(cipher, server.State.Features, server.Time), probe),
+            new AuthMethodEndpoints(acl, new AuthMethodPreparer(cipher, server.Time), probe),
             new LoginEndpoints(acl, logins),
             new VaultLoginEndpoints(acl, logins, new VaultAuth(server.Datacenter, server.Time)));
         return logins;

@@ -9,7 +9,6 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
@@ -82,7 +81,6 @@ internal sealed class PeeringEndpoints(ServerContext server, StreamRegistry regi
     private async Task EstablishAsync(ApiContext context)
     {
         var body = await context.DecodeAsync(PeeringRequest.Establish);
-        await _state.Features.RequireAsync(ServerFeatures.Peering, context.Aborted);
         await _state.BarrierAsync(context.Aborted);
         var view = _state.View;
         var planned = body.ApplyTo(view.Peerings.Find(body.PeerName), isDialer: true);

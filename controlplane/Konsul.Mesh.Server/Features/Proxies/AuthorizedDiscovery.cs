@@ -4,6 +4,7 @@ using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Streams;
 using Konsul.Mesh.Server.Features.Ca;
+using Konsul.Mesh.Server.Features.Diagnostics.Refusals;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Proxies;
@@ -12,25 +13,28 @@ namespace Konsul.Mesh.Server.Features.Proxies;
 /// Authorizes the discovery stream in the same way as signing. With ACLs on, a proxy receives only the instances that its token may
 /// read, and the stream ends when the token is no longer valid.
 /// </summary>
-internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity callers, IAclResolver acl)
+internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity callers, IAclResolver acl, OutdatedClients outdated)
     : Wire.V1.Discovery.DiscoveryBase
 {
     public override async Task StreamDeltas(
         IAsyncStreamReader<DeltaRequest> requestStream, IServerStreamWriter<DeltaResponse> responseStream, ServerCallContext context)
     {
-        if (!acl.Enabled)
-        {
-            await inner.StreamDeltas(requestStream, responseStream, context);
-            return;
-        }
-
         if (!await requestStream.MoveNext(context.CancellationToken))
             return;
         var first = requestStream.Current;
         first.Node ??= new ProxyNode();
         var proxy = first.Node.ProxyId;
-        var node = first.Node.Node = callers.NodeOf(proxy, first.Node.Node, first.Node.Host);
+        var node = callers.NodeOf(proxy, first.Node.Node, first.Node.Host);
+        if (!acl.Enabled)
+        {
+            outdated.RequireSupported(first.Node, node, context.GetHttpContext());
+            await inner.StreamDeltas(new Replayed(first, requestStream), responseStream, context);
+            return;
+        }
+
+        first.Node.Node = node;
         var caller = callers.Authorize(context, proxy, node);
+        outdated.RequireSupported(first.Node, node, context.GetHttpContext());
         (AclCaller Token, ReadAccess? Reads)? known = null;
         var visibility = new EndpointVisibility(caller.Access.Topics, CurrentAccess)
         {

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
-using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Rehearsal;
 using Konsul.Mesh.Contracts.Routes;
@@ -13,7 +12,6 @@ using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
@@ -22,7 +20,7 @@ namespace Konsul.Mesh.Server.Features.Rehearsal;
 
 /// <summary><c>/v1/mesh/intentions/*</c>: rehearses and suggests intentions from observed traffic. Writes nothing.</summary>
 internal sealed class RehearsalEndpoints(
-    ReplicatedState state, BlockingQueries queries, TrafficStore traffic, ApiSettings settings, ClusterSecurity security) : IEndpoints
+    BlockingQueries queries, TrafficStore traffic, ApiSettings settings, ClusterSecurity security) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -36,8 +34,6 @@ internal sealed class RehearsalEndpoints(
         context.Access.Require(AclResource.Intention, AclAccess.Read, Intention.Everything);
         var asked = TrafficQuery.Window(context);
         var proposal = Proposal.Read((await context.BodyAsync()).Span, context);
-        if (proposal.Entries.Any(EntryNamespaces.AreUsedBy))
-            await state.Features.RequireAsync(ServerFeatures.Namespaces, context.Aborted);
         var view = await queries.ViewAsync(context);
         var notes = new List<string>();
         var before = new MeshPolicy(view, security.AllowsCallsByDefault);
@@ -143,15 +139,10 @@ internal sealed class RehearsalEndpoints(
                 || proposal.Entries.Any(e => e is ServiceDefaults && !context.Access.Allows(AclResource.Intention, AclAccess.Read, e.Name));
 
     /// <summary>The callers whose passthrough traffic is missing from the result.</summary>
-    private IEnumerable<Gap> PassthroughGaps(ApiContext context, Func<string, bool> isAffected) => (
-        from proxy in traffic.Proxies
-        where isAffected(proxy.Service)
-        let isHidden = !context.Sees.Service(proxy.Service)
-        where isHidden || proxy.Status.Version.StartsWith("0.1.", StringComparison.Ordinal)
-        select isHidden
-            ? new Gap(GapKind.Forbidden, "", "Passthrough traffic of services that this token may not read is left out")
-            : new Gap(GapKind.NotReporting, proxy.Service, $"A proxy of {proxy.Service} is too old to report passthrough traffic"))
-        .Distinct();
+    private IEnumerable<Gap> PassthroughGaps(ApiContext context, Func<string, bool> isAffected) =>
+        traffic.Proxies.Any(proxy => isAffected(proxy.Service) && !context.Sees.Service(proxy.Service))
+            ? [new Gap(GapKind.Forbidden, "", "Passthrough traffic of services that this token may not read is left out")]
+            : [];
 
     /// <summary>The parts of a proposal about which the observed calls say nothing.</summary>
     private static IEnumerable<Gap> Unjudged(Proposal proposal, PolicyComparison comparison, EgressComparison egress, Observation observed)

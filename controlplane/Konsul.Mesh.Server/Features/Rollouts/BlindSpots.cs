@@ -37,13 +37,7 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
             select $"Most calls of a steady caller that {subject} affects have stopped, or are no longer reported.").FirstOrDefault();
     }
 
-    private string? Unreported()
-    {
-        if (sample.IsPartial)
-            return "The calls of a datacenter could not be seen in full.";
-        var isUnexamined = sample.Groups.Any(series => series.Intervals.Any(counts => counts.Outcomes.Unexamined > 0));
-        return isUnexamined ? "Some proxies are older than 0.3.0, so calls that hang or are retried cannot be seen." : null;
-    }
+    private string? Unreported() => sample.IsPartial ? "The calls of a datacenter could not be seen in full." : null;
 
     private string? Shortage()
     {

@@ -5,7 +5,6 @@ using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State;
@@ -66,9 +65,6 @@ internal sealed class DeploymentEndpoints(ServerContext server, RegisteredVersio
     private async Task ListAsync(ApiContext context)
     {
         var view = await server.Queries.ViewAsync(context);
-        if (!server.State.Features.IsEnabled(ServerFeatures.GuardedDeployments))
-            await server.State.Features.RequireAsync(ServerFeatures.GuardedDeployments, context.Aborted);
-
         var (service, name) = (ServiceIn(context), context.Query.Value("version"));
         var present = registered.Of(view.Catalog).ToDictionary(version => (version.Service, Version: version.Name));
         var remembered = view.Rollouts.AllVersions.SelectMany(all => all.Released.Select(version => (all.Service, Version: version)));

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
@@ -35,8 +34,6 @@ internal sealed class DeploymentSupervisor(ServerContext server, RegisteredVersi
     {
         if (tenure == TimeSpan.Zero)
             _aloneSince.Clear();
-        if (!server.State.Features.IsEnabled(ServerFeatures.GuardedDeployments))
-            return;
 
         var view = server.State.View;
         var versions = registered.Of(view.Catalog);

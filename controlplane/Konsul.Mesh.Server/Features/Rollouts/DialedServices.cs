@@ -52,7 +52,7 @@ internal sealed class DialedServices(ServerContext server, DiscoveryService disc
         static HashSet<string> DialedBy(IEnumerable<ConnectedProxy> agents) => [.. agents.SelectMany(a => a.LoadedServices)];
     }
 
-    /// <returns>Null if the server is unreachable, or too old to know the call.</returns>
+    /// <returns>Null if the server is unreachable.</returns>
     private async Task<List<DialingClient>?> AskAsync(ServerMember member, CancellationToken cancellation)
     {
         var call = server.Peers!.CallAsync(member, PeerCallKind.ListDialed, default, cancellation);

@@ -58,14 +58,14 @@ internal sealed class ForecastCollector(
         var (clients, isComplete) = await dialed.CollectAsync(before, cancellation);
         var calls = before.Peerings.All.Any() ? traffic.Calls(window: null).Calls : [];
         var forecast = Forecast.Of(before, after, discovery.Options, calls, clients);
-        var gap = $"The proxyless clients of a server in {server.Datacenter} were not checked: it is unreachable or runs an older version.";
+        var gap = $"The proxyless clients of a server in {server.Datacenter} were not checked: it is unreachable.";
         return isComplete ? forecast : forecast with { Notes = [.. forecast.Notes, gap] };
     }
 
     private async Task<Forecast> RemoteAsync(string datacenter, ForecastRequest request, CancellationToken cancellation)
     {
         var missing = new Forecast(
-            [], [$"The peers and proxyless apps of {datacenter} were not checked: it is unreachable, behind or runs an older version."]);
+            [], [$"The peers and proxyless apps of {datacenter} were not checked: it is unreachable or behind."]);
         if (links.Directory.Find(datacenter) is not { MayBeReachable: true })
             return missing;
         using var timeout = new CancellationTokenSource(DatacenterTimeout, server.Time);

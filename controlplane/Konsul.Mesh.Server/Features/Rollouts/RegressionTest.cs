@@ -70,7 +70,7 @@ internal static class RegressionTest
         // Each group is another chance of a false alarm. Adding this to the critical G is about a Bonferroni correction.
         var penalty = 2 * Math.Log(groups);
 
-        // A baseline of an older server has fewer dispersions, and is compared by the metrics that it knew.
+        // A baseline that an earlier release stored has fewer dispersions, and is compared by the metrics that it has.
         foreach (var (metric, dispersion) in CallMetric.AllFor(baseline.Total).Zip(baseline.Dispersion))
         {
             if (!Applies(metric, comparison, total))

@@ -9,7 +9,6 @@ using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Traffic;
@@ -136,7 +135,6 @@ internal sealed class RolloutEndpoints(
         var (body, isDryRun) = (await context.BodyAsync(), TrafficQuery.Flag(context, "dry-run"));
         var request = RolloutRequest.Shape.DecodeLarge(body.Span);
         var entries = Authorize(context, request, body);
-        await _state.Features.RequireAsync(ServerFeatures.ConfigHistory, context.Aborted);
         await _state.BarrierAsync(context.Aborted);
         var (view, now) = (_state.View, server.Time.GetUtcNow());
         if (view.Rollouts.Find(request.Id) is not null)

@@ -134,7 +134,7 @@ internal static class RolloutSteps
         if (command.Rollout.Canary is { } plan && ResolverOnStable(plan, config) is { } resolver && IsManaged(resolver))
             reason += $" Kubernetes manages the resolver: set its defaultSubset to {plan.Canary} there.";
 
-        // An older server has left the default subset alone if it began the last step.
+        // An earlier release has left the default subset alone if it began the last step.
         command = WithDefaultSubset(command, config, now);
         return command with { Rollout = command.Rollout.Ended(RolloutStatus.Promoted, reason, now) };
     }

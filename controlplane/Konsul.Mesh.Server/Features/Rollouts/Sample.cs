@@ -12,22 +12,11 @@ internal sealed record Sample(IReadOnlyList<Sample.Series> Groups, IReadOnlyList
     /// <summary>The calls to rehearse.</summary>
     public IReadOnlyList<ObservedCall> Observed { get; init; } = [];
 
-    /// <summary>Not set by older servers.</summary>
+    /// <summary>Always set: a 0.5.0 server takes a sample without it for a partial one.</summary>
     public bool IncludesOutcomes { get; init; }
 
-    /// <summary>Whether a datacenter gave no sample, or none with outcomes. One of the notes says which.</summary>
+    /// <summary>Whether a datacenter gave no sample. One of the notes says which.</summary>
     public bool IsPartial { get; init; }
-
-    /// <summary>Leaves out what older servers cannot store.</summary>
-    public Sample WithoutOutcomes()
-    {
-        var groups = Groups.Select(series => series with
-        {
-            Intervals = [.. series.Intervals.Select(counts => counts with { Outcomes = default })],
-            IsSteady = false,
-        });
-        return this with { Groups = [.. groups], IncludesOutcomes = false };
-    }
 
     /// <param name="Intervals">Those with calls, oldest first.</param>
     /// <param name="Seconds">From the first of them until now.</param>

@@ -2,8 +2,6 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Discovery;
-using Konsul.Mesh.Model.Intentions;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Rehearsal;
@@ -77,20 +75,11 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
             return await LocalAsync(request, view, cancellation) with { Nacks = [] };
 
         var all = await Task.WhenAll(AskOthers(request, cancellation).Append(LocalAsync(request, view, cancellation)));
-        var sample = new Sample([.. all.SelectMany(s => s.Groups)], [.. all.SelectMany(s => s.Nacks)], [.. all.SelectMany(s => s.Notes)])
+        return new Sample([.. all.SelectMany(s => s.Groups)], [.. all.SelectMany(s => s.Nacks)], [.. all.SelectMany(s => s.Notes)])
         {
             IsPartial = all.Any(s => s.IsPartial),
         };
-        return server.State.Features.IsEnabled(ServerFeatures.RolloutOutcomes)
-            ? sample
-            : WithOldServers(sample.WithoutOutcomes(), server.Datacenter);
     }
-
-    private static Sample WithOldServers(Sample sample, string datacenter) => sample with
-    {
-        IsPartial = true,
-        Notes = [.. sample.Notes, $"Calls that hang or are retried in {datacenter} cannot be seen until its servers are upgraded."],
-    };
 
     private IEnumerable<Task<Sample>> AskOthers(SampleRequest request, CancellationToken cancellation) =>
         links.Names.Where(name => name != server.Datacenter).Select(name => RemoteAsync(name, request, cancellation));
@@ -130,7 +119,7 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
 
     private async Task<Sample> RemoteAsync(string datacenter, SampleRequest request, CancellationToken cancellation)
     {
-        var missing = new Sample([], [], [$"The calls in {datacenter} were not judged: it is unreachable or runs an older version."])
+        var missing = new Sample([], [], [$"The calls in {datacenter} were not judged: it is unreachable."])
         {
             IsPartial = true,
         };
@@ -144,12 +133,7 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
             using var response = await links.Client.SendAsync(
                 datacenter, host => new(HttpMethod.Post, $"https://{host}{Path}") { Content = new ByteArrayContent(body) }, either.Token);
             var sample = JsonSerializer.Deserialize(await DatacenterClient.ReadAsync(response, either.Token), SampleJson.Default.Sample);
-            return sample switch
-            {
-                null => missing,
-                { IncludesOutcomes: false, Groups.Count: > 0 } => WithOldServers(sample, datacenter),
-                _ => sample,
-            };
+            return sample ?? missing;
         }
         catch (Exception e) when (e is ApiException or HttpRequestException or IOException or OperationCanceledException or JsonException)
         {

@@ -3,12 +3,9 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Versioning;
-using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
-using Konsul.Mesh.State.Federation;
 using Konsul.Mesh.State.Snapshots;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
@@ -80,11 +77,7 @@ internal sealed class SnapshotRestore(ReplicatedState state, Func<StateView, Can
             throw new SnapshotRefusedException(e.Message);
         }
 
-        foreach (var sample in SnapshotFeatures.Samples(store.View))
-            await state.Features.RequireAsync(sample, cancellation);
         var prepared = await prepare(store.View, cancellation);
-        if (store.View.Ca is { } ca && RootPublisher.NeedsExtendedCa(CaManager.Sealed(ca)))
-            await state.Features.RequireAsync(ServerFeatures.ExtendedCa, cancellation);
         if (!ReferenceEquals(prepared, store.View))
         {
             snapshot.SetLength(0);

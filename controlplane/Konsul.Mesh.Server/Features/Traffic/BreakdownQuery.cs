@@ -145,8 +145,8 @@ internal sealed class BreakdownQuery(ApiContext context, TrafficScope scope, Tra
         var gaps = subjects.Select(g => new TrafficGap(
             GapKind.NoBreakdown, g.Key, DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(start, g.Min(m => m.From))),
             DateTimeOffset.FromUnixTimeMilliseconds(g.Max(m => m.To)),
-            $"Some calls{(g.Key.Length > 0 ? $" that {g.Key} reported" : "")} may be in no row: a proxy or server ran an older version, "
-                + "or --traffic-memory-mib is too low")).ToList();
+            $"Some calls{(g.Key.Length > 0 ? $" that {g.Key} reported" : "")} may be in no row: "
+                + "memory was short; raise --traffic-memory-mib")).ToList();
         if (HidesIdentities)
             gaps.Add(new(GapKind.Forbidden, "", window.From, window.To, "Pods whose identity this token may not read are left out"));
         return gaps;

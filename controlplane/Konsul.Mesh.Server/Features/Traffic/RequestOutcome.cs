@@ -14,7 +14,7 @@ internal enum RequestOutcome
     /// <summary>Requests that matched no host or route. Their series has an empty destination, and no other counts.</summary>
     Unrouted,
 
-    /// <summary>Requests of proxies that are too old to report the other outcomes.</summary>
+    /// <summary>Never counted. It keeps its place in the records that 0.5.0 servers exchange.</summary>
     Unexamined,
     Abandoned,
     AbandonedLate,

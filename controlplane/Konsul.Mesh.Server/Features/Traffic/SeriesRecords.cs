@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Server.Features.Traffic;
 /// length, its letters and its count. Servers copy records from each other, so the format is part of the wire protocol.
 /// </summary>
 /// <remarks>
-/// The format has grown in ways that older servers can read. The client errors are the upper 32 bits of the length, which they ignore.
+/// Servers of different releases exchange this format. The client errors are the upper 32 bits of the length.
 /// Each <see cref="RequestOutcome"/> is written like a flag of one lowercase letter, while the letters of real flags are uppercase.
 /// </remarks>
 internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)

@@ -56,7 +56,7 @@ internal sealed class TapEndpoints(
     }
 
     private static string Unserved(string service) =>
-        $"No proxy of \"{service}\" can serve a tap: none is connected, or they run an older version or have reporting turned off, "
+        $"No proxy of \"{service}\" can serve a tap: none is connected, or they have reporting turned off, "
         + "or the service is proxyless";
 
     private static void WriteLine<T>(PipeWriter body, T line, JsonTypeInfo<T> type)

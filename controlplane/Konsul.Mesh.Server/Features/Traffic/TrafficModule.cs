@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Fleet;
@@ -10,13 +9,12 @@ namespace Konsul.Mesh.Server.Features.Traffic;
 internal sealed class TrafficModule
 {
     private readonly ServerContext _server;
-    private volatile Support? _pacing;
 
     public TrafficModule(ServerContext server, CallerIdentity callers, KeepaliveResponder keepalives)
     {
         _server = server;
         var (state, time) = (server.State, server.Time);
-        var pace = new ReportPace(server.Settings.Traffic, () => server.Pace.IsVeryLarge && AllServersPace(), time);
+        var pace = new ReportPace(server.Settings.Traffic, () => server.Pace.IsVeryLarge, time);
         Store = new TrafficStore(server.Settings.Traffic, server.Datacenter, () => state.View, time) { Pace = pace };
         server.Own(new TrafficMetrics(server.Parts.Metrics) { Store = Store });
         var hub = new ReportHub(time);
@@ -40,15 +38,4 @@ internal sealed class TrafficModule
         Reports.Start();
         return _server.Own(Replicator).StartAsync(_server.Peers!, cancellation);
     }
-
-    /// <summary>Cached for each version of the state, because every message to a proxy asks.</summary>
-    private bool AllServersPace()
-    {
-        var (index, known) = (_server.State.View.Index, _pacing);
-        if (known?.Index != index)
-            _pacing = known = new Support(index, _server.State.Features.IsEnabled(ServerFeatures.ReportPacing));
-        return known.IsEnabled;
-    }
-
-    private sealed record Support(ulong Index, bool IsEnabled);
 }

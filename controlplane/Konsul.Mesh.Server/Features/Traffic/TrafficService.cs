@@ -24,7 +24,7 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
     private const double BytesPerSecond = 256 << 10;
     private const double BurstBytes = 4 << 20;
 
-    /// <summary>An interval is acknowledged once every server has it, or after this long: a server may be down or too old.</summary>
+    /// <summary>An interval is acknowledged once every server has it, or after this long: a server may be down.</summary>
     private static readonly TimeSpan AcknowledgeWithin = TimeSpan.FromSeconds(15);
 
     private readonly CancellationTokenSource _stopping = new();

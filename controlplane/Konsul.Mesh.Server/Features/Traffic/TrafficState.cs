@@ -51,8 +51,6 @@ internal sealed class TrafficState
         {
             var key = EdgeKey.Of(edge);
             _stats.Set(edge);
-            if (!entry.Interval.IncludesOutcomes)
-                _stats.AddOutcome(RequestOutcome.Unexamined, edge.Requests);
             if (_stats is { IsEmpty: true, HasOutcomes: false })
                 continue;
             complete &= AddCalls(key, edge, entry.Service, start, end);

@@ -39,7 +39,7 @@ internal sealed class TrafficStats
 
     public double RequestsPerSecond { get; set; }
 
-    /// <summary>Not among <see cref="Values"/>, because older servers cannot read a record with more of those.</summary>
+    /// <summary>Not among <see cref="Values"/>, because a 0.5.0 server cannot read a record with more of those.</summary>
     public double ClientErrorsValue { get; set; }
 
     public long Requests => Count(RequestsIndex);
@@ -54,7 +54,7 @@ internal sealed class TrafficStats
     /// <summary>Failed requests and connections, without the denied ones.</summary>
     public long Errors => Math.Min(Count(ErrorsIndex), Requests + Connections - Denied);
 
-    /// <summary>Responses with status 4xx or its gRPC equivalent, without denials. Older proxies report none.</summary>
+    /// <summary>Responses with status 4xx or its gRPC equivalent, without denials.</summary>
     public long ClientErrors => (long)Math.Min(ClientErrorsValue + 0.5, Requests + Connections - Denied - Errors);
 
     /// <summary>Excludes denied calls; null if there are no others.</summary>
@@ -197,7 +197,7 @@ internal sealed class TrafficStats
         return counted.ToDictionary(flag => flag.Key, flag => (long)(flag.Value + 0.5));
     }
 
-    /// <summary>Limits the counts here, because an older server passes them on unchecked.</summary>
+    /// <summary>Limits the counts, which a proxy may overstate.</summary>
     private void AddOutcomes(OutcomeReport outcomes, ulong requests, ulong connections)
     {
         var overdue = Math.Min(outcomes.Overdue, ReportValidator.MaxCount);

@@ -196,7 +196,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
     private static string Explain(StoredGap gap, (int Registered, int Silent) proxies)
     {
-        const string Causes = "(not running, disconnected, an older version, or reporting is off)";
+        const string Causes = "(not running, disconnected, or reporting is off)";
         var service = gap.Subject.Length > 0 ? gap.Subject : "other services";
         return gap.Kind switch
         {
@@ -208,7 +208,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
             },
             GapKind.Proxyless => $"{service} is proxyless and does not report the calls that it receives; only its callers count them",
             GapKind.MissingReports => $"Reports of {service} are missing: a proxy was disconnected, or stopped without a last report",
-            GapKind.ServerUnreachable => $"Reports sent to server {service} may be missing: it was unreachable or runs an older version",
+            GapKind.ServerUnreachable => $"Reports sent to server {service} may be missing: it was unreachable",
             _ => $"Some traffic of {service} was not recorded: too many or invalid edges, or --traffic-memory-mib is too low",
         };
     }

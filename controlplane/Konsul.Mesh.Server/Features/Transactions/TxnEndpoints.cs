@@ -28,7 +28,7 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
         var transaction = new Transaction { Operations = [.. bodies.Select(b => TxnTranslator.Translate(b, context.Namespace, settings.Datacenter))] };
         if (transaction.Operations.FirstOrDefault(o => o.Value.Length > limits.Value) is { } large)
             throw TooLarge(large.Value.Length);
-        await ValueLimits.AdmitAsync(context, state.Features, body.Length);
+        ValueLimits.CheckGlobal(context, body.Length);
         var view = await context.Access.ReadViewAsync(state, context.Aborted);
         var refusals = TransactionPermissions.Refusals(context.Access, view.Catalog, transaction);
         if (!refusals.IsEmpty)

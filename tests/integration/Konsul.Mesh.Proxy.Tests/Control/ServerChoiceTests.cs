@@ -61,7 +61,7 @@ public sealed class ServerChoiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Heartbeat_GoesToTheServerOfTheStream_UnlessTheRegistrationIsOnAnOldServer()
+    public async Task Heartbeat_GoesToTheServerOfTheStream_UnlessItHasNoRegistrationVersion()
     {
         using var pool = Pool(_first.Port, _streaming.Port);
         var api = Api(pool);
@@ -75,7 +75,7 @@ public sealed class ServerChoiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Heartbeat_StreamIsOnAnOldServer_GoesToThePreferredOneFromThenOn()
+    public async Task Heartbeat_ServerOfTheStreamLacksTheRegistration_GoesToThePreferredOneFromThenOn()
     {
         _streaming.OnRequest = (context, _) =>
         {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Raft.Host.Consensus;
 using Konsul.Mesh.Raft.Host.Peers;
+using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Startup;
 using Konsul.Mesh.TestKit;
@@ -36,9 +37,11 @@ internal sealed class ThreeServers : IAsyncDisposable
 
     public async ValueTask StartAsync() => await Task.WhenAll(Enumerable.Range(0, 3).Select(i => StartAsync(i)));
 
-    public async Task<TestServer> StartAsync(int i, Func<ServerSettings, ServerSettings>? change = null, Action<KonsulServer>? bound = null)
+    public async Task<TestServer> StartAsync(
+        int i, Func<ServerSettings, ServerSettings>? change = null, Action<KonsulServer>? bound = null,
+        Func<ServerParts, ServerParts>? around = null)
     {
-        var server = await TestServer.StartAsync(directory: _directories[i], bound: bound, change: s =>
+        var server = await TestServer.StartAsync(directory: _directories[i], bound: bound, around: around, change: s =>
         {
             var settings = s with
             {

@@ -46,13 +46,13 @@ public sealed class ErrorCodeTests : GuardedServer
     {
         await using var dc = await Datacenters.StartAsync(2);
         Assert.Equal("404 not-found", StatusAndCode(await dc[2].GetAsync("/v1/mesh/rollout/absent")));
-        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.1.0" };
+        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.5.0" };
         await dc[1].Server.Log.ProposeAsync(CommandCodec.Encode(new RegisterServer { Server = old }), default);
 
-        var reply = await dc[2].GetAsync("/v1/mesh/history/mesh/mesh");
+        var reply = await dc[2].SendAsync("POST", "/v1/kv/a?purge&dc=dc1");
 
         Assert.Equal("503 feature-unavailable", StatusAndCode(reply));
-        Assert.Equal("config_history", reply.Headers[ApiErrorHeaders.Feature]);
+        Assert.Equal("kv_purge", reply.Headers[ApiErrorHeaders.Feature]);
     }
 
     private static string StatusAndCode(Reply reply) => $"{(int)reply.Status} {reply.Headers.GetValueOrDefault(ApiErrorHeaders.Code)}";

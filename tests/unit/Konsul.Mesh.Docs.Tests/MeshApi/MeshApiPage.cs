@@ -27,9 +27,8 @@ internal static class MeshApiPage
     private const string Errors = $"""
         ## Errors
 
-        The body of an error is a sentence for people. A program should read the header `{ApiErrorHeaders.Code}` instead, which servers
-        send since 0.3.0. An error without a specific code has the general one of its status, and a later release may give it a specific
-        one.
+        The body of an error is a sentence for people. A program should read the header `{ApiErrorHeaders.Code}` instead.
+        An error without a specific code has the general one of its status, and a later release may give it a specific one.
         """;
 
     public static IEnumerable<string> Blocks() =>

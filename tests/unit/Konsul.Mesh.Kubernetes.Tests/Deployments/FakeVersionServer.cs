@@ -11,8 +11,6 @@ public enum Servers
     Up,
     Down,
     Hanging,
-    WithoutRoute,
-    WithoutFeature,
 }
 
 /// <summary>GET /v1/mesh/versions in memory.</summary>
@@ -41,8 +39,6 @@ internal sealed class FakeVersionServer : HttpMessageHandler
         var (status, text) = State switch
         {
             Servers.Up => (HttpStatusCode.OK, JsonSerializer.Serialize(found, MeshJson.Default.IReadOnlyListGuardedVersion)),
-            Servers.WithoutRoute => (HttpStatusCode.NotFound, "Invalid URL path: not a recognized HTTP API endpoint"),
-            Servers.WithoutFeature => (HttpStatusCode.BadRequest, "The feature \"guarded_deployments\" needs newer servers"),
             _ => throw new HttpRequestException("Connection refused"),
         };
         return new HttpResponseMessage(status) { Content = new StringContent(text) };

@@ -72,16 +72,13 @@ public sealed class GateInjectorTests : IDisposable
         Assert.Equal(isGated, await _mesh.CreateAsync("api-v1-a"));
     }
 
-    [Theory]
-    [InlineData(Servers.Down, true)]
-    [InlineData(Servers.WithoutRoute, false)]
-    [InlineData(Servers.WithoutFeature, false)]
-    public async Task FailedQuery_AdmitsThePod(Servers state, bool isGated)
+    [Fact]
+    public async Task FailedQuery_AdmitsThePodWithAGate()
     {
         await _mesh.CreateAsync("api-v1-a");
-        _mesh.Servers.State = state;
+        _mesh.Servers.State = Servers.Down;
 
-        Assert.Equal(isGated, await _mesh.CreateAsync("api-v2-a"));
+        Assert.True(await _mesh.CreateAsync("api-v2-a"));
     }
 
     [Fact]

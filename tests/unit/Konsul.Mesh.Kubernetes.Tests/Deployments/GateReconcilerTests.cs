@@ -88,18 +88,15 @@ public sealed class GateReconcilerTests : IAsyncLifetime
         Assert.Contains($"Warning {reason} Deployment/api", _mesh.EventLines);
     }
 
-    [Theory]
-    [InlineData(Servers.Down, "False ServersUnavailable")]
-    [InlineData(Servers.WithoutRoute, "True NotJudged")]
-    [InlineData(Servers.WithoutFeature, "True NotJudged")]
-    public async Task ServersWithoutAnAnswer_OpenTheGateOnlyIfTheyAreTooOld(Servers state, string gate)
+    [Fact]
+    public async Task ServersWithoutAnAnswer_KeepTheGateClosed()
     {
-        _mesh.Servers.State = state;
+        _mesh.Servers.State = Servers.Down;
 
         await _mesh.ReconcileAsync();
 
-        Assert.Equal(gate, _mesh.GateOf(New));
-        Assert.Equal(state != Servers.Down, _mesh.EventLines.Contains("Warning VersionNotJudged Deployment/api"));
+        Assert.Equal("False ServersUnavailable", _mesh.GateOf(New));
+        Assert.DoesNotContain("Warning VersionNotJudged Deployment/api", _mesh.EventLines);
     }
 
     [Fact]

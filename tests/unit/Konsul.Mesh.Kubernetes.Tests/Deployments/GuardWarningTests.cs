@@ -17,7 +17,6 @@ public sealed class GuardWarningTests : IDisposable
     [Theory]
     [InlineData("Deployment", "2m", Servers.Up, null)]
     [InlineData("Deployment", "2m", Servers.Down, null)]
-    [InlineData("Deployment", "2m", Servers.WithoutFeature, "until every server of the mesh has been upgraded")]
     [InlineData("Deployment", "10m", Servers.Up, "raise spec.progressDeadlineSeconds")]
     [InlineData("StatefulSet", "soon", Servers.Up, "no effect on a StatefulSet")]
     public async Task Validate_Workload_IsAllowedWithItsWarning(string kind, string guard, Servers state, string? expected)
@@ -104,7 +103,7 @@ public sealed class GuardWarningTests : IDisposable
     private Task<AdmissionResult> ValidateAsync(string kind, string guard, string? earlier = null, string group = "apps")
     {
         var request = new AdmissionRequest("UPDATE", group, kind, "prod", "api", Workload(guard), Workload(earlier), DryRun: false);
-        return new WorkloadValidator(_mesh.Versions, new Refuser()).ValidateAsync(request, CancellationToken.None);
+        return new WorkloadValidator(new Refuser()).ValidateAsync(request, CancellationToken.None);
 
         JsonObject Workload(string? value) => new()
         {

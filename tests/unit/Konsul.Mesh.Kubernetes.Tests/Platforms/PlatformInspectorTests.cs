@@ -179,7 +179,7 @@ public sealed class PlatformInspectorTests : IDisposable
     }
 
     [Fact]
-    public async Task Publish_ServerTooOld_SendsAgainUntilOneStoresIt()
+    public async Task Publish_Refused_SendsAgainUntilOneStoresIt()
     {
         var publisher = Publisher();
         _responses[PlatformReport.Route] = (HttpStatusCode.NotFound, "Invalid URL path");

@@ -20,8 +20,6 @@ public sealed class GuardTests
     private readonly ResourceHarness _mesh = new();
 
     [Theory]
-    [InlineData("true", HttpStatusCode.NotFound, "", "Unsupported")]
-    [InlineData("2m", HttpStatusCode.ServiceUnavailable, "The feature \"config_history\" is not available", "Unsupported")]
     [InlineData("yes", HttpStatusCode.NotFound, "", "InvalidAnnotation")]
     public async Task Apply_CannotBeGuarded_WritesNothingUntilTheAnnotationIsRemoved(
         string guard, HttpStatusCode status, string text, string reason)

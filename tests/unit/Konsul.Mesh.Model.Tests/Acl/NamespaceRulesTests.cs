@@ -96,29 +96,6 @@ public sealed class NamespaceRulesTests
         Assert.True(Compile(AclTemplate.All["builtin/dns"].Text).AllowsPrefix(AclResource.Service, AclAccess.Read, ""));
     }
 
-    [Fact]
-    public void UsesNamespaces_IsTrueOnlyForWhatTheFirstReleaseCouldNotStore()
-    {
-        static AclToken Templated(AclTemplatedPolicy policy) => new() { Grants = new() { TemplatedPolicies = [policy] } };
-        var slashed = new AclTemplatedPolicy { TemplateName = "builtin/service", Name = "prod/api" };
-        AclRecord[] old =
-        [
-            new AclPolicy { Rules = """key "namespace" { policy = "read" }""" },
-            new AclAuthMethod { Type = "kubernetes", Config = """{"Host":"https://k"}""" },
-            Templated(slashed),
-        ];
-        AclRecord[] current =
-        [
-            new AclPolicy { Rules = """namespace "a" { }""" },
-            new AclAuthMethod { Type = "kubernetes", Config = """{"incluster":true}""" },
-            new AclRole { Grants = new() { ServiceIdentities = [new() { ServiceName = "prod/api" }] } },
-            Templated(slashed.Canonical()),
-        ];
-
-        Assert.DoesNotContain(old, AclCompatibility.UsesNamespaces);
-        Assert.All(current, record => Assert.True(AclCompatibility.UsesNamespaces(record)));
-    }
-
     private static AclAuthorizer Compile(string rules) => AclAuthorizer.Compile(AclRuleParser.Parse(rules), allowsByDefault: false);
 
     private static AclLevel LevelOf(AclAuthorizer authorizer, AclResource resource, string name) =>

@@ -16,12 +16,4 @@ public sealed class SecretRulesTests
         Assert.False(Allows(AclPolicy.GlobalReadOnly));
         Assert.False(Allows(new AclPolicy { Rules = """key_prefix "" { policy = "write" } operator = "write" """ }));
     }
-
-    [Theory]
-    [InlineData("secret")]
-    [InlineData("secret_prefix")]
-    [InlineData("database")]
-    [InlineData("database_prefix")]
-    public void UsesNamespaces_RuleThatTheFirstReleaseCannotParse_WaitsForTheUpgrade(string word) =>
-        Assert.True(AclCompatibility.UsesNamespaces(new AclPolicy { Rules = $$"""{{word}} "a" { policy = "read" }""" }));
 }

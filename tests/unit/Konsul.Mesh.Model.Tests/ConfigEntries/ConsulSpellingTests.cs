@@ -1,7 +1,6 @@
 using System.Text;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Text;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Model.Warnings;
 
 namespace Konsul.Mesh.Model.Tests.ConfigEntries;
@@ -24,13 +23,6 @@ public sealed class ConsulSpellingTests
     [Fact]
     public void Read_MethodsInLowerCase_MatchRequests() =>
         Assert.Equal("GET", Assert.Single(Denial("'Methods':['get']").Sources[0].Permissions[0].Http!.Methods));
-
-    [Fact]
-    public void Pattern_ThatOnlyRe2Accepts_WaitsForEveryServer()
-    {
-        Assert.Equal(ServerFeatures.Re2Patterns, EntryFeatures.RequiredBy(Denial("'PathRegex':'/(?P<id>x)'")));
-        Assert.NotEqual(ServerFeatures.Re2Patterns, EntryFeatures.RequiredBy(Denial("'PathRegex':'/[[:digit:]]'")));
-    }
 
     [Fact]
     public void Pattern_ThatOnlyDotNetAccepts_DrawsAWarning() =>

@@ -29,12 +29,10 @@ public sealed class EntryNamespacesTests
         Assert.Equal(Json("", ""), Write(Read(Json("default", "default"))));
         Assert.Equal(Json("prod", "prod"), Write(Read(Json("prod", ""))));
         Assert.Equal(Json("prod", "prod"), Write(Read(Json("", ""), ns: "prod")));
-        Assert.False(EntryNamespaces.AreUsedBy(Read(Json("", ""))));
         foreach (var json in new[] { Json("prod", "default"), Json("prod", "staging"), Json("", "staging") })
         {
             var stored = ConfigEntryReader.ReadStored(ConfigEntryWriter.ToBytes(Read(json)));
             Assert.Equal(json, Write(stored));
-            Assert.True(EntryNamespaces.AreUsedBy(stored));
         }
 
         string Json(string own, string referred) =>

@@ -2,7 +2,6 @@ using System.Text;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigFiles;
 using Konsul.Mesh.Model.Text;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Model.Warnings;
 
 namespace Konsul.Mesh.Model.Tests.ConfigEntries;
@@ -33,7 +32,6 @@ public sealed class ExternalCheckReaderTests
         Assert.Equal(("prod/opa", 503, false, 1), (check.Service, check.StatusOnError, check.FailureModeAllow, check.Timeout.Seconds));
         Assert.True(check.AllowedUpstreamHeaders!.Matches("X_User"));
         Assert.Empty(SettingWarnings.Of(entry));
-        Assert.Equal(ServerFeatures.ExternalAuthorization, EntryFeatures.RequiredBy(entry));
     }
 
     [Theory]

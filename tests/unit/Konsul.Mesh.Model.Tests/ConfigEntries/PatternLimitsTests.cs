@@ -35,8 +35,7 @@ public sealed class PatternLimitsTests
     }
 
     [Theory]
-    [InlineData("^/api/v[0-9]+/users/[^/]+$", 334)]
-    [InlineData("a", 1024)]
+    [InlineData("^/api/v[0-9]+/users/[^/]+$", 1170)]
     [InlineData(@"(?i)[a-\uFFFF]", 64)]
     [InlineData("a{999}", 100)]
     public void Budget_CountsAllPatternsOfARequest(string pattern, int accepted)

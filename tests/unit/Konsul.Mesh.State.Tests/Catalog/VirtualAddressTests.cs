@@ -13,15 +13,6 @@ public sealed class VirtualAddressTests
     private CatalogView Catalog => _fixture.View.Catalog;
 
     [Fact]
-    public void ManualAddresses_OfANamedCluster_NeedTheFeatureAndStopAnOlderServer()
-    {
-        var bytes = CommandCodec.Encode(new AssignManualAddresses { Service = "api", Cluster = "west" });
-
-        Assert.Equal(3, bytes[2]);
-        Assert.Equal("kubernetes_clusters", CommandCodec.Decode(bytes).RequiredFeature());
-    }
-
-    [Fact]
     public void AssignVirtualAddresses_ServicesThatAreThere_GetOneEachAndTheirSidecarsCarryIt()
     {
         _fixture.Register(Sidecar("api"));

@@ -153,7 +153,7 @@ public sealed class CommandCodecTests
 
     [Theory]
     [InlineData(200, 1)]
-    [InlineData(5, 3)]
+    [InlineData(5, 6)]
     [InlineData(1, 9)]
     public void Apply_UnknownKindOrVersion_ThrowsNamedException(byte kind, byte version)
     {

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.ConfigEntries;
-using Konsul.Mesh.State.Federation;
 using Konsul.Mesh.State.History;
 
 namespace Konsul.Mesh.State.Tests.History;
@@ -30,7 +28,6 @@ public sealed class HistoryBudgetTests
 
         Assert.All(others, entry => Assert.Equal(kept, History.Recorded(entry.Kind, entry.Name).Count));
         Assert.InRange(BytesOf("loud"), HistoryBudgets.TokenBytes / 2, HistoryBudgets.TokenBytes);
-        Assert.Equal(usesBudgets, SnapshotFeatures.Samples(_store.View).Any(s => s.RequiredFeature() == ServerFeatures.HistoryBudgets));
     }
 
     [Fact]

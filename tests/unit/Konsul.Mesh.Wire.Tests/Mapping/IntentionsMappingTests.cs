@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Wire.Mapping;
 
@@ -11,7 +10,7 @@ public sealed class IntentionsMappingTests
     private static readonly string[] Destinations = ["api", "*", "*/*"];
 
     [Fact]
-    public void RoundTrip_AnyThreeIntentions_DecideByPrecedenceWithAndWithoutTheNamespacedList()
+    public void RoundTrip_AnyThreeIntentions_DecideByPrecedenceInEitherList()
     {
         var all = Sources.SelectMany(_ => Destinations, (source, destination) => new Intention
         {
@@ -29,12 +28,10 @@ public sealed class IntentionsMappingTests
             var wire = IntentionsMapping.ToWire(set, defaultAllow: false);
             AssertDecides(wire, set, "web", "shop", "prod/web", "prod/shop", "staging/web");
 
-            // Reduce it to the fields that a 0.1.0 sidecar knows.
-            wire.NamespacedIntentions.Clear();
-            Assert.All(
-                wire.Intentions_.SelectMany(i => new[] { i.Source, i.Destination }).Where(name => name != "*"),
-                name => Assert.Null(Names.CheckName(name)));
-            AssertDecides(wire, set, "web", "shop");
+            // The form that 0.5.0 servers send, and that caches hold.
+            wire.NamespacedIntentions.AddRange(wire.Intentions_);
+            wire.Intentions_.Clear();
+            AssertDecides(wire, set, "web", "shop", "prod/web", "prod/shop", "staging/web");
         }
     }
 

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Wire.Mapping;
 
 namespace Konsul.Mesh.Wire.Tests.Mapping;
@@ -18,11 +17,6 @@ public sealed class RateLimitsMappingTests
         Assert.Equal<string>(["route", "client-ip/56"], read!.Limits[0].Key);
         Assert.Contains("[\"route\",\"client-ip\"]", wire.Entry);
     }
-
-    [Theory]
-    [InlineData("client-ip", null)]
-    [InlineData("client-ip/64", ServerFeatures.ClientPrefixes)]
-    public void ClientPrefix_NeedsItsFeature(string key, string? feature) => Assert.Equal(feature, EntryFeatures.RequiredBy(Read(key)));
 
     [Theory]
     [InlineData("IPv6 prefix from 40 to 127", "client-ip/24")]

@@ -12,7 +12,7 @@ import { kinds } from './entries';
 import { History } from './History';
 import { Managed } from './Managed';
 
-/** This datacenter's copy, which is readable on an older server and while the primary is down. */
+/** This datacenter's copy, which is readable while the primary is down. */
 function WithoutHistory({ kind, name, error }: { kind: string; name: string; error?: Error }) {
   return (
     <Loaded query={useQuery('', (signal) => readEntry(kind, name, signal), 10_000)}>

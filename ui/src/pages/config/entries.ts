@@ -1,5 +1,5 @@
 import { kubernetesOwner, type ConfigEntry } from '../../api/catalog';
-import { get, hasCode, list, toError } from '../../api/client';
+import { get, list, toError } from '../../api/client';
 import { changesUrl } from '../../api/history';
 import type { RevisionSummary } from '../../api/mesh.generated';
 import { qualify } from '../../lib/names';
@@ -35,11 +35,7 @@ function toRows(entries: ConfigEntry[], changes: RevisionSummary[]): EntryRow[] 
 }
 
 export async function loadEntries(ns: string, signal: AbortSignal) {
-  const ofKind = (kind: string) => list<ConfigEntry>(withParams(`/v1/config/${kind}`, { ns }), signal).catch((error: unknown) => {
-    // An older server lacks some kinds.
-    if (hasCode(error, 'unknown-config-kind')) return { items: [], partial: false };
-    throw error;
-  });
+  const ofKind = (kind: string) => list<ConfigEntry>(withParams(`/v1/config/${kind}`, { ns }), signal);
   const [history, ...lists] = await Promise.all([
     get<RevisionSummary[]>(changesUrl({ ns, limit: maxChanges }), signal).catch(toError), ...kinds.map(ofKind),
   ]);

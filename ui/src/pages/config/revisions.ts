@@ -1,11 +1,11 @@
 import { entryText, type Revision } from '../../api/history';
-import { undoesRollout } from '../../api/olderServers';
 
 const laterInItsRollout = (revision: Revision, all: Revision[]) =>
   all.filter((other) => other.Rollout !== '' && other.Rollout === revision.Rollout && other.Revision > revision.Revision);
 
 /** Whether a rollout wrote the revision, and then took it back. */
-export const isUndone = (revision: Revision, all: Revision[]) => laterInItsRollout(revision, all).some(undoesRollout);
+export const isUndone = (revision: Revision, all: Revision[]) =>
+  laterInItsRollout(revision, all).some((later) => later.UndoesRollout);
 
 /**
  * The revision to offer for a rollback: the newest with other content than the current one. What a rollout itself replaced is never

@@ -33,7 +33,7 @@ export function OverviewPage() {
     <Page title="Overview" actions={<a class="button" href={href('map')}><Icon name="map" />Open the map</a>}>
       <Tiles services={services} edges={edges.data?.Edges ?? []} />
       {services.data && <Gaps window={services.data.Window} />}
-      <TrafficCharts fallback={services.data?.Total} />
+      <TrafficCharts />
       <div class="grid two">
         <Findings edges={edges} />
         <Card title="Top services" actions={<span class="muted small">By failures, then by rate</span>}>

@@ -5,7 +5,7 @@ import type { CallRates, CallStats, RolloutReport, TrafficSeries } from '../../a
 import { pointTimes, seriesUrl } from '../../api/traffic';
 import { useQuery } from '../../api/useQuery';
 import { Chart, ChartCard } from '../../components/Chart';
-import { Gaps, Loaded, Notice } from '../../components/Notice';
+import { Gaps, Loaded } from '../../components/Notice';
 import { duration, latency, none, percent, rate } from '../../lib/format';
 import type { Params } from '../../lib/url';
 
@@ -103,24 +103,18 @@ function MetricChart({ metric, plan, comparison }: { metric: Metric; plan: Plan;
 function Charts({ rollout, plan }: { rollout: RolloutReport; plan: Plan }) {
   return (
     <Loaded query={useQuery(rollout.ID, (signal) => load(rollout, plan, signal))}>
-      {(comparison) => {
-        // An older server ignores the subset, and would show the whole service as both lines.
-        if (rollout.Canary && (!comparison.control.Subset || !comparison.judged.Subset)) {
-          return <Notice status="info">Comparing the canary with the stable subset needs a newer version of konsul-server.</Notice>;
-        }
-        return (
-          <>
-            <Gaps window={comparison.judged.Window} />
-            <div class="grid three">
-              {metrics.map((metric) => <MetricChart key={metric.title} metric={metric} plan={plan} comparison={comparison} />)}
-            </div>
-            <p class="muted small">
-              The last {duration(comparison.seconds)} of the calls to {plan.service}, as reported by the callers in this datacenter that
-              your token may read.
-            </p>
-          </>
-        );
-      }}
+      {(comparison) => (
+        <>
+          <Gaps window={comparison.judged.Window} />
+          <div class="grid three">
+            {metrics.map((metric) => <MetricChart key={metric.title} metric={metric} plan={plan} comparison={comparison} />)}
+          </div>
+          <p class="muted small">
+            The last {duration(comparison.seconds)} of the calls to {plan.service}, as reported by the callers in this datacenter that
+            your token may read.
+          </p>
+        </>
+      )}
     </Loaded>
   );
 }

@@ -54,7 +54,7 @@ export function TrafficTab({ name, service }: { name: string; service?: ServiceT
   return (
     <>
       {query.data && <Gaps window={query.data.Window} />}
-      <TrafficCharts service={name} fallback={service?.Stats} />
+      <TrafficCharts service={name} />
       {!isPeered(name) && <BreakdownCard name={name} edges={query.data?.Edges ?? []} shownGaps={query.data?.Window.Gaps ?? []} />}
       {(subsets.length > 1 || subsets[0]?.Subset) && (
         <Card title="Subsets">

@@ -51,7 +51,6 @@ internal sealed class EndpointsStep(MeshFacts facts, ResolvedCall call, RoutedCa
         [
             .. findings.UnreachableApp(readable).Select(finding => isEveryAppDown ? finding with { Status = Outcome.Error } : finding),
             .. findings.Expiring(readable, TimeSpan.Zero),
-            .. findings.RejectingNamespaceOf(call.Source, readable),
 
             // A proxy that is behind still serves calls, with its earlier configuration.
             .. findings.OutOfSync(readable).Select(finding => finding with { Status = Outcome.Warning }),

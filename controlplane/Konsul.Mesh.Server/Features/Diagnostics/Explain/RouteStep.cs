@@ -36,9 +36,7 @@ internal sealed class RouteStep(MeshFacts facts, ResolvedCall call, RoutedCall r
         // A route's rewrite may produce a path that the destination's proxy refuses.
         var refusals = routed.Hops.Select(hop => hop.Request?.OwnResponse).OfType<Finding>();
         var ignoredByGrpc = call.IsProxyless ? new ProxylessFindings(facts).Route(call.Source, _path, _rule) : [];
-        var proxies = new ProxyFindings(facts);
-        var ignoredByOlderProxies = proxies.Ignoring(_rule, call.SourceProxies).Concat(proxies.Refusing(policy, call.SourceProxies));
-        return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ignoredByOlderProxies, .. ProblemsOfAuthorizer()]);
+        return Finding.Merge([action, .. refusals, .. ignoredByGrpc, .. ProblemsOfAuthorizer()]);
     }
 
     private IEnumerable<Finding> ProblemsOfAuthorizer()

@@ -2,7 +2,6 @@ using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Rollouts;
 
@@ -25,11 +24,10 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
 
     public bool HasGuarded(Func<string, bool> includes) => Guarded.Any(service => includes(service.Key));
 
-    /// <param name="isSupported">Whether all servers can guard deployments.</param>
-    public IEnumerable<Finding> All(Func<string, bool> includes, bool isSupported) =>
+    public IEnumerable<Finding> All(Func<string, bool> includes) =>
         from service in Guarded
         where includes(service.Key)
-        from finding in isSupported ? HeldVersionsOf(service.Key).Select(StateOf) : [Unsupported()]
+        from finding in HeldVersionsOf(service.Key).Select(StateOf)
         select finding.About(service.Key);
 
     /// <summary>The versions whose instances callers reach under this name.</summary>
@@ -76,10 +74,6 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
         // These quote routes and versions, which must not pass for commands.
         return [.. regressions.Prepend(report.Reason).Where(line => line.Length > 0).Select(line => line.Replace('`', '\''))];
     }
-
-    private static Finding Unsupported() => Finding.Warning(
-        $"Its instances ask for a guard, but not every server has the feature {ServerFeatures.GuardedDeployments}, so no trial can run.",
-        "Upgrade and restart the servers that `konsulctl features` names, or remove them.");
 
     /// <summary>The servers do not record since when a version waits, so the cause decides whether that is a fault.</summary>
     private Finding Waiting(HeldVersion version)

@@ -5,7 +5,6 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Egress;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.State.Queries;
 
@@ -60,9 +59,6 @@ internal sealed class EgressFindings(MeshFacts facts)
         }
 
         var isCaptured = path.Listener == UpstreamPath.Captured;
-        var proxies = facts.ReceiversOf(service).Concat(isCaptured ? callers : []);
-        if (proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.Egress) == true).ToList() is [_, ..] old)
-            return Finding.Error($"{facts.Names(old)} lacks the feature {ProxyFeatures.Egress}.", "Upgrade that proxy.");
         var target = destination.Contains(host) ? host : destination.OnlyHost;
         if (IsLocal(target)) return Refused(target!);
         return isCaptured || destination.OnlyHost is not null || (target is not null && path.Protocol != ServiceProtocol.Tcp)

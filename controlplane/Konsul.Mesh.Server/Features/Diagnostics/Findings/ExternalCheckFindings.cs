@@ -3,7 +3,6 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
-using Konsul.Mesh.Model.Versioning;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
@@ -56,11 +55,6 @@ internal sealed class ExternalCheckFindings(MeshFacts facts)
             return [Finding.Error($"{name} denies TCP.", "Use an HTTP protocol, or remove the extension.")];
         if (hasOwn && proxies.Exists(p => p.Kind == ServiceKind.TerminatingGateway))
             return [Finding.Error($"{name} denies every request through a terminating gateway.", "Set the check in proxy-defaults.")];
-        if (proxies.FindAll(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.ExternalAuthorization) == true) is [_, ..] old)
-        {
-            var lacks = $"{facts.Names(old)} lacks the feature {ProxyFeatures.ExternalAuthorization} and refuses every request.";
-            return [Finding.Error(lacks, "Upgrade that proxy.")];
-        }
 
         return checks.Select(check => Problem(name, check, proxies) ?? (refused == 0
             ? Finding.Ok($"{name} asks {Target(check)}, which may deny the request.")

@@ -40,9 +40,6 @@ internal sealed class PathFindings(MeshFacts facts)
                 + "across namespaces, an allowing intention suffices.");
         }
 
-        if (serving.Peer.Length > 0 && new PeeringFindings(facts).Outdated(callers) is { } outdated)
-            return outdated;
-
         if (facts.Resolver.WithoutLocalEndpoint(serving, callers) is [_, ..] stranded)
         {
             return new Finding(

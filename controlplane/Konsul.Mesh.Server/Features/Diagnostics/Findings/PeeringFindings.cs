@@ -1,8 +1,6 @@
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
-using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Peerings;
 using Konsul.Mesh.State.Queries;
 
@@ -92,13 +90,8 @@ internal sealed class PeeringFindings(MeshFacts facts)
             return Finding.Error($"{service} is not exported to {peer}.", "List it in the exported-services entry.");
         if (facts.ReceiversOf(service).Count == 0 && facts.View.Catalog.IsMeshService(service))
             return Finding.Error($"{service} is Connect-native, so it does not trust peers.", "Run it behind a sidecar.");
-        return Gateway() ?? Outdated(facts.ReceiversOf(service)) ?? Finding.Ok($"{service} is exported to {peer}.");
+        return Gateway() ?? Finding.Ok($"{service} is exported to {peer}.");
     }
-
-    public Finding? Outdated(IEnumerable<ServiceInstance> proxies) =>
-        proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.Peering) == true).ToList() is [_, ..] old
-            ? Finding.Error($"{facts.Names(old)} runs a version without peering.", "Upgrade these proxies.")
-            : null;
 
     private Finding? Gateway() => ServiceExporter.GatewayAddresses(facts.View).Any()
         ? null

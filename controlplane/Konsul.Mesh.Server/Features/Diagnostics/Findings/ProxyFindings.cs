@@ -1,7 +1,6 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Wire.Footprints;
 using Konsul.Mesh.Wire.V1;
 
@@ -90,49 +89,6 @@ internal sealed class ProxyFindings(MeshFacts facts)
         select failed.Key.IsVisible
             ? new Finding(status, $"{facts.Names(failed)} cannot use {error.Setting}: {error.Reason}", FixOf(error.Kind))
             : new Finding(status, "A gateway that this token may not read cannot use a setting.", "Use a token with service:read on it.");
-
-    public IEnumerable<Finding> RejectingNamespaceOf(string caller, IReadOnlyList<ServiceInstance> proxies)
-    {
-        var old = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.Namespaces) == true).ToList();
-        if (old.Count > 0 && !NamespacedKey.IsDefault(QualifiedName.NamespaceOf(caller)))
-        {
-            yield return Finding.Error(
-                $"{facts.Names(old)} lacks the feature {ProxyFeatures.Namespaces} and refuses the TLS handshake of {caller}.",
-                "Upgrade that proxy.");
-        }
-    }
-
-    public IEnumerable<Finding> Ignoring(Model.Snapshots.RouteRule rule, IReadOnlyList<ServiceInstance> proxies)
-    {
-        var old = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.ExtendedRoutes) == true).ToList();
-        if (old.Count > 0 && rule.IsExtended())
-        {
-            yield return Finding.Warning(
-                $"{facts.Names(old)} ignores CORS, PathRewrite, RetryBackoff and the ResponseHeaders of a redirect.",
-                "Upgrade that proxy.");
-        }
-
-        var withoutEdge = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.Edge) == true).ToList();
-        if (withoutEdge.Count == 0)
-            yield break;
-
-        var lacks = $"{facts.Names(withoutEdge)} lacks the feature {ProxyFeatures.Edge}";
-        if (rule.RequiresEdge())
-            yield return Finding.Error($"{lacks} and responds to this route with 503.", "Upgrade that proxy.");
-        else if (rule.Edge is not null || rule.Mirrors.Length > 1)
-            yield return Finding.Warning($"{lacks} and ignores MaxRequestBytes, Compress and further mirrors.", "Upgrade that proxy.");
-    }
-
-    /// <param name="policy">That of a gateway's rule or host.</param>
-    public IEnumerable<Finding> Refusing(Model.ConfigEntries.Parts.EdgePolicy? policy, IReadOnlyList<ServiceInstance> proxies)
-    {
-        var old = proxies.Where(p => facts.StreamOf(p)?.MissingFeatures.Contains(ProxyFeatures.BasicAuth) == true).ToList();
-        if (old.Count > 0 && policy?.BasicAuth is not null)
-        {
-            yield return Finding.Error(
-                $"{facts.Names(old)} lacks the feature {ProxyFeatures.BasicAuth} and refuses these requests.", "Upgrade that proxy.");
-        }
-    }
 
     public IEnumerable<Finding> UnreachableRedis(IReadOnlyList<ServiceInstance> proxies) =>
         from proxy in proxies

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
@@ -60,6 +61,7 @@ internal sealed class RefusalFindings(MeshFacts facts)
             RefusalReason.NameTaken => ("its node name is taken", "Give it another name with `--node`."),
             RefusalReason.UntrustedCertificate =>
                 ("its certificate is not from this mesh's CA", "If it is a proxy, empty its `--cache-dir`."),
+            RefusalReason.Outdated => ($"it runs {client.Version}", SupportedVersions.Advice),
             _ => ("of a reason that this server does not know", "Read the client's log."),
         };
         var message = $"The servers refuse {who} at {client.Address}, because {why}.";

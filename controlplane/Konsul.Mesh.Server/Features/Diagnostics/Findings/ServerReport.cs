@@ -3,7 +3,7 @@ using Konsul.Mesh.Wire.V1;
 namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <param name="Name">The server's node.</param>
-/// <param name="Status">Null if it is unreachable, or too old to know the call.</param>
+/// <param name="Status">Null if it is unreachable.</param>
 /// <param name="ClockSkew">Its clock minus this server's.</param>
 internal sealed record ServerReport(string Name, ServerStatus? Status, TimeSpan ClockSkew)
 {

@@ -31,15 +31,17 @@ internal sealed class RecentRefusals(TimeProvider time)
 
     /// <param name="client">Without ages.</param>
     /// <param name="owner">What its proof is for: a service, a node, a token's accessor ID, or else its address.</param>
-    public void Add(RefusedClient client, string owner)
+    /// <returns>False if the client is remembered already.</returns>
+    public bool Add(RefusedClient client, string owner)
     {
         var (key, now) = ((client.IsAgent, $"{client.Node}/{client.Service}", client.Address), time.GetTimestamp());
         lock (_entries)
         {
-            var first = _entries.Remove(key, out var earlier) && IsRemembered(earlier) ? earlier.First : now;
-            _entries[key] = new Entry(client, owner, first, now);
+            var isKnown = _entries.Remove(key, out var earlier) && IsRemembered(earlier);
+            _entries[key] = new Entry(client, owner, isKnown ? earlier!.First : now, now);
             Trim(entry => entry.Client.Proof == client.Proof && entry.Owner == owner, MaxPerOwner);
             Trim(entry => entry.Client.Proof == client.Proof, client.Proof == RefusalProof.Member ? MaxOfMembers : MaxOfOthers);
+            return !isKnown;
         }
     }
 

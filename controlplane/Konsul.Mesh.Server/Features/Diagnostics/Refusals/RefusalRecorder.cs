@@ -17,6 +17,8 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Refusals;
 /// <param name="datacenter">This server's.</param>
 internal sealed class RefusalRecorder(RecentRefusals refusals, IAclResolver acl, ServerCertificate certificate, string datacenter)
 {
+    public static string TextOf(IPAddress? address) => $"{(address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)}";
+
     public void OnApiError(ApiContext context, ApiException error)
     {
         var headers = context.Http.Request.Headers;
@@ -47,8 +49,6 @@ internal sealed class RefusalRecorder(RecentRefusals refusals, IAclResolver acl,
     }
 
     private static string ValidOrEmpty(string? name) => name is not null && Names.CheckName(name) is null ? name : "";
-
-    private static string TextOf(IPAddress? address) => $"{(address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)}";
 
     private void OnAgentRefused(HttpContext http, string? secret, string node, bool isNameTaken)
     {

@@ -3,7 +3,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Features.Acl;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Features.Vault;
@@ -79,7 +78,6 @@ internal sealed class AppRoleEndpoints(AclApi api, ReplicatedState state, IDataC
     private async Task HandleAsync(ApiContext context)
     {
         api.RequireEnabled();
-        await state.Features.RequireAsync(ServerFeatures.LoginMethods, context.Aborted);
         await state.BarrierAsync(context.Aborted);
         var method = context.Http.Request.Method switch
         {

@@ -3,10 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Konsul.Mesh.Model.Identity;
-using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Tests.Functional;
-using Konsul.Mesh.State;
-using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Features.Ca;
@@ -133,39 +130,6 @@ public sealed class CaImportTests
         var config = (await server.GetAsync(Configuration)).Json.GetProperty("Config");
         Assert.Equal((7, 256), (config.GetProperty("CSRMaxPerSecond").GetInt32(), config.GetProperty("PrivateKeyBits").GetInt32()));
     }
-
-    [Fact]
-    [Trait("Suite", "long")]
-    public async Task RsaOrIntermediate_WhileAServerDoesNotConfirmSupport_IsRejected()
-    {
-        await using var cluster = new ThreeServers();
-        await Task.WhenAll(Enumerable.Range(0, 3).Select(i => cluster.StartAsync(i)));
-        var leader = await cluster.LeaderAsync();
-        var stopped = (leader + 1) % 3;
-        var name = (await cluster[stopped].GetAsync("/v1/agent/self")).Json.GetProperty("Config").GetProperty("NodeName").GetString();
-        await cluster.StopAsync(stopped);
-        var member = cluster[leader].Server.State.Cluster.Servers.Single(s => s.Name == name);
-        await cluster[leader].Server.Log.ProposeAsync(
-            CommandCodec.Encode(new RegisterServer { Server = member with { Version = "0.1.0" } }), default);
-
-        foreach (var body in new[] { Rsa, Import(_root.Issue("Mesh")) })
-        {
-            var response = await cluster[leader].PutAsync(Configuration, body);
-            Assert.Equal(HttpStatusCode.Conflict, response.Status);
-            Assert.Matches($"extended_ca.* or remove, {name}", response.Text);
-        }
-
-        await cluster.StartAsync(stopped);
-        await Eventually.HoldsAsync(
-            "RSA is accepted", async () => (await cluster[leader].PutAsync(Configuration, Rsa)).Status == HttpStatusCode.OK);
-        await cluster[stopped].UntilAsync(
-            Roots + "?stale", r => r.Json.GetProperty("Roots")[0].GetProperty("PrivateKeyType").GetString() == "rsa");
-    }
-
-    [Fact]
-    public void TrustReport_OfAReleasedServer_ConfirmsNoSupport() =>
-        Assert.Equal(
-            new TrustReport(4, 2, 1, ExtendedCa: false), TrustReport.TryRead("""{"Index":4,"Proxies":2,"Behind":1}"""u8.ToArray()));
 
     private static string Import(ExternalCa ca, object? password = null) => JsonSerializer.Serialize(new
     {

@@ -1,11 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Tests.Features.Federation;
 using Konsul.Mesh.Server.Tests.Functional;
-using Konsul.Mesh.State;
-using Konsul.Mesh.State.Cluster;
-using Konsul.Mesh.TestKit;
 using static Konsul.Mesh.Server.Tests.Features.ConfigEntries.SubsetRelease;
 
 namespace Konsul.Mesh.Server.Tests.Features.ConfigEntries;
@@ -13,7 +9,7 @@ namespace Konsul.Mesh.Server.Tests.Features.ConfigEntries;
 public sealed class ConfigSetFederationTests
 {
     [Fact]
-    public async Task Apply_ThroughASecondary_IsReplicatedAsOneWrite_UnlessItIsTooOld()
+    public async Task Apply_ThroughASecondary_IsReplicatedAsOneWrite()
     {
         await using var dc = await Datacenters.StartAsync(2);
         await dc[1].MustPutAsync("/v1/config", """{"Kind":"proxy-defaults","Name":"global","Config":{"protocol":"http"}}""");
@@ -27,13 +23,6 @@ public sealed class ConfigSetFederationTests
         await UntilReplicatedAsync("blue");
         var replica = dc[2].Server.State.Config;
         Assert.Equal(replica.Resolver("api")!.ModifyIndex, replica.Splitter("api")!.ModifyIndex);
-
-        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.1.0" };
-        await dc[2].Server.Log.ProposeAsync(CommandCodec.Encode(new RegisterServer { Server = old }), default);
-        await Eventually.TrueAsync(
-            () => FederationJson.Datacenters.Read(dc[1].Server.State, "dc2")?.Features is [], () => "dc2 still has features");
-        Assert.Matches("\"config_sets\".* dc2$", (await ApplyAsync(dc[1], "green")).Text);
-        Assert.Equal(HttpStatusCode.OK, (await ApplyAsync(dc[1], "green", service: "db")).Status);
 
         Task UntilReplicatedAsync(string subset) =>
             dc[2].UntilAsync("/v1/config/service-splitter/api", reply => reply.Text.Contains(subset, StringComparison.Ordinal));

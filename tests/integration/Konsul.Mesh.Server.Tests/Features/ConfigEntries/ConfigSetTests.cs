@@ -1,9 +1,5 @@
 using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Tests.Features.Rollouts;
-using Konsul.Mesh.State;
-using Konsul.Mesh.State.Catalog;
-using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Rollouts;
 using static Konsul.Mesh.Server.Tests.Features.ConfigEntries.SubsetRelease;
 
@@ -75,7 +71,7 @@ public sealed class ConfigSetTests : GuardedServer
     [Fact]
     public async Task Apply_PatternsFitOnlySeparateRequests_IsTooLarge()
     {
-        var routes = string.Join(',', Enumerable.Range(0, 600).Select(i => $"{{'Match':{{'HTTP':{{'PathRegex':'/{i}'}}}}}}"));
+        var routes = string.Join(',', Enumerable.Range(0, 60).Select(i => $"{{'Match':{{'HTTP':{{'PathRegex':'/{i}a{{990}}'}}}}}}"));
         var routers = Array.ConvertAll(["a", "b"], name => $"{{'Kind':'service-router','Name':'{name}','Routes':[{routes}]}}");
 
         Assert.StartsWith("413", await SendAsync(Apply, $"{{'Entries':[{routers[0]},{routers[1]}]}}"));
@@ -112,35 +108,5 @@ public sealed class ConfigSetTests : GuardedServer
 
         Assert.Equal((RolloutStatus.Superseded, View.Config.Resolver("db")!.ModifyIndex), (Current.Status, Current.ModifyIndex));
         Assert.NotNull(View.Config.Find("service-router", "api"));
-    }
-
-    [Fact]
-    public async Task Apply_WhileAServerOfTheLastReleaseRuns_IsRefused_AndWritesUseItsRules()
-    {
-        await RecreateAsync("after-the-upgrade");
-        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.2.0" };
-        var meta = View.Catalog.Instance("node-1", "consul")!.Meta.SetItem("version", old.Version)
-            .RemoveRange([$"ft_{ServerFeatures.ConfigSets}", $"ft_{ServerFeatures.HistoryBudgets}"]);
-        var announcement = new Register
-        {
-            Node = new() { Name = old.Name, Address = "127.0.0.1" },
-            Services = [new() { Node = old.Name, Id = "consul", Name = "consul", Meta = meta }],
-        };
-        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(new RegisterServer { Server = old }));
-        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(announcement));
-
-        await RecreateAsync("mixed");
-
-        Assert.Matches("^503 .*\"config_sets\".* old", await SendAsync(Apply, $"{{{Entries("blue")}}}"));
-        Assert.Matches("^503 .*\"config_sets\".* old", await SendAsync("POST /v1/mesh/release/rollback?name=r1"));
-        Assert.Equal(3, View.History.All.Count(r => r.Name == "mixed"));
-        Assert.Equal(["after-the-upgrade"], View.History.All.Where(r => r.IsLateCreation).Select(r => r.Name));
-
-        async Task RecreateAsync(string service)
-        {
-            await WriteAsync(Resolver("blue", service));
-            await MustAsync($"DELETE /v1/config/service-resolver/{service}");
-            await WriteAsync(Resolver("blue", service));
-        }
     }
 }

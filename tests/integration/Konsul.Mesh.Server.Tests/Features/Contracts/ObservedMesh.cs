@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Server.Tests.Features.Contracts;
 /// </summary>
 public sealed class ObservedMesh : IAsyncLifetime
 {
-    private static readonly ProxyNode ApiProxy = new() { Node = "n1", ProxyId = "api-sidecar-proxy", Version = "0.0.1" };
+    private static readonly ProxyNode ApiProxy = new() { Node = "n1", ProxyId = "api-sidecar-proxy", Version = "0.5.0" };
 
     private GrpcChannel _channel = null!;
     private AsyncDuplexStreamingCall<DeltaRequest, DeltaResponse> _discovery = null!;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Tests.Features.Rollouts;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.Wire.V1;
@@ -110,15 +109,6 @@ public sealed class DeploymentFindingTests : GuardedServer
 
         Assert.Matches("^warning api: The trial .* because none of its instances is healthy", await CheckAsync("deployments"));
         Assert.Equal("api on new fails the check \"HTTP\"", Details(await FindingAsync("health")));
-    }
-
-    [Fact]
-    public async Task Guard_WhileAServerLacksTheFeature_IsAWarning()
-    {
-        await HoldAsync("2.0");
-        await AddServerWithoutAsync(ServerFeatures.GuardedDeployments);
-
-        Assert.Matches("^warning api: .*not every server has the feature guarded_deployments", await CheckAsync("deployments"));
     }
 
     [Fact]

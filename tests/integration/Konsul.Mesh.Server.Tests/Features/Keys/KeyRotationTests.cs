@@ -4,7 +4,6 @@ using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Tests.Functional;
-using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.TestKit;
 using static Konsul.Mesh.Server.Tests.Features.Keys.KeyTesting;
 
@@ -115,22 +114,6 @@ public sealed class KeyRotationTests : IDisposable
         Assert.Equal([true, true], own.Select(r => Mesh.Ca.SealedRoot.IsSealedWith(r.Certificate, r.SealedKey, key.Bytes)));
         Assert.Equal("secret", server.Decrypt(value));
         Assert.NotEqual(id, await primary.KeyIdAsync());
-    }
-
-    [Fact]
-    public async Task Rotate_WithAnOldServer_IsRefusedAndNamesIt()
-    {
-        await using var server = await TestServer.StartAsync();
-        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.1.0" };
-        var (view, _) = State.StateStore.Preview(server.Server.State, [new RegisterServer { Server = old }]);
-        using var state = new MemoryStream();
-        State.StateStore.WriteSnapshot(view!, state);
-        state.Position = 0;
-        server.Server.Store.Restore(state);
-
-        (await server.PutAsync(Rotate)).AssertRefused(503, "until all servers support it: upgrade and restart, or remove, old");
-
-        Assert.False(File.Exists(server.KeyFile() + ".keyring"));
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public sealed class RehearsalEndpointTests : IClassFixture<AclServer>
     [Fact]
     public async Task Rehearse_CostlyPatternsInManyEntries_ShareOneBudget()
     {
-        var pattern = string.Concat(Enumerable.Range(0x4e00, 127).Select(c => (char)c));
+        var pattern = string.Concat(Enumerable.Repeat("a{999}", 18));
         var source = "{'Name':'web','Permissions':[{'Action':'deny','HTTP':{'PathRegex':'" + pattern + "'}}]}";
 
         var reply = await RehearseAsync(

@@ -1,6 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Server.Tests.Features.Rollouts;
@@ -262,16 +261,5 @@ public sealed class DeploymentTests : DeployedServer
         Assert.Equal("200 []", (await SendAsync("GET /v1/mesh/versions?ns=*", token: token)).Trim());
         Assert.Equal("200 []", (await SendAsync("GET /v1/mesh/rollouts?ns=*", token: token)).Trim());
         Assert.Matches("^403 (?!.*api)", await SendAsync($"GET /v1/mesh/rollout/{Latest.Id}", token: token));
-    }
-
-    [Fact]
-    public async Task OlderServer_KeepsDeploymentsOutOfTheLog()
-    {
-        await AddServerWithoutAsync(ServerFeatures.GuardedDeployments);
-
-        await StartTrialAsync("b");
-
-        Assert.Empty(View.Rollouts.All);
-        Assert.Matches("^503 .*guarded_deployments", await SendAsync("GET /v1/mesh/versions"));
     }
 }

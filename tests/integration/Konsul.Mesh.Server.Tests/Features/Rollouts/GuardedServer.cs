@@ -5,7 +5,6 @@ using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Wire.V1;
@@ -111,20 +110,6 @@ public abstract class GuardedServer : IAsyncLifetime
                 Acl.Server.Server.Traffic.Record("node-1", $"{edge.Source}-sidecar-proxy", edge.Source, report);
             }
         }
-    }
-
-    /// <summary>Announces a server of an earlier release.</summary>
-    protected async Task AddServerWithoutAsync(string feature)
-    {
-        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.2.0" };
-        var meta = View.Catalog.Instance("node-1", "consul")!.Meta.SetItem("version", old.Version).Remove($"ft_{feature}");
-        var announcement = new Register
-        {
-            Node = new() { Name = old.Name, Address = "127.0.0.1" },
-            Services = [new() { Node = old.Name, Id = "consul", Name = "consul", Meta = meta }],
-        };
-        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(new RegisterServer { Server = old }));
-        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(announcement));
     }
 
     private async Task StartServerAsync()

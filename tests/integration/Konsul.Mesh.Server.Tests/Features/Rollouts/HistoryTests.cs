@@ -1,7 +1,5 @@
 using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Server.Tests.Functional;
-using Konsul.Mesh.State;
-using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Server.Tests.Features.Rollouts;
@@ -51,19 +49,6 @@ public sealed class HistoryTests : GuardedServer
         await PassAsync(5, Calls("shop/web", "shop/api"));
 
         Assert.Matches($"^200 .*{expected}", await SendAsync($"GET /v1/mesh/{target}&ns=shop"));
-    }
-
-    [Fact]
-    public async Task Write_WhileAnOldServerRuns_RecordsNothing()
-    {
-        var old = new ServerMember { Id = "00000000000000a1", Name = "old", RaftAddress = "127.0.0.1:0", Version = "0.1.0" };
-        await Acl.Server.Server.Log.ProposeAsync(CommandCodec.Encode(new RegisterServer { Server = old }));
-        var before = View.History;
-
-        Assert.Matches("^503 .*config_history", await SendAsync("POST /v1/mesh/rollouts", $"{{'Entries':[{Router}]}}"));
-        await WriteAsync(Router);
-
-        Assert.Same(before, View.History);
     }
 
     [Fact]

@@ -1,8 +1,5 @@
-using System.Text;
 using Konsul.Mesh.Model.Chains;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Tests.Features.Traffic;
-using Konsul.Mesh.State;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.Wire.V1;
 
@@ -184,38 +181,6 @@ public sealed class QuietHarmTests : GuardedServer
                 Acl.Server.Server.Traffic.Record("node-2", "edge", "edge", new() { Intervals = { interval } });
             }
         }
-    }
-
-    [Fact]
-    public async Task Guard_AProxyOfTheLastRelease_IsInconclusive()
-    {
-        await PassAsync(20, Calls());
-        await GuardAsync(Router);
-        await PassAsync(5, Calls());
-
-        var old = new TrafficInterval { Run = 2, Sequence = 1, DurationMs = 5000, Edges = { Calls() } };
-        Acl.Server.Server.Traffic.Record("node-2", "web-sidecar-proxy", "web", new() { Intervals = { old } });
-        await PassAsync(60, Calls());
-
-        Assert.Equal(RolloutStatus.Inconclusive, Current.Status);
-        Assert.Contains("older than 0.3.0", Current.Reason);
-    }
-
-    [Fact]
-    public async Task Guard_AServerOfTheLastRelease_StoresNothingThatItLacks_AndIsInconclusive()
-    {
-        await AddServerWithoutAsync(ServerFeatures.RolloutOutcomes);
-        await PassAsync(20, Harmed["unanswered"]);
-
-        await GuardAsync(Router);
-
-        Assert.NotEmpty(Current.Baselines);
-        Assert.DoesNotMatch("Outcomes|IsSteady", Encoding.UTF8.GetString(CommandCodec.Encode(new SetRollout { Rollout = Current })));
-        await PassAsync(120, Calls());
-        Assert.True(Current.IsRunning);
-        await PassAsync(5, Calls());
-        Assert.Equal(RolloutStatus.Inconclusive, Current.Status);
-        Assert.Contains(Current.Notes, note => note.Contains("until its servers are upgraded", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.Server.Tests.Features.Acl;
@@ -57,17 +56,6 @@ public sealed class VeryLargeMeshTests : GuardedServer
 
         Assert.Equal(RolloutStatus.Inconclusive, Current.Status);
         Assert.Contains("steady caller", Current.Reason, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Pace_AServerIsOlder_StaysAtEveryInterval()
-    {
-        await GrowAsync();
-        Assert.Equal(4, Pace.IntervalsPerReport("web"));
-
-        await AddServerWithoutAsync(ServerFeatures.ReportPacing);
-
-        Assert.Equal(1, Pace.IntervalsPerReport("web"));
     }
 
     private static async Task<ReportControl> NextAsync(IAsyncStreamReader<ReportControl> controls)

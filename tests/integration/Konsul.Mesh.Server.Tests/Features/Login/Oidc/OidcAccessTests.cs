@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Server.Tests.Features.Acl;
 using Konsul.Mesh.Server.Tests.Functional;
-using Konsul.Mesh.State.Federation;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Server.Tests.Features.Login.Oidc;
@@ -76,7 +75,6 @@ public sealed class OidcAccessTests(OidcServer server) : OidcTest(server)
 
         Assert.Equal("alice@example.com", rollout.Text("Username"));
         Assert.Equal(["alice@example.com", "alice@example.com", ""], await AuthorsAsync(colleague, "shop-b"));
-        Assert.Contains("oidc_login", SnapshotFeatures.Samples(Acl.Server.Server.State).Select(sample => sample.RequiredFeature()));
     }
 
     [Fact]
