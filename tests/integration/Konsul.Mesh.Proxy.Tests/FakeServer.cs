@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Grpc.Core;
 using Konsul.Mesh.Ca;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.TestKit;
@@ -164,6 +165,11 @@ internal sealed class FakeServer : IAsyncDisposable
         }
 
         context.Response.Headers["X-Konsul-Node"] = "node-7";
+        if (context.Request.Headers.ContainsKey(RegistrationVersion.Header))
+        {
+            context.Response.Headers[RegistrationVersion.Header] = new RegistrationVersion(Since: 1, ModifyIndex: 1).ToString();
+        }
+
         if (request.Line == "GET /v1/agent/self")
         {
             await context.Response.WriteAsync("""{"Config":{"NodeName":"node-7"}}""");

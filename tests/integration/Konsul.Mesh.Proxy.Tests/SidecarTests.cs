@@ -146,8 +146,8 @@ public sealed class SidecarTests : IDisposable
         await using var server = await FakeServer.StartAsync(_certificates);
         server.OnRequest = (context, request) =>
         {
-            context.Response.StatusCode = request.Line.Contains("/check/update/", StringComparison.Ordinal) ? 404 : 200;
-            return Task.FromResult(context.Response.StatusCode == 404);
+            context.Response.StatusCode = request.Line.Contains("/check/update/", StringComparison.Ordinal) ? 410 : 200;
+            return Task.FromResult(context.Response.StatusCode == 410);
         };
         await using var proxy = await StartAsync(server);
 
