@@ -141,7 +141,7 @@ internal sealed class ServerMonitor(ServerPool servers, DiscoveryClient discover
         using var deadline = new Deadline(servers.Timeouts.Scale(ServerLink.SilenceTimeout), servers.TransportTime, cancellation);
         try
         {
-            // A 0.1.0 server's echo does not say whether it has a leader.
+            // A probe has no result if the stream has closed meanwhile.
             var hasLeader = (hasStream ? await discovery.ProbeAsync().WaitAsync(deadline.Token) : null)
                 ?? await link.HasLeaderAsync(deadline.Token);
             var failsHeartbeats = link.LastServerError > link.LastHeartbeat && time.GetElapsedTime(link.LastServerError) < ErrorValidity;

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Grpc.Core;
 using Konsul.Mesh.Ca;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.TestKit;
@@ -38,7 +39,7 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <summary>The discovery responses; read for each new stream.</summary>
     public IReadOnlyList<DeltaResponse> Resources { get; set; } = [];
 
-    /// <summary>The leader state in probe echoes; null omits it, as 0.1.0 does.</summary>
+    /// <summary>The leader state in probe echoes; null omits it.</summary>
     public bool? HasLeader { get; set; }
 
     /// <summary>Whether probe echoes say that the server keeps revision names current.</summary>
@@ -164,6 +165,11 @@ internal sealed class FakeServer : IAsyncDisposable
         }
 
         context.Response.Headers["X-Konsul-Node"] = "node-7";
+        if (context.Request.Headers.ContainsKey(RegistrationVersion.Header))
+        {
+            context.Response.Headers[RegistrationVersion.Header] = new RegistrationVersion(Since: 1, ModifyIndex: 1).ToString();
+        }
+
         if (request.Line == "GET /v1/agent/self")
         {
             await context.Response.WriteAsync("""{"Config":{"NodeName":"node-7"}}""");
