@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # publish.sh FOLDER REGISTRY: pushes the images and the chart of a release, such as dist/release, to a registry such as ghcr.io/example.
 # Each image becomes REGISTRY/NAME:VERSION for all its architectures, and the chart oci://REGISTRY/charts/konsul-mesh.
+# It pushes nothing if a program in the folder's tarballs or images has a .NET runtime older than PinnedRuntimeVersion.
 # Log in first with "buildah login" and "helm registry login". A registry on loopback is reached without TLS.
 set -euo pipefail
-[ $# = 2 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 64; }
+[ $# = 2 ] || { sed -n '2,5s/^# //p' "$0" >&2; exit 64; }
 KONSUL_IMAGES=$(realpath "$1") registry=$2
 cd "$(dirname "$0")/../.."
 # shellcheck source=eng/tools/third-party.sh
@@ -16,6 +17,7 @@ install_helm
 chart=$KONSUL_IMAGES/konsul-mesh-$version.tgz
 [ -e "$chart" ] || { echo "publish: $chart is missing; is this the folder of release $version?" >&2; exit 66; }
 (cd "$KONSUL_IMAGES" && sha256sum --check --strict --quiet SHA256SUMS)
+eng/release/check-runtime.sh "$KONSUL_IMAGES"
 buildah_options=() helm_options=()
 if [[ $registry =~ ^(localhost|127\.0\.0\.1)[:/] ]]; then
   buildah_options=(--tls-verify=false) helm_options=(--plain-http)

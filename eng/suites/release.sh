@@ -114,16 +114,30 @@ helm_install() {
   eng/k8s/cluster.sh run "$cluster" eng/k8s/release-scenario.sh "$files/konsul-mesh-$version.tgz"
 }
 
+# RUNTIME: prints the path of a copy of publish.sh, in a checkout that pins that runtime.
+publisher_pinning() {
+  mkdir "$work/pinned-$1"
+  cp -R --parents eng/{images,release,tools} "$work/pinned-$1"
+  sed -E "s|(<PinnedRuntimeVersion>)[^<]*|\1$1|" Directory.Build.props >"$work/pinned-$1/Directory.Build.props"
+  echo "$work/pinned-$1/eng/release/publish.sh"
+}
+
 # The tag workflow's push, to a registry in a network namespace of its own.
+# It sets the pinned runtime itself, because a machine that cannot get that runtime builds with an older one.
 publish() {
-  local name arch registry=localhost:5000/example inside
+  local name arch registry=localhost:5000/example inside refusal
   install_crane || skip "crane is not installed"
   unshare --net sh -c 'ip link set lo up && exec crane registry serve --address 127.0.0.1:5000' >/dev/null 2>&1 &
   inside=(nsenter --target $! --net)
   trap 'jobs -p | xargs -r kill' EXIT
   eventually grep -qx crane "/proc/$!/comm"
   eventually "${inside[@]}" crane catalog localhost:5000
-  "${inside[@]}" eng/release/publish.sh "$files" $registry
+  if refusal=$("${inside[@]}" "$(publisher_pinning 11.0.999)" "$files" $registry 2>&1); then return 1; fi
+  contains "konsul-cni in konsul-cni-$version-linux-$host_arch.oci.tar has Microsoft.NETCore.App" "$refusal"
+  contains "konsulctl in konsul-mesh-$version-linux-$host_arch.tar.gz has Microsoft.NETCore.App" "$refusal"
+  [ -z "$("${inside[@]}" crane catalog localhost:5000)" ]
+
+  "${inside[@]}" "$(publisher_pinning 11.0.0)" "$files" $registry
   for name in "${image_names[@]}"; do
     for arch in $architectures; do
       diff <(image_manifest "$(image_archive "$name" "$arch")" | jq .layers) \
