@@ -29,7 +29,7 @@ manual() {
   cd "$release"
   test -s NOTICE
   test -s notices/konsul-proxy/THIRD-PARTY-NOTICES.txt
-  for page in README.md CHANGELOG.md SECURITY.md UPGRADING-OLD.md docs/*.md docs/guides/upgrade.md docs/reference/performance.md; do
+  for page in README.md CHANGELOG.md SECURITY.md docs/*.md docs/guides/upgrade.md docs/reference/performance.md; do
     links=$(grep -oP '\]\(\K[\w./-]+(?=[#)])' "$page")
     for link in $links; do
       [ -e "$(dirname "$page")/$link" ] || { echo "$page links to $link, which is not in the tarball"; return 1; }

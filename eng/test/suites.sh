@@ -124,8 +124,7 @@ suite smoke 'mTLS, load balancing and intentions through real programs' \
 suite package 'the release tarball, the NuGet package and make install' \
   needs=release command=eng/suites/package.sh -- \
   "${toolchain[@]}" eng/suites/{checks,load-balancers,package}.sh eng/build/{install.sh,notices} eng/release/{common,package}.sh NOTICE \
-  deploy/{load-balancers,systemd} samples/Konsul.Samples.Client 'client/*/*.csproj' {CHANGELOG,README,SECURITY}.md 'docs/*.md' \
-  UPGRADING-OLD.md
+  deploy/{load-balancers,systemd} samples/Konsul.Samples.Client 'client/*/*.csproj' {CHANGELOG,README,SECURITY}.md 'docs/*.md'
 suite systemd 'the systemd units with their sandbox, in a virtual machine (root)' \
   needs=images command=eng/suites/systemd.sh -- \
   "${toolchain[@]}" eng/suites/{checks.sh,systemd,systemd.sh,vm} eng/build/install.sh deploy/systemd project:Hosting

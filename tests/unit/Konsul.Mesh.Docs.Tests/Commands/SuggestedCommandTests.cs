@@ -18,7 +18,6 @@ public sealed class SuggestedCommandTests : IDisposable
         var commands = (
             from file in Folders.SelectMany(f => Directory.GetFiles(Path.Combine(ReferencePage.Root, f), "*", SearchOption.AllDirectories))
                 .Append(Path.Combine(ReferencePage.Root, "README.md"))
-                .Append(Path.Combine(ReferencePage.Root, "UPGRADING-OLD.md"))
             where Extensions.Contains(Path.GetExtension(file)) && Path.GetFileName(file) != "konsulctl.md"
             from command in SuggestedCommand.In(File.ReadAllText(file), Path.GetExtension(file), Verbs)
             select (File: Path.GetRelativePath(ReferencePage.Root, file), Command: command)).ToList();
