@@ -4,11 +4,11 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Releases;
 
-/// <summary>Connects a server to MariaDB, so that it stores the encrypted connection, a role with statements, and leases.</summary>
+/// <summary>Connects a server to MariaDB, so that it stores the encrypted connection and a role with statements.</summary>
 public static class SampleMySql
 {
-    private const string Name = "orders";
-    private const string Password = "sample-password";
+    private const string Name = SampleLease.Name;
+    private const string Password = SampleLease.Password;
 
     public static JsonObject Connection(string address) => new()
     {
@@ -36,27 +36,5 @@ public static class SampleMySql
         var connection = Connection($"{database.Address}:{database.Port}");
         await api.SendAsync(HttpMethod.Post, $"/v1/database/config/{Name}", connection.ToJsonString(), HttpStatusCode.NoContent);
         await api.SendAsync(HttpMethod.Post, $"/v1/database/roles/{Name}", Role(Name).ToJsonString(), HttpStatusCode.NoContent);
-    }
-
-    public static async Task<(string Lease, string User)> IssueAsync(AdminClient api)
-    {
-        var issued = JsonNode.Parse(await api.GetAsync($"/v1/database/creds/{Name}"))!;
-        return ((string)issued["lease_id"]!, (string)issued["data"]!["username"]!);
-    }
-
-    /// <summary>The connection, the role and its only lease. None of the requests reaches the database.</summary>
-    public static async Task<HashSet<string>> DumpAsync(AdminClient api)
-    {
-        const string Leases = $"database/creds/{Name}/";
-        var listing = JsonNode.Parse(await api.GetAsync($"/v1/sys/leases/lookup/{Leases}?list=true&consistent"))!;
-        var id = Leases + (string)Assert.Single(listing["data"]!["keys"]!.AsArray())!;
-
-        var dump = await ApiDump.ReadAsync(api.GetAsync, [$"/v1/database/config/{Name}", $"/v1/database/roles/{Name}"]);
-        dump.UnionWith(await ApiDump.ReadAsync(path => api.PutAsync(path, $$"""{"lease_id": "{{id}}"}"""), ["/v1/sys/leases/lookup"]));
-
-        // These differ from one request to the next.
-        dump.RemoveWhere(line => line.Contains(" .request_id = ", StringComparison.Ordinal));
-        dump.RemoveWhere(line => line.Contains(" .data.ttl = ", StringComparison.Ordinal));
-        return dump;
     }
 }

@@ -9,9 +9,9 @@ namespace Konsul.Mesh.Releases;
 public sealed class SampleProvider : IAsyncDisposable
 {
     public const string Username = "alice@example.com";
+    public const string ClientSecret = "sample-secret";
 
     private const string ClientId = "konsul";
-    private const string ClientSecret = "sample-secret";
 
     private readonly TestJwt _signer = new();
     private FakeApp? _app;

@@ -37,12 +37,12 @@ public sealed class StoredCredentialsTests
         await using var database = await MariaDbProcess.CreateAsync();
         using var api = new AdminClient(cluster, 0);
         await SampleMySql.ConnectAsync(api, database);
-        var before = await SampleMySql.IssueAsync(api);
+        var before = await SampleLease.IssueAsync(api);
         Assert.True(await database.HasUserAsync(before.User));
 
         await cluster.KillAsync(0);
         await cluster.StartAgainAsync(0);
-        var after = await SampleMySql.IssueAsync(api);
+        var after = await SampleLease.IssueAsync(api);
         await api.SendAsync(HttpMethod.Put, $"/v1/sys/leases/revoke/{before.Lease}", expected: HttpStatusCode.NoContent);
 
         await Eventually.HoldsAsync("the earlier user is dropped", async () => !await database.HasUserAsync(before.User));

@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
@@ -5,30 +6,45 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.Releases.Recordings;
 
 /// <summary>Runs the programs of a release and saves what they store as <see cref="Recording"/>s.</summary>
-/// <param name="destination">The folder for the archives.</param>
-internal sealed class Recorder(PreviousRelease release, string destination)
+internal sealed class Recorder(PreviousRelease release)
 {
-    private delegate Task<RecordingManifest> Scenario(ClusterProcesses cluster, AdminClient api, TemporaryFolder output);
+    private delegate Task<RecordingManifest> Scenario(TemporaryFolder output);
 
-    public async Task RecordAsync()
+    private delegate Task<RecordingManifest> ServerScenario(ClusterProcesses cluster, AdminClient api, TemporaryFolder output);
+
+    /// <summary>The names of the archives.</summary>
+    public IEnumerable<string> Names => Scenarios.Keys;
+
+    private Dictionary<string, Scenario> Scenarios => new()
     {
-        await RecordAsync("raft", LogEngine.Raft, WriteDataDirectoryAsync, savesBackups: release.IsAtLeast(PreviousRelease.Third));
-        await RecordAsync("archive", LogEngine.Raft, WriteArchiveAsync);
-        await RecordAsync("etcd", LogEngine.Etcd, WriteEtcdLogAsync);
-        await RecordAsync("sidecar", LogEngine.Raft, WriteSidecarCacheAsync);
-        if (release.IsAtLeast(PreviousRelease.Second))
-            await RecordAsync("agent", LogEngine.Raft, WriteAgentDirectoryAsync);
-        if (release.IsAtLeast(PreviousRelease.Third))
-            await RecordAsync("transparent", LogEngine.Raft, WriteTransparentCacheAsync);
-        if (release.IsAtLeast(PreviousRelease.Fourth))
-            await RecordAsync("issuer", LogEngine.Raft, WriteIssuerAndLargeValueAsync, moreOptions: SampleLargeValue.ServerOptions);
-        if (release.IsAtLeast(PreviousRelease.Fifth))
-        {
-            await RecordAsync("journal", LogEngine.Raft, WriteAgentJournalAsync);
-            await RecordAsync("gateway", LogEngine.Raft, WriteGatewayCacheAsync);
-            await RecordAsync("lease", LogEngine.Raft, WriteLeaseAsync);
-            await RecordAsync("login", LogEngine.Raft, WriteSavedLoginsAsync);
-        }
+        ["raft"] = output => OnServer(WriteDataDirectoryAsync, LogEngine.Raft, "--backup-dir", output.File("backups"))(output),
+        ["archive"] = OnServer(WriteArchiveAsync),
+        ["etcd"] = OnServer(WriteEtcdLogAsync, LogEngine.Etcd),
+        ["etcd-snapshot"] = OnServer(WriteEtcdSnapshotAsync, LogEngine.Etcd),
+        ["issuer"] = OnServer(WriteIssuerAndLargeValueAsync, LogEngine.Raft, SampleLargeValue.ServerOptions),
+        ["lease"] = OnServer(WriteMySqlLeaseAsync),
+        ["postgres"] = OnServer(WritePostgresLeaseAsync),
+        ["federation"] = output => RecordedFederation.WriteAsync(release, output),
+        ["peering"] = output => RecordedPeering.WriteAsync(release, output),
+        ["catch-up"] = output => RecordedCatchUp.WriteAsync(release, output),
+        ["sidecar"] = OnServer(WriteSidecarCacheAsync),
+        ["transparent"] = OnServer(WriteTransparentCacheAsync),
+        ["held"] = OnServer(WriteHeldEndpointsAsync),
+        ["gateway"] = OnServer(WriteGatewayCacheAsync),
+        ["policies"] = OnServer(WriteGatewayPoliciesAsync),
+        ["agent"] = OnServer(WriteAgentDirectoryAsync),
+        ["journal"] = OnServer(WriteAgentJournalAsync),
+        ["conflicts"] = OnServer(WriteAgentConflictsAsync),
+        ["login"] = OnServer(WriteSavedLoginsAsync),
+        ["catalog"] = OnServer(WriteFirstCatalogAsync),
+    };
+
+    /// <param name="destination">The folder for the archive.</param>
+    public async Task RecordAsync(string name, string destination)
+    {
+        using var output = new TemporaryFolder();
+        var manifest = await Scenarios[name](output);
+        Recording.Save(destination, name, output.Path, manifest);
     }
 
     /// <summary>Kills the server, and returns what the sidecar must show after a restart from its cache.</summary>
@@ -42,24 +58,14 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         return dump;
     }
 
-    private static async Task KillAndSaveDataAsync(ClusterProcesses cluster, TemporaryFolder output)
+    /// <summary>Gives a scenario a new server of the release.</summary>
+    private Scenario OnServer(ServerScenario write, LogEngine engine = LogEngine.Raft, params string[] options) => async output =>
     {
-        var data = cluster.DataDirectory(0);
-        await cluster.KillAsync(0);
-        Directory.Move(data, output.File("data"));
-        File.Copy($"{data}.kek", output.File("data.kek"));
-        if (File.Exists($"{data}.kek.keyring"))
-            File.Copy($"{data}.kek.keyring", output.File("data.kek.keyring"));
-    }
-
-    private async Task RecordAsync(string name, LogEngine engine, Scenario write, bool savesBackups = false, string[]? moreOptions = null)
-    {
-        using var output = new TemporaryFolder();
-        string[] options = savesBackups ? ["--backup-dir", output.File("backups")] : [];
-        await using var cluster = await release.StartServersAsync(1, engine, [.. options, .. moreOptions ?? []]);
+        await using var cluster = await release.StartServersAsync(1, engine, options);
+        cluster.ProgramFolder = release.Folder;
         using var api = new AdminClient(cluster, 0);
-        Recording.Save(destination, name, output.Path, await write(cluster, api, output));
-    }
+        return await write(cluster, api, output);
+    };
 
     private async Task<RecordingManifest> WriteDataDirectoryAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
@@ -74,7 +80,7 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         await state.ImportFromPeerIfSupportedAsync(cluster, "tail");
         await SampleCa.RotateToIntermediateIfSupportedAsync(api, release);
         var dump = await state.DumpAsync(api);
-        await KillAndSaveDataAsync(cluster, output);
+        await ServerFiles.KillAndSaveAsync(cluster, output.Path);
         return new(dump) { State = state };
     }
 
@@ -86,7 +92,7 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         await SampleIssuer.FollowAsync(api, vault);
         await SampleLargeValue.WriteAsync(api);
         var dump = await SampleIssuer.DumpAsync(api);
-        await KillAndSaveDataAsync(cluster, output);
+        await ServerFiles.KillAndSaveAsync(cluster, output.Path);
         return new(dump);
     }
 
@@ -111,6 +117,52 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         await EtcdKeys.ExportAsync(cluster.Etcd[0], output.File("keys.jsonl"));
         File.Copy(Path.Combine(cluster.DataDirectory(0), "..", "kek"), output.File("data.kek"));
         return new(dump) { State = state };
+    }
+
+    private async Task<RecordingManifest> WriteEtcdSnapshotAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    {
+        var state = new SampleState(release.Commit);
+        var data = cluster.DataDirectory(0);
+        await state.WriteAsync(api, "snapshot");
+        await LogSnapshot.ForceAsync(api, data);
+        await EtcdKeys.WaitForSnapshotAsync(cluster.Etcd[0]);
+        await state.WriteAsync(api, "tail");
+        var dump = await state.DumpAsync(api);
+        await cluster.KillAsync(0);
+
+        await EtcdKeys.ExportAsync(cluster.Etcd[0], output.File("keys.jsonl"));
+        EtcdKeys.CompactLog(output.File("keys.jsonl"));
+        File.Copy(Path.Combine(data, "..", "kek"), output.File("data.kek"));
+        Directory.Move(data, output.File("data"));
+        return new(dump) { State = state };
+    }
+
+    /// <summary>What only the first release stored: names that look qualified, and a self-registered instance on a server's node.</summary>
+    private async Task<RecordingManifest> WriteFirstCatalogAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    {
+        const string Service = RecordedSidecar.Service;
+        using var scratch = new TemporaryFolder();
+        foreach (var set in new[] { "snapshot", "tail" })
+        {
+            await api.PutAsync("/v1/catalog/register", $$"""
+                {"Node": "{{set}}", "Address": "192.0.2.9", "Service": {"ID": "tenant/1", "Service": "tenant/api", "Port": 1},
+                 "Check": {"CheckID": "tenant/up", "Name": "up", "ServiceID": "tenant/1"} }
+                """);
+            if (set == "snapshot")
+            {
+                await LogSnapshot.ForceAsync(api, cluster.DataDirectory(0));
+            }
+        }
+
+        await using var app = await FakeApp.SayingAsync(Service);
+        var options = RecordedSidecar.Options(release.Commit, scratch.File("cache"), app.Port, FreePorts.Next(), FreePorts.Next());
+        await using var sidecar = await SidecarProcess.StartFromAsync(
+            release.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
+        await sidecar.WaitUntilReadyAsync();
+        var dump = await ApiDump.ReadAsync(api.GetAsync, ["/v1/health/node/snapshot", "/v1/health/node/tail", "/v1/catalog/services"]);
+        await ServerFiles.KillAndSaveAsync(cluster, output.Path);
+        sidecar.Process.Send(Signal.Kill);
+        return new(dump);
     }
 
     private async Task<RecordingManifest> WriteSidecarCacheAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
@@ -162,11 +214,46 @@ internal sealed class Recorder(PreviousRelease release, string destination)
         return new(dump) { Calls = SampleTransparentProxy.Calls };
     }
 
+    /// <summary>A route that no call takes brings the instances of a guarded deployment into the cache.</summary>
+    private async Task<RecordingManifest> WriteHeldEndpointsAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    {
+        const string Service = RecordedSidecar.Service;
+        using var scratch = new TemporaryFolder();
+        var cache = output.File("cache");
+        var upstreamPort = FreePorts.Next();
+        KeyValuePair<string, HttpStatusCode>[] calls = [new("/", HttpStatusCode.OK)];
+        await SampleSidecar.SetProtocolAsync(api, "http");
+        await new SixthReleaseSamples(api, "held").WriteAsync();
+        await api.PutAsync("/v1/config", $$"""
+            {"Kind": "service-router", "Name": "{{Service}}", "Routes": [
+              {"Match": {"HTTP": {"PathExact": "/shop"} }, "Destination": {"Service": "held-shop"} }]}
+            """);
+        await using var app = await FakeApp.SayingAsync(Service);
+        var options = RecordedSidecar.Options(release.Commit, cache, app.Port, FreePorts.Next(), upstreamPort);
+        await using var sidecar = await SidecarProcess.StartFromAsync(
+            release.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
+        await sidecar.WaitUntilReadyAsync();
+        await RecordedSidecar.AssertCallsAsync(upstreamPort, calls);
+        await SampleSidecar.WaitUntilCachedAsync(api, Service, cache);
+        var dump = await DumpWithoutServerAsync(cluster, sidecar);
+        sidecar.Process.Send(Signal.Kill);
+        return new(dump) { Calls = calls };
+    }
+
     private async Task<RecordingManifest> WriteAgentDirectoryAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
         new(await SampleAgent.WriteAsync(release, cluster, output.File("cache")));
 
     private async Task<RecordingManifest> WriteAgentJournalAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
         new(await SampleJournal.WriteAsync(release, cluster, output.File("cache")));
+
+    private async Task<RecordingManifest> WriteAgentConflictsAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
+        new(await SampleConflicts.WriteAsync(release, cluster, output.File("cache")));
+
+    private async Task<RecordingManifest> WriteGatewayPoliciesAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    {
+        await RecordedPolicies.WriteAsync(release, cluster, api, output.File("cache"));
+        return new([]);
+    }
 
     private async Task<RecordingManifest> WriteGatewayCacheAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
@@ -175,13 +262,23 @@ internal sealed class Recorder(PreviousRelease release, string destination)
     }
 
     /// <summary>Apart from the sample state, because a lease needs a database.</summary>
-    private static async Task<RecordingManifest> WriteLeaseAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteMySqlLeaseAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
         await using var database = await MariaDbProcess.CreateAsync();
         await SampleMySql.ConnectAsync(api, database);
-        await SampleMySql.IssueAsync(api);
-        var dump = await SampleMySql.DumpAsync(api);
-        await KillAndSaveDataAsync(cluster, output);
+        await SampleLease.IssueAsync(api);
+        var dump = await SampleLease.DumpAsync(api);
+        await ServerFiles.KillAndSaveAsync(cluster, output.Path);
+        return new(dump);
+    }
+
+    private static async Task<RecordingManifest> WritePostgresLeaseAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    {
+        await using var database = await PostgresProcess.CreateAsync();
+        await SamplePostgres.ConnectAsync(api, database);
+        await SampleLease.IssueAsync(api);
+        var dump = await SampleLease.DumpAsync(api);
+        await ServerFiles.KillAndSaveAsync(cluster, output.Path);
         return new(dump);
     }
 

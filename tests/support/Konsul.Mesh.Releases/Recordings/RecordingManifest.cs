@@ -11,6 +11,9 @@ public sealed record RecordingManifest(HashSet<string> Dump)
     /// <summary>Only for a server.</summary>
     public SampleState? State { get; init; }
 
+    /// <summary>Only for servers that have stored each other's addresses, by the folder of each.</summary>
+    public Dictionary<string, string> GrpcAddresses { get; init; } = [];
+
     /// <summary>Only for a sidecar: see <see cref="SampleSidecar.Calls"/>.</summary>
     public KeyValuePair<string, HttpStatusCode>[] Calls { get; init; } = [];
 

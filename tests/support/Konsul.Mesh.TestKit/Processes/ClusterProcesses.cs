@@ -10,8 +10,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
     public const int HttpPort = 8500;
     public const int RaftPort = 7000;
     public const int DnsPort = 8600;
+    public const string JoinToken = "shared by the servers of a test";
     private const int GrpcPort = 8503;
-    private const string JoinToken = "shared by the servers of a test";
     private readonly TemporaryFolder _folder = new();
     private readonly ClusterPlan _plan;
     private readonly Site[] _sites;
