@@ -10,15 +10,22 @@ using Konsul.Mesh.Wire.V1;
 
 namespace Konsul.Mesh.Proxy.Tests.Upgrades;
 
-/// <summary>Without a server, an ingress gateway enforces the password rule in the cache that a release wrote.</summary>
+/// <summary>Without a server, an ingress gateway enforces the rules in the cache that a release wrote.</summary>
 public sealed class RecordedGatewayTests
 {
     [Theory]
     [InlineData(PreviousRelease.Fifth)]
     [InlineData(PreviousRelease.Sixth)]
-    public async Task GatewayCache_WithoutAServer_AsksForThePassword(string commit)
+    public Task GatewayCache_WithoutAServer_AsksForThePassword(string commit) =>
+        AssertGatewayOpensAsync(commit, "gateway", RecordedGateway.AssertAsksForThePasswordAsync);
+
+    [Fact]
+    public Task GatewayCache_WithoutAServer_EnforcesTheAllowlistAndTheSizeLimit() =>
+        AssertGatewayOpensAsync(PreviousRelease.Fourth, "policies", RecordedPolicies.AssertEnforcedAsync);
+
+    private static async Task AssertGatewayOpensAsync(string commit, string name, Func<int, Task> assertServesAtPort)
     {
-        using var recording = new Recording(commit, "gateway");
+        using var recording = new Recording(commit, name);
         var port = FreePorts.Next();
         MoveToThisMachine(commit, recording, (uint)port);
         using var admin = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{FreePorts.Next()}") };
@@ -37,7 +44,7 @@ public sealed class RecordedGatewayTests
         });
         await program.WaitUntilReadyAsync(admin, "/ready");
 
-        await RecordedGateway.AssertAsksForThePasswordAsync(port);
+        await assertServesAtPort(port);
     }
 
     /// <summary>The recorded port may be taken and the password file has moved, so this replaces both in the cache.</summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Konsul.Mesh.Proxy.NodeAgent;
@@ -41,7 +42,34 @@ public sealed partial class RecordedProxyTests
         var outbound = FreePorts.Next();
         Assert.Equal("KMR2"u8.ToArray(), File.ReadAllBytes(recording.PathOf("cache/resources.bin"))[..4]);
 
-        await AssertSidecarOpensAsync(commit, recording, outbound, () => SampleTransparentProxy.AssertDirectoryRoutesAsync(outbound));
+        await AssertSidecarOpensAsync(commit, recording, outbound, _ => SampleTransparentProxy.AssertDirectoryRoutesAsync(outbound));
+    }
+
+    [Fact]
+    public async Task SidecarCache_WithAVersionOnTrial_StillHoldsItsEndpoint()
+    {
+        using var recording = new Recording(PreviousRelease.Sixth, "held");
+
+        await AssertSidecarOpensAsync(PreviousRelease.Sixth, recording, outbound: 0, async admin =>
+        {
+            var clusters = JsonNode.Parse(await admin.GetStringAsync("/clusters?format=json"))!.AsArray();
+            var shop = clusters.Single(cluster => (string?)cluster!["name"] == "held-shop.default.dc1")!;
+            var endpoints = shop["endpoints"]!.AsArray().Select(endpoint => $"{endpoint!["id"]} {endpoint["health"]}");
+            Assert.Equal(["held-shop/first ok", "held-shop/promoted ok", "held-shop/running held"], endpoints.Order());
+        });
+    }
+
+    [Fact]
+    public async Task AgentDirectory_WithConflicts_StillReportsThem()
+    {
+        using var recording = new Recording(PreviousRelease.Second, "conflicts");
+        var port = FreePorts.Next();
+
+        await using var program = StartAgent(recording, port);
+        using var agent = await SampleAgent.ConnectAsync(port, program.ThrowIfEnded);
+
+        Assert.Equal(["edge/queued", "edge/deleted"], await SampleConflicts.KeysAsync(agent));
+        ApiDump.AssertContains(recording.Manifest.Dump, await SampleConflicts.DumpAsync(agent));
     }
 
     [Theory]
@@ -122,7 +150,7 @@ public sealed partial class RecordedProxyTests
         });
     }
 
-    private async Task AssertSidecarOpensAsync(string commit, Recording recording, int outbound, Func<Task>? assertMore = null)
+    private async Task AssertSidecarOpensAsync(string commit, Recording recording, int outbound, Func<HttpClient, Task>? assertMore = null)
     {
         await using var app = await FakeApp.SayingAsync(RecordedSidecar.Service);
         var (cache, inbound, upstream) = (recording.PathOf("cache"), FreePorts.Next(), FreePorts.Next());
@@ -145,7 +173,7 @@ public sealed partial class RecordedProxyTests
         await RecordedSidecar.AssertCallsAsync(upstream, recording.Manifest.Calls);
         ApiDump.AssertContains(dump, await SampleSidecar.DumpAsync(admin));
         if (assertMore is not null)
-            await assertMore();
+            await assertMore(admin);
 
         string MovedPort(Match port) =>
             moved.TryGetValue(uint.Parse(port.Value, CultureInfo.InvariantCulture), out var free) ? $"{free}" : port.Value;
@@ -175,7 +203,7 @@ public sealed partial class RecordedProxyTests
         {
             var endpoints = Endpoints.Parser.ParseFrom(resource.Body);
             foreach (var endpoint in endpoints.Endpoints_)
-                endpoint.Port = moved[endpoint.Port];
+                endpoint.Port = moved.GetValueOrDefault(endpoint.Port, endpoint.Port);
             resource.Body = endpoints.ToByteString();
         }
 

@@ -1,14 +1,17 @@
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using System.Text.Json.Nodes;
-using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Raft.Host.Storage;
 using Konsul.Mesh.Releases;
 using Konsul.Mesh.Releases.Recordings;
-using Konsul.Mesh.Server.Composition;
-using Konsul.Mesh.Server.Configuration;
-using Konsul.Mesh.Server.Startup;
+using Konsul.Mesh.Server.Features.Database;
+using Konsul.Mesh.Server.Features.Issuers;
+using Konsul.Mesh.Server.Features.Login;
+using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Network;
 using Konsul.Mesh.TestKit.Processes;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Server.Tests.Upgrades;
 
@@ -57,6 +60,28 @@ public sealed class RecordedServerTests
         await AssertOpensAsync(recording, ["--log", "etcd", "--etcd-endpoints", etcd.Endpoint]);
     }
 
+    /// <summary>The log lacks the entries that the snapshot covers, and the server gets only one of the snapshot's two copies.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task EtcdLog_WithASnapshotOnDiskOrInEtcd_OpensWhole(bool isOnDisk)
+    {
+        Assert.SkipWhen(EtcdMember.Program is null, "etcd is not installed");
+        using var recording = new Recording(PreviousRelease.First, "etcd-snapshot");
+        var keys = recording.PathOf("keys.jsonl");
+        await using var etcd = (await EtcdMember.StartAsync(Site.OnLoopback(1)))[0];
+        await EtcdKeys.ImportAsync(etcd, keys, skipped: key => isOnDisk && key.Contains("/snap", StringComparison.Ordinal));
+        if (!isOnDisk)
+        {
+            Directory.Delete(recording.PathOf("data"), recursive: true);
+        }
+
+        await using var server = await RecordedServer.StartAsync(recording, "--log", "etcd", "--etcd-endpoints", etcd.Endpoint);
+
+        Assert.Equal(EtcdKeys.SnapshotIndex(keys), server.Host.Log.Status.SnapshotIndex);
+        await recording.Manifest.State!.AssertOpenedAsync(server.Api, recording.Manifest.Dump, recording.Time);
+    }
+
     /// <summary>A server deletes only the snapshots that the manifest in its data directory lists.</summary>
     [Theory]
     [InlineData(PreviousRelease.Third)]
@@ -82,59 +107,75 @@ public sealed class RecordedServerTests
     {
         using var recording = new Recording(commit, "issuer");
 
-        await WithServerAsync(recording, [], async api =>
-        {
-            await SampleLargeValue.AssertStoredAsync(api);
-            ApiDump.AssertContains(recording.Manifest.Dump, await SampleIssuer.DumpAsync(api));
-            Assert.NotNull(JsonNode.Parse(await api.GetAsync(SampleIssuer.Rotation))!["Issuer"]);
+        await using var server = await RecordedServer.StartAsync(recording);
 
-            using var intermediate = await SampleIssuer.ActiveIntermediateAsync(api);
-            using var leaf = X509Certificate2.CreateFromPem(await api.FieldAsync("CertPEM", HttpMethod.Get, "/v1/agent/connect/ca/leaf/a"));
-            Assert.Equal($"CN={SampleIssuer.RootName}", intermediate.Issuer);
-            Assert.Equal(intermediate.Subject, leaf.Issuer);
-        });
+        var api = server.Api;
+        await SampleLargeValue.AssertStoredAsync(api);
+        ApiDump.AssertContains(recording.Manifest.Dump, await SampleIssuer.DumpAsync(api));
+        Assert.NotNull(JsonNode.Parse(await api.GetAsync(SampleIssuer.Rotation))!["Issuer"]);
+
+        using var intermediate = await SampleIssuer.ActiveIntermediateAsync(api);
+        using var leaf = X509Certificate2.CreateFromPem(await api.FieldAsync("CertPEM", HttpMethod.Get, "/v1/agent/connect/ca/leaf/a"));
+        Assert.Equal($"CN={SampleIssuer.RootName}", intermediate.Issuer);
+        Assert.Equal(intermediate.Subject, leaf.Issuer);
+
+        // No API shows the token.
+        var encrypted = new RecordStore<byte[]>("ca/vault", IssuersJson.Default.ByteArray, secret: true).Read(server.Host.State);
+        var vault = JsonSerializer.Deserialize(server.Host.Cipher.Decrypt(encrypted, "ca/vault"), IssuersJson.Default.VaultSettings);
+        Assert.StartsWith("hvs.", vault?.Token, StringComparison.Ordinal);
     }
 
     /// <summary>The recorded database is gone. StoredCredentialsTests revokes such a lease in one that runs.</summary>
     [Theory]
-    [InlineData(PreviousRelease.Fifth)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task DataDirectory_WithAMySqlLease_OpensWhole(string commit)
+    [InlineData(PreviousRelease.Second, "postgres")]
+    [InlineData(PreviousRelease.Fifth, "lease")]
+    [InlineData(PreviousRelease.Sixth, "lease")]
+    public async Task DataDirectory_WithADatabaseLease_OpensWhole(string commit, string name)
     {
-        using var recording = new Recording(commit, "lease");
+        using var recording = new Recording(commit, name);
         var dump = recording.Manifest.Dump;
         Assert.Contains(dump, line => line.StartsWith("/v1/sys/leases/lookup .data.username = \"konsul-orders-", StringComparison.Ordinal));
 
-        await WithServerAsync(recording, [], async api => ApiDump.AssertContains(dump, await SampleMySql.DumpAsync(api)));
+        await using var server = await RecordedServer.StartAsync(recording);
+
+        ApiDump.AssertContains(dump, await SampleLease.DumpAsync(server.Api));
+        var connection = new DatabaseStore(server.Host.Cipher).Connection(server.Host.State, SampleLease.Name);
+        Assert.Equal(SampleLease.Password, connection?.Password);
     }
 
-    private static Task AssertOpensAsync(Recording recording, string[] moreOptions, Func<AdminClient, Task>? onReady = null) =>
-        WithServerAsync(recording, moreOptions, async api =>
-        {
-            if (onReady is not null)
-                await onReady(api);
-
-            await recording.Manifest.State!.AssertOpenedAsync(api, recording.Manifest.Dump, recording.Time);
-        });
-
-    private static async Task WithServerAsync(Recording recording, string[] moreOptions, Func<AdminClient, Task> test)
+    /// <summary>No API shows the secret, and the recorded provider is gone.</summary>
+    [Theory]
+    [InlineData(PreviousRelease.Fifth)]
+    [InlineData(PreviousRelease.Sixth)]
+    public async Task DataDirectory_WithAnOidcMethod_HasItsClientSecret(string commit)
     {
-        var http = $"127.0.0.1:{FreePorts.Next()}";
-        string[] options =
-        [
-            "--node-id", "node-0", "--data-dir", recording.PathOf("data"), "--ca-kek-file", recording.PathOf("data.kek"),
-            "--http-addr", http, "--grpc-addr", "127.0.0.1:0", "--dns-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0",
-            "--default-intention-policy", "allow", .. PreviousRelease.ServerOptions, .. moreOptions,
-        ];
-        await using var server = new InProcessProgram(ServerOptions.Schema, options, recording.Time, async context =>
-        {
-            var parts = ServerParts.Of(context, () => StaticDefinitions.Empty);
-            await using var started = await KonsulServer.StartAsync(ServerSettings.From(context.Values), parts, context.Drain.Draining);
-            await await Task.WhenAny(context.WhenDrainingAsync(), started.Failed);
-            return 0;
-        });
-        using var api = new AdminClient(new Uri($"http://{http}"), server.ThrowIfEnded);
-        await server.WaitUntilReadyAsync(api.Http, "/health/ready");
-        await test(api);
+        using var recording = new Recording(commit, "raft");
+
+        await using var server = await RecordedServer.StartAsync(recording);
+
+        var method = server.Host.State.Acl.AuthMethods.Single(method => method.Id == "tail-sso");
+        Assert.Equal(SampleProvider.ClientSecret, AuthMethodSecret.ClientSecret.Open(method, server.Host.Cipher));
+    }
+
+    [Fact]
+    public void DataDirectory_OfAFollowerThatLostWrites_StillHasToCatchUp()
+    {
+        using var recording = new Recording(PreviousRelease.Sixth, "catch-up");
+        var file = new FileInfo(RecordedCatchUp.FindFile(recording.PathOf("data"))!);
+
+        using var storage = RaftStorage.Open(new() { Directory = file.DirectoryName! }, recording.Time, NullLogger.Instance);
+
+        var target = storage.HardState.CatchUpTo;
+        Assert.Equal(file.Name, $"catch-up-{target.Term}-{target.Index}");
+        Assert.InRange(storage.LastIndex, 1UL, target.Index - 1);
+    }
+
+    private static async Task AssertOpensAsync(Recording recording, string[] moreOptions, Func<AdminClient, Task>? onReady = null)
+    {
+        await using var server = await RecordedServer.StartAsync(recording, moreOptions);
+        if (onReady is not null)
+            await onReady(server.Api);
+
+        await recording.Manifest.State!.AssertOpenedAsync(server.Api, recording.Manifest.Dump, recording.Time);
     }
 }

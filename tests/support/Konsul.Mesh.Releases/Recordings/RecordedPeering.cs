@@ -2,7 +2,7 @@ using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Releases.Recordings;
 
-/// <summary>Two meshes of one server each, in folders named after their roles. Their peering is active, and both export everything.</summary>
+/// <summary>Two meshes of one server each, in folders named after their roles. They are peered, and export everything.</summary>
 public static class RecordedPeering
 {
     public const string Dialer = "dialer";
