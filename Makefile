@@ -49,7 +49,7 @@ lint: ## check analyzers, formatting, line length, scripts, workflows, versions 
 test: ## install test tools, build, and run the unit, integration and smoke tests
 	@eng/test/xunit.sh smoke integration unit
 
-prepare: ## fetch and build what no edit changes, on idle CPU time: tools, base images and the released versions (root)
+prepare: ## fetch and build what no edit changes, on idle CPU time: tools, base images and the newest release (root)
 	@eng/tools/prepare.sh
 
 verify: ## the gate, and the suites that the changes since a commit can affect (SINCE=COMMIT SUITES=NAMES NATIVE=1 DRY_RUN=1)

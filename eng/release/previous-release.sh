@@ -1,29 +1,25 @@
 #!/usr/bin/env bash
-# Builds the server and proxy of released commits from the git history into the user's cache, once.
-# Prints the value for PREVIOUS_DIST: COMMIT=FOLDER for each release, separated by colons.
-# A commit that the history lacks is left out, and its upgrade tests are skipped.
-#   eng/release/previous-release.sh [COMMIT...]           default: all releases, which PreviousRelease.cs lists too
-#   eng/release/previous-release.sh --kubernetes [COMMIT] the controller and konsulctl instead; default: the newest release
-#   eng/release/previous-release.sh --newest              only prints the commit of the newest release
+# Builds programs of the newest release from the git history into the user's cache, once, and prints their folder.
+# If the history lacks that release, it prints nothing, and the upgrade tests are skipped.
+#   eng/release/previous-release.sh                the server and the proxy; the folder is the value for PREVIOUS_DIST
+#   eng/release/previous-release.sh --kubernetes   the controller and konsulctl instead
+#   eng/release/previous-release.sh --commit       only prints the release's commit
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-releases=(64895f8 5846d51e 86b630d1 c2c15a61 b23dd919 d5244981)
-newest=${releases[-1]}
-[ "${1:-}" != --newest ] || { echo "$newest"; exit 0; }
-prefix=release projects=(controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy)
-if [ "${1:-}" = --kubernetes ]; then
-  prefix=kubernetes-release projects=(controlplane/Konsul.Mesh.Kubernetes cli/Konsul.Mesh.Cli)
-  set -- "${2:-$newest}"
-fi
-[ $# -gt 0 ] || set -- "${releases[@]}"
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh
+commit=d5244981 # PreviousRelease.cs names it too
+case $* in
+  '') prefix=release projects=(controlplane/Konsul.Mesh.Server proxy/Konsul.Mesh.Proxy) ;;
+  --kubernetes) prefix=kubernetes-release projects=(controlplane/Konsul.Mesh.Kubernetes cli/Konsul.Mesh.Cli) ;;
+  --commit) echo $commit; exit 0 ;;
+  *) echo "usage: eng/release/previous-release.sh [--kubernetes | --commit]" >&2; exit 64 ;;
+esac
+folder=${XDG_CACHE_HOME:-$HOME/.cache}/konsul-mesh/$prefix-$commit-$(dotnet --version)
 
-# COMMIT FOLDER
 build() (
   source=$(mktemp -d)
-  partial=$2.$$
+  partial=$folder.$$
   trap 'rm -rf "$source" "$partial"' EXIT
-  git archive "$1" | tar -x -C "$source"
+  git archive $commit | tar -x -C "$source"
   files=
   for project in "${projects[@]}"; do files+="${files:+, }\"$project/${project##*/}.csproj\""; done
   echo "{\"solution\": {\"path\": \"Konsul.Mesh.sln\", \"projects\": [$files]}}" >"$source/release.slnf"
@@ -36,19 +32,14 @@ build() (
   fi
   mkdir -p "$partial"
   for project in "${projects[@]}"; do cp -R "$source/artifacts/publish/${project##*/}"/*/. "$partial"; done
-  [ -d "$2" ] || mv "$partial" "$2"
+  [ -d "$folder" ] || mv "$partial" "$folder"
 )
 
-built=
-for release; do
-  out=$cache/$prefix-$release-$(dotnet --version)
-  if [ ! -d "$out" ]; then
-    if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
-      echo "Release $release is not in the git history; fetch it or set PREVIOUS_DIST." >&2
-      continue
-    fi
-    build "$release" "$out" >&2
+if [ ! -d "$folder" ]; then
+  if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+    echo "The release $commit is not in the git history; fetch it or set PREVIOUS_DIST." >&2
+    exit 0
   fi
-  built+=:$release=$out
-done
-echo "${built#:}"
+  build >&2
+fi
+echo "$folder"

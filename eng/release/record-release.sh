@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Runs the programs of a released commit, records what they store and the names that they offer in
-# tests/support/Konsul.Mesh.Releases/Data/COMMIT, and lists that folder in Data/SHA256SUMS. Needs etcd, Vault and MariaDB.
-#   eng/release/record-release.sh [--replace] COMMIT   spelled as in eng/release/previous-release.sh
-#   --replace       records a release again; without it, existing recordings are an error
-#   PREVIOUS_DIST   the release's programs, as COMMIT=FOLDER (default: built by eng/release/previous-release.sh)
-#   PREVIOUS_CLI    the release's konsulctl (default: built by the same script)
+# Runs the programs of the newest release, records what they store and the names that they offer in
+# tests/support/Konsul.Mesh.Releases/Data/COMMIT, and lists that folder in Data/SHA256SUMS. Needs etcd, Vault, MariaDB and PostgreSQL.
+#   eng/release/record-release.sh [--replace] [ARCHIVE...]
+#   ARCHIVE         such as raft or sidecar (default: all that Recorder.cs lists, and the names)
+#   --replace       records an archive again; without it, an existing one is an error
+#   PREVIOUS_DIST   the folder of the release's server and proxy (default: built by eng/release/previous-release.sh)
+#   PREVIOUS_CLI    the release's konsulctl (default: built by the same script, if the archive "login" needs it)
 #   NO_BUILD=1      uses the existing Release build of the recorder
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -17,23 +18,18 @@ if [ "${1:-}" = --replace ]; then
   replace=1
   shift
 fi
-if [ $# -ne 1 ] || [[ ! $1 =~ ^[0-9a-f]{7,40}$ ]]; then
-  echo "usage: eng/release/record-release.sh [--replace] COMMIT" >&2
-  exit 64
-fi
-commit=$1
+commit=$(eng/release/previous-release.sh --commit)
 
-if [ -z "$replace" ] && compgen -G "$data/$commit/*.tar.br" >/dev/null; then
-  echo "record-release: $commit is already recorded in $data; pass --replace to overwrite its recordings" >&2
-  exit 73
-fi
+for archive in "${@:-*}"; do
+  if [ -z "$replace" ] && compgen -G "$data/$commit/$archive.tar.br" >/dev/null; then
+    echo "record-release: $data/$commit/$archive.tar.br exists already; pass --replace to overwrite it" >&2
+    exit 73
+  fi
+done
 
-if [ -z "${PREVIOUS_DIST:-}" ]; then
-  PREVIOUS_DIST=$(eng/release/previous-release.sh "$commit")
-fi
-if [ -z "${PREVIOUS_CLI:-}" ]; then
-  controller_and_cli=$(eng/release/previous-release.sh --kubernetes "$commit")
-  PREVIOUS_CLI=${controller_and_cli#*=}/konsulctl
+PREVIOUS_DIST=${PREVIOUS_DIST:-$(eng/release/previous-release.sh)}
+if [ $# = 0 ] || [[ " $* " == *" login "* ]]; then
+  PREVIOUS_CLI=${PREVIOUS_CLI:-$(eng/release/previous-release.sh --kubernetes)/konsulctl}
 fi
 export PREVIOUS_DIST PREVIOUS_CLI
 [ -n "${NO_BUILD:-}" ] || eng/build/dotnet.sh build $project -c Release -v q -nologo -p:RunAnalyzers=false
@@ -41,9 +37,9 @@ export PREVIOUS_DIST PREVIOUS_CLI
 # A recorder that fails halfway must leave the fixtures as they were.
 recordings=$(mktemp -d)
 trap 'rm -rf "$recordings"' EXIT
-dotnet artifacts/bin/Konsul.Mesh.Releases/release/Konsul.Mesh.Releases.dll "$commit" "$recordings"
-# The commit's gate has checked this file against its code. Commits up to 0.4.0 lack it.
-if git cat-file -e "$commit:$names" 2>/dev/null; then
+dotnet artifacts/bin/Konsul.Mesh.Releases/release/Konsul.Mesh.Releases.dll "$recordings" "$@"
+# The commit's gate has checked this file against its code.
+if [ $# = 0 ]; then
   git show "$commit:$names" >"$recordings/names.txt"
 fi
 mkdir -p "$data/$commit"

@@ -6,7 +6,7 @@
 #   3. The suites that must run alone take turns. They mostly wait.
 #   4. The other shared suites run, one for each core.
 #
-# From step 2 on, the idle lane gets the CPU time that those leave. It builds the old releases, and then runs the suites without deadlines.
+# From step 2 on, the idle lane gets the CPU time that those leave. It builds the newest release, and then runs the suites without deadlines.
 # shellcheck disable=SC2154 # verify.sh sets the table's columns, logs, pending and form, and defines run_suite
 
 # COLUMN VALUE-PATTERN SUITE...: whether one of the suites has such a value.
@@ -24,7 +24,7 @@ run_pending() (
   for name in "${pending[@]}"; do
     [[ $name != gate && ${runs[$name]} = "$1" && ${needs[$name]} =~ ^($2)$ ]] || continue
     while [ "$(jobs -rp | wc -l)" -ge "$slots" ]; do wait -n; done
-    until [[ ${old_releases[$name]} = none || -e $logs/old-releases.ended ]]; do sleep 1; done
+    until [[ ${old_release[$name]} = none || -e $logs/old-release.ended ]]; do sleep 1; done
     run_suite "$name" &
   done
   wait
@@ -32,10 +32,10 @@ run_pending() (
 
 run_idle_lane() {
   local parts=()
-  ! any_has old_releases all "${pending[@]}" || parts+=(releases)
-  ! any_has old_releases newest "${pending[@]}" || parts+=(newest-release)
-  [ ${#parts[@]} -eq 0 ] || step old-releases eng/tools/prepare.sh "${parts[@]}"
-  touch "$logs/old-releases.ended"
+  ! any_has old_release 'programs|images' "${pending[@]}" || parts+=(release)
+  ! any_has old_release images "${pending[@]}" || parts+=(kubernetes-release)
+  [ ${#parts[@]} -eq 0 ] || step old-release eng/tools/prepare.sh "${parts[@]}"
+  touch "$logs/old-release.ended"
   run_pending idle '.*'
 }
 

@@ -12,7 +12,7 @@
 #   command        eng/test/xunit.sh NAME, or another one
 #   namespaces     the suite's namespaces in the end-to-end project; "others" are those that no row names
 #   classes        serial, because they assert deadlines or share one mesh; or parallel, because they mostly wait
-#   old_releases   none, all or newest: those whose programs it runs
+#   old_release    what it runs of the newest release: none; programs, the server and the proxy; or images, with the controller too
 #
 # An input is a file, a folder or a Git glob whose change can affect the suite. A folder does not include its Markdown pages.
 # "project:NAME" is the folder of Konsul.Mesh.NAME and of each project that it references, directly or not. "references:NAME" is only the
@@ -72,8 +72,8 @@ suite tutorials 'the commands of the tutorial and the .NET tutorial (root)' \
   "${harness[@]}" "$e2e"/{Deployments,Tutorials} docs/tutorial{,-dotnet}.md eng/build/library.sh client/Konsul.Mesh.AspNetCore \
   cli/Konsul.Mesh.Cli/Commands/{Config,Intention,Service,Traffic} samples/Konsul.Samples.Client/nuget.config
 
-suite upgrade 'data, servers and sidecars of every release' \
-  namespaces=Upgrades classes=parallel old_releases=all -- \
+suite upgrade 'data, servers and sidecars of the newest release' \
+  namespaces=Upgrades classes=parallel old_release=programs -- \
   "${harness[@]}" "$e2e"/{Deployments,Upgrades} tests/support/Konsul.Mesh.Releases eng/release/previous-release.sh "${storage[@]}" \
   project:{Ca,Discovery,Proxy.NodeAgent} "$features"/{Federation,History,Issuers,Keys,Peerings,Snapshots} docs/reference/metrics.md
 suite cluster 'server clusters under crashes, partitions and disk faults' \
@@ -191,7 +191,7 @@ suite k8s-platforms 'real pods on the host network, with assigned user IDs, and 
   needs=images runs=alone command='ONLY=platforms eng/k8s/e2e.sh' -- \
   "${pods[@]}" eng/k8s/{assign-ids.py,ipv6-scenario.sh,platform-scenario.sh} "$controller/Platforms"
 suite k8s-nodes 'an upgrade, a drain and a lost node, on two nodes (root)' \
-  needs=images runs=alone old_releases=newest command='ONLY=nodes eng/k8s/e2e.sh' -- \
+  needs=images runs=alone old_release=images command='ONLY=nodes eng/k8s/e2e.sh' -- \
   "${pods[@]}" eng/k8s/{nodes,nodes-scenario.sh,previous-images.sh} eng/release/previous-release.sh "$controller/Clusters" \
   project:Proxy.Control
 

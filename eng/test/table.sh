@@ -3,10 +3,10 @@
 # shellcheck disable=SC2034 # the scripts that source this use the columns
 
 names=()
-declare -A descriptions needs runs when commands namespaces classes old_releases inputs
+declare -A descriptions needs runs when commands namespaces classes old_release inputs
 declare -A allowed_values=(
   [needs]='nothing|build|programs|images|release' [runs]='shared|alone|idle' [when]='always|change|nightly'
-  [classes]='serial|parallel' [old_releases]='none|all|newest' [command]='.+' [namespaces]='.+'
+  [classes]='serial|parallel' [old_release]='none|programs|images' [command]='.+' [namespaces]='.+'
 )
 
 refuse_row() { echo "eng/test/suites.sh: the suite $*" >&2; exit 65; }
@@ -14,7 +14,7 @@ refuse_row() { echo "eng/test/suites.sh: the suite $*" >&2; exit 65; }
 # NAME DESCRIPTION COLUMN=VALUE... -- INPUT...
 suite() {
   local name=$1 column value
-  local -A row=([needs]=programs [runs]=shared [when]=always [classes]=serial [old_releases]=none [command]="eng/test/xunit.sh $1")
+  local -A row=([needs]=programs [runs]=shared [when]=always [classes]=serial [old_release]=none [command]="eng/test/xunit.sh $1")
   [[ " ${names[*]} " != *" $name "* ]] || refuse_row "$name has two rows"
   descriptions[$name]=$2
   shift 2
@@ -29,7 +29,7 @@ suite() {
     refuse_row "$name is idle, so it starts before the programs are built, and can need only nothing or build"
   names+=("$name")
   needs[$name]=${row[needs]} runs[$name]=${row[runs]} when[$name]=${row[when]} commands[$name]=${row[command]}
-  classes[$name]=${row[classes]} old_releases[$name]=${row[old_releases]}
+  classes[$name]=${row[classes]} old_release[$name]=${row[old_release]}
   [ ! -v 'row[namespaces]' ] || namespaces[$name]=${row[namespaces]}
   printf -v "inputs[$name]" '%s\n' "${@:2}"
 }

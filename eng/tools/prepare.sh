@@ -2,10 +2,10 @@
 # make prepare: fetches and builds what the suites need and no edit changes, into the user's cache. It takes only idle CPU time, so it can
 # run while you write code. Each suite still prepares what it finds missing.
 #   eng/tools/prepare.sh [PART...]   default: all of these
-#     tools            third-party programs from Debian and conda-forge, and the kernel of the virtual machine
-#     bases            the base images and the compilers of make images
-#     releases         the server and the proxy of every released version
-#     newest-release   those of the newest one, with its controller and konsulctl
+#     tools                third-party programs from Debian and conda-forge, and the kernel of the virtual machine
+#     bases                the base images and the compilers of make images
+#     release              the server and the proxy of the newest release
+#     kubernetes-release   its controller and konsulctl
 # shellcheck disable=SC2317 # the parts are called by name
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
@@ -31,17 +31,14 @@ prepare_bases() {
   echo "The base images are left out, because $reason."
 }
 
-prepare_releases() { eng/release/previous-release.sh >/dev/null; }
+prepare_release() { eng/release/previous-release.sh >/dev/null; }
 
-prepare_newest-release() {
-  eng/release/previous-release.sh "$(eng/release/previous-release.sh --newest)" >/dev/null &&
-    eng/release/previous-release.sh --kubernetes >/dev/null
-}
+prepare_kubernetes-release() { eng/release/previous-release.sh --kubernetes >/dev/null; }
 
-[ $# -gt 0 ] || set -- tools bases releases newest-release
+[ $# -gt 0 ] || set -- tools bases release kubernetes-release
 for part; do
   declare -F "prepare_$part" >/dev/null ||
-    { echo "prepare: there is no part \"$part\"; use tools, bases, releases or newest-release" >&2; exit 64; }
+    { echo "prepare: there is no part \"$part\"; use tools, bases, release or kubernetes-release" >&2; exit 64; }
 done
 [ -n "${PREPARES_WHEN_IDLE:-}" ] || PREPARES_WHEN_IDLE=1 exec eng/test/idle.sh eng/tools/prepare.sh "$@"
 

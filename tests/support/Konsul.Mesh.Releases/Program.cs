@@ -7,17 +7,15 @@ internal static class Program
 {
     private static async Task<int> Main(string[] arguments)
     {
-        if (arguments is not [var commit, var folder, .. var names] || !PreviousRelease.All.Contains(commit))
+        if (arguments is not [var folder, .. var names] || names.Except(Recorder.Names).Any())
         {
-            var known = string.Join(", ", PreviousRelease.All);
-            await Console.Error.WriteLineAsync($"Pass a commit that PreviousRelease.cs lists ({known}), a folder, and the archives.");
+            await Console.Error.WriteLineAsync($"Pass a folder, and any of these archives: {string.Join(", ", Recorder.Names)}.");
             return 64;
         }
 
-        var recorder = new Recorder(new PreviousRelease(commit));
-        foreach (var name in names.Length > 0 ? names : recorder.Names)
+        foreach (var name in names.Length > 0 ? names : Recorder.Names)
         {
-            await recorder.RecordAsync(name, folder);
+            await Recorder.RecordAsync(name, folder);
         }
 
         return 0;

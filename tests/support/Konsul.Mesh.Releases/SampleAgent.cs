@@ -30,12 +30,12 @@ public static class SampleAgent
 
     /// <summary>Runs an agent of the release, kills the cluster's only server, writes offline and stops the agent.</summary>
     /// <returns>The offline agent's dump.</returns>
-    public static async Task<HashSet<string>> WriteAsync(PreviousRelease release, ClusterProcesses cluster, string cache)
+    public static async Task<HashSet<string>> WriteAsync(ClusterProcesses cluster, string cache)
     {
         using var server = new AdminClient(cluster, 0);
         await server.PutAsync("/v1/catalog/register", """{"Node": "far", "Address": "192.0.2.1", "Service": {"Service": "remote"} }""");
         var port = FreePorts.Next();
-        await using var process = Start(release.Folder, cache, cluster.GrpcAddress(0), port);
+        await using var process = Start(PreviousRelease.Folder, cache, cluster.GrpcAddress(0), port);
         using var agent = await ConnectAsync(port, process.ThrowIfEnded);
         await agent.PutAsync("/v1/agent/service/register", """
             {"Name": "online", "Port": 80, "Tags": ["a"], "Meta": {"v": "1"}, "Check": {"TTL": "1h", "Status": "passing"} }

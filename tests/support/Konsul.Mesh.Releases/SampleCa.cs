@@ -10,13 +10,11 @@ public static class SampleCa
 
     public static Task RotateAsync(AdminClient api) => RotateAsync(api, Rotation, "");
 
-    public static Task RotateToRsaIfSupportedAsync(AdminClient api, PreviousRelease release) =>
-        release.IsFirst ? RotateAsync(api) : ConfigureAsync(api, new() { ["PrivateKeyType"] = "rsa", ["PrivateKeyBits"] = 2048 });
+    public static Task RotateToRsaAsync(AdminClient api) =>
+        ConfigureAsync(api, new() { ["PrivateKeyType"] = "rsa", ["PrivateKeyBits"] = 2048 });
 
-    public static Task RotateToIntermediateIfSupportedAsync(AdminClient api, PreviousRelease release)
+    public static Task RotateToIntermediateAsync(AdminClient api)
     {
-        if (release.IsFirst)
-            return RotateAsync(api);
         var ca = ExternalCa.Root().Issue("Mesh CA");
         return ConfigureAsync(api, new() { ["RootCert"] = ca.ChainPem, ["PrivateKey"] = ca.KeyPem });
     }

@@ -10,16 +10,16 @@ public static class SampleConflicts
     private const string Status = "/v1/agent/edge";
 
     /// <returns>The dump of the conflicts.</returns>
-    public static async Task<HashSet<string>> WriteAsync(PreviousRelease release, ClusterProcesses cluster, string cache)
+    public static async Task<HashSet<string>> WriteAsync(ClusterProcesses cluster, string cache)
     {
-        await SampleAgent.WriteAsync(release, cluster, cache);
+        await SampleAgent.WriteAsync(cluster, cache);
         await cluster.StartAgainAsync(0);
         using var server = new AdminClient(cluster, 0);
         await server.PutAsync("/v1/kv/edge/queued", "changed meanwhile");
         await server.PutAsync("/v1/kv/edge/deleted", "changed meanwhile");
 
         var port = FreePorts.Next();
-        await using var process = SampleAgent.Start(release.Folder, cache, cluster.GrpcAddress(0), port);
+        await using var process = SampleAgent.Start(PreviousRelease.Folder, cache, cluster.GrpcAddress(0), port);
         using var agent = await SampleAgent.ConnectAsync(port, process.ThrowIfEnded);
         await Eventually.HoldsAsync("both writes are conflicts", async () => (await KeysAsync(agent)).Length == 2);
         var dump = await DumpAsync(agent);

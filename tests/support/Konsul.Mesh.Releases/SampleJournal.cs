@@ -12,11 +12,11 @@ public static class SampleJournal
     public const string Deregistered = "offline";
 
     /// <returns>The dump of the agent's services before the kill.</returns>
-    public static async Task<HashSet<string>> WriteAsync(PreviousRelease release, ClusterProcesses cluster, string cache)
+    public static async Task<HashSet<string>> WriteAsync(ClusterProcesses cluster, string cache)
     {
-        await SampleAgent.WriteAsync(release, cluster, cache);
+        await SampleAgent.WriteAsync(cluster, cache);
         var port = FreePorts.Next();
-        await using var process = SampleAgent.Start(release.Folder, cache, cluster.GrpcAddress(0), port);
+        await using var process = SampleAgent.Start(PreviousRelease.Folder, cache, cluster.GrpcAddress(0), port);
         using var agent = await SampleAgent.ConnectAsync(port, process.ThrowIfEnded);
 
         // A process appends only to a journal whose snapshot it has written itself.

@@ -15,9 +15,9 @@ public static class SamplePeering
     /// neither of them, so their state stays as it is, and a recording makes no server connect to an old address.
     /// </summary>
     /// <param name="peer">The name of the first peering.</param>
-    public static async Task ImportAsync(PreviousRelease release, ClusterProcesses cluster, string peer)
+    public static async Task ImportAsync(ClusterProcesses cluster, string peer)
     {
-        await using var peerCluster = await release.StartServersAsync(1);
+        await using var peerCluster = await PreviousRelease.StartServersAsync(1);
         using AdminClient localApi = new(cluster, 0), peerApi = new(peerCluster, 0);
         var local = new Side("local", localApi, cluster.GrpcAddress(0));
         var remote = new Side(peer, peerApi, peerCluster.GrpcAddress(0));

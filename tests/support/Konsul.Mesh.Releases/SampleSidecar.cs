@@ -8,14 +8,14 @@ namespace Konsul.Mesh.Releases;
 /// <summary>Writes the configuration that a sidecar caches, and reads it back from the admin API.</summary>
 public static partial class SampleSidecar
 {
-    /// <summary>A limit whose key the sixth release added.</summary>
+    /// <summary>A limit that takes an IPv6 network for one client.</summary>
     public const string NetworkLimit = """{"Name": "network", "Key": ["client-ip/64"], "Limit": 1000, "Window": "1s", "Mode": "local"}""";
 
     public static Task SetProtocolAsync(AdminClient api, string protocol) =>
         api.PutAsync("/v1/config", $$"""{"Kind": "proxy-defaults", "Name": "global", "Config": {"protocol": "{{protocol}}"} }""");
 
     /// <summary>A route for the caller's sidecar; a rate limit and intentions with a JWT for the callee's.</summary>
-    public static async Task WritePoliciesAsync(AdminClient api, TestJwt jwt, string service, string caller, string moreLimits = "")
+    public static async Task WritePoliciesAsync(AdminClient api, TestJwt jwt, string service, string caller)
     {
         var keys = Convert.ToBase64String(Encoding.UTF8.GetBytes(jwt.KeySet));
         await api.PutAsync("/v1/config", $$"""
@@ -27,7 +27,8 @@ public static partial class SampleSidecar
             """);
         await api.PutAsync("/v1/config", $$"""
             {"Kind": "rate-limit", "Name": "{{service}}", "Limits": [
-              {"Name": "one", "Match": {"PathPrefix": "/limited"}, "Limit": 1, "Window": "1h", "Mode": "local"}{{moreLimits}}]}
+              {"Name": "one", "Match": {"PathPrefix": "/limited"}, "Limit": 1, "Window": "1h", "Mode": "local"},
+              {{NetworkLimit}}]}
             """);
         await api.PutAsync("/v1/config", $$"""
             {"Kind": "service-intentions", "Name": "{{service}}", "JWT": {"Providers": [{"Name": "idp"}]}, "Sources": [

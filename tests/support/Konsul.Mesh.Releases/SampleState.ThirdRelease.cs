@@ -10,11 +10,9 @@ public sealed partial class SampleState
     public Dictionary<string, string> RunningRollouts { get; init; } = [];
 
     /// <summary>Adds established peerings. <see cref="WriteAsync"/> leaves them out, because they need another server.</summary>
-    public async Task ImportFromPeerIfSupportedAsync(ClusterProcesses cluster, string set)
+    public async Task ImportFromPeerAsync(ClusterProcesses cluster, string set)
     {
-        if (!Release.IsAtLeast(PreviousRelease.Third))
-            return;
-        await SamplePeering.ImportAsync(Release, cluster, $"{set}-peer");
+        await SamplePeering.ImportAsync(cluster, $"{set}-peer");
         Paths.Add($"/v1/health/service/{SamplePeering.Imported}?peer={set}-peer");
     }
 

@@ -1,19 +1,18 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Releases;
 
 /// <summary>Writes every kind of replicated state through the HTTP API, in named sets, and reads it back.</summary>
 /// <remarks>Serializable, so that a recording can carry it.</remarks>
-/// <param name="commit">Only what this release supports is written.</param>
-public sealed partial class SampleState(string commit)
+public sealed partial class SampleState
 {
     private const string Claims = """{"iss": "issuer", "aud": "konsul", "sub": "alice", "exp": 4102444800}""";
 
-    public string Commit => commit;
+    /// <summary>The release that wrote the sets. An older one, in a recording, lacks what later ones added.</summary>
+    public string Commit { get; init; } = PreviousRelease.Newest;
 
     /// <summary>By set.</summary>
     public Dictionary<string, SetCredentials> Credentials { get; init; } = [];
@@ -28,12 +27,6 @@ public sealed partial class SampleState(string commit)
         "/v1/session/list",
     ];
 
-    /// <summary>Set in a mixed cluster: a 0.1.0 server refuses to assign virtual IPs while versions differ.</summary>
-    [JsonIgnore]
-    public AdminClient? VirtualIpWriter { get; set; }
-
-    private PreviousRelease Release => new(commit);
-
     /// <summary>Adds one set, whose objects all have <paramref name="set"/> in their names.</summary>
     public async Task WriteAsync(AdminClient api, string set)
     {
@@ -42,26 +35,15 @@ public sealed partial class SampleState(string commit)
         await WriteKeysAsync(api, set);
         await WriteAclAsync(api, set, jwt);
         await WriteConfigAsync(api, set, jwt);
-        if (!Release.IsFirst)
-        {
-            await WriteNamespaceAsync(api, set);
-            await WriteSecretsAsync(api, set);
-            await WriteAppRoleAsync(api, set);
-        }
-
-        if (Release.IsAtLeast(PreviousRelease.Third))
-            await WriteThirdReleaseAsync(api, set);
-        if (Release.IsAtLeast(PreviousRelease.Fourth))
-            Paths.AddRange(await new FourthReleaseSamples(api, set).WriteAsync());
-        if (Release.IsAtLeast(PreviousRelease.Fifth))
-        {
-            var samples = new FifthReleaseSamples(api, set);
-            SignOns.Add(await samples.WriteAsync());
-            Paths.AddRange(samples.Paths);
-        }
-
-        if (Release.IsAtLeast(PreviousRelease.Sixth))
-            Paths.AddRange(await new SixthReleaseSamples(api, set).WriteAsync());
+        await WriteNamespaceAsync(api, set);
+        await WriteSecretsAsync(api, set);
+        await WriteAppRoleAsync(api, set);
+        await WriteThirdReleaseAsync(api, set);
+        Paths.AddRange(await new FourthReleaseSamples(api, set).WriteAsync());
+        var fifthRelease = new FifthReleaseSamples(api, set);
+        SignOns.Add(await fifthRelease.WriteAsync());
+        Paths.AddRange(fifthRelease.Paths);
+        Paths.AddRange(await new SixthReleaseSamples(api, set).WriteAsync());
 
         await api.PutAsync($"/v1/event/fire/{set}", "payload");
         await api.PutAsync("/v1/operator/autopilot/configuration", $$"""{"MaxTrailingLogs": {{300 + Credentials.Count}}}""");
@@ -98,7 +80,7 @@ public sealed partial class SampleState(string commit)
     /// <summary>Promotes the version that each set has on trial. It can succeed only once.</summary>
     public async Task AssertTrialsEndAsync(AdminClient api)
     {
-        if (!Release.IsAtLeast(PreviousRelease.Sixth))
+        if (IsOlderThan(PreviousRelease.Sixth))
             return;
         foreach (var set in Credentials.Keys)
             await new SixthReleaseSamples(api, set).AssertTrialEndsAsync();
@@ -107,7 +89,7 @@ public sealed partial class SampleState(string commit)
     /// <summary>Rolls back the named release of each set. It can succeed only once.</summary>
     public async Task AssertReleasesRollBackAsync(AdminClient api)
     {
-        if (!Release.IsAtLeast(PreviousRelease.Fourth))
+        if (IsOlderThan(PreviousRelease.Fourth))
             return;
         foreach (var set in Credentials.Keys)
             await new FourthReleaseSamples(api, set).AssertReleaseRollsBackAsync();
@@ -148,6 +130,8 @@ public sealed partial class SampleState(string commit)
         Assert.True(chain.Build(leaf), string.Join(", ", chain.ChainStatus.Select(s => s.StatusInformation)));
     }
 
+    private bool IsOlderThan(string release) => PreviousRelease.All.IndexOf(Commit) < PreviousRelease.All.IndexOf(release);
+
     private async Task WriteCatalogAsync(AdminClient api, string set)
     {
         await api.PutAsync("/v1/catalog/register", $$"""
@@ -164,7 +148,7 @@ public sealed partial class SampleState(string commit)
         await api.PutAsync("/v1/agent/service/register", $$"""
             {"Name": "{{set}}-job", "Port": 80, "Check": {"TTL": "1h", "Status": "passing"} }
             """);
-        await (VirtualIpWriter ?? api).PutAsync("/v1/internal/service-virtual-ip", $$"""
+        await api.PutAsync("/v1/internal/service-virtual-ip", $$"""
             {"Service": "{{set}}-db", "ManualVIPs": ["192.0.2.{{100 + Credentials.Count}}"]}
             """);
         await api.PutAsync("/v1/coordinate/update", $$"""

@@ -43,7 +43,8 @@ public sealed class ReleasedFixturesTests
         var script = File.ReadAllText(Path.Combine(Programs.Root, "eng", "release", "previous-release.sh"));
 
         Assert.Equal(PreviousRelease.All.Order(StringComparer.Ordinal), folders.Order(StringComparer.Ordinal));
-        Assert.Contains($"releases=({string.Join(' ', PreviousRelease.All)})\n", script, StringComparison.Ordinal);
+        Assert.Equal(PreviousRelease.Newest, PreviousRelease.All[^1]);
+        Assert.Contains($"\ncommit={PreviousRelease.Newest} ", script, StringComparison.Ordinal);
     }
 
     private static TemporaryFolder CopyFixtures()

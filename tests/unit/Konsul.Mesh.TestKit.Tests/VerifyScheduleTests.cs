@@ -73,16 +73,16 @@ public sealed class VerifyScheduleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Verify_ASuiteThatRunsOldReleases_WaitsForTheirBuild()
+    public async Task Verify_ASuiteThatRunsTheNewestRelease_WaitsForItsBuild()
     {
         await _repository.WriteScriptAsync("eng/tools/prepare.sh", "./await other && echo \"$@\" >>artifacts/ran");
         await _repository.WriteScriptAsync("await", "until grep -q \"$1\" artifacts/ran; do sleep 0.05; done");
         await CommitTableAsync("""
             suite other '' runs=alone command='echo other >>artifacts/ran' -- source
-            suite upgrade '' old_releases=all command='echo upgrade >>artifacts/ran' -- source
+            suite upgrade '' old_release=programs command='echo upgrade >>artifacts/ran' -- source
             """);
 
-        Assert.Equal("native other releases upgrade", (await VerifyAsync(option: "--all")).Ran);
+        Assert.Equal("native other release upgrade", (await VerifyAsync(option: "--all")).Ran);
     }
 
     [Fact]

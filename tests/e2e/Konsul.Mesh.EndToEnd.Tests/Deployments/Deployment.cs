@@ -45,15 +45,14 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
 
     /// <param name="engine">raft or etcd.</param>
     /// <param name="leafTtl">Of workload certificates.</param>
-    /// <param name="useNames">False for a release whose servers cannot form a cluster by host name.</param>
-    public async Task StartServersAsync(string engine, string leafTtl = "1h", bool useNames = true)
+    public async Task StartServersAsync(string engine, string leafTtl = "1h")
     {
         Assert.SkipWhen(engine == "etcd" && EtcdMember.Program is null, "etcd is not installed");
         hosts.SetRecords("servers.test", [.. Servers.Select(s => hosts[s].Address)]);
         await File.WriteAllTextAsync(hosts.PathOf("kek"), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         var log = engine == "etcd"
             ? $"--log etcd --etcd-endpoints {Each(s => $"{s}.test:2379")}"
-            : $"--bootstrap-expect 3 --join-token 0123456789abcdef --retry-join {(useNames ? "servers.test:7000" : Each(s => hosts[s].At(7000)))}";
+            : "--bootstrap-expect 3 --join-token 0123456789abcdef --retry-join servers.test:7000";
         foreach (var host in Servers)
         {
             if (engine == "etcd")
@@ -66,7 +65,7 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
 
             Start(host, host, $"konsul-server --data-dir ~/disk-{host}/data --ca-kek-file ~/kek --leaf-ttl {leafTtl} "
                 + $"--drain-timeout 3s {log} "
-                + $"--acl-enabled --initial-management-token {RootToken} --advertise-addr {(useNames ? $"{host}.test" : hosts[host].Address)}");
+                + $"--acl-enabled --initial-management-token {RootToken} --advertise-addr {host}.test");
         }
 
         await UntilAsync("the servers are ready", () => Task.WhenAll(Servers.Select(s => CallAsync(s, HttpMethod.Get, "/health/ready"))));
@@ -124,7 +123,7 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
     /// Every process is ready, every server takes writes and lists each workload as passing on its own node, a new intention reaches
     /// every sidecar, and requests succeed.
     /// </summary>
-    public Task<TimeSpan> UntilServingAsync(bool onOwnNodes = true)
+    public Task<TimeSpan> UntilServingAsync()
     {
         var marker = $"marker-{Guid.NewGuid():N}";
         return UntilAsync("everything serves", async () =>
@@ -137,7 +136,7 @@ internal sealed class Deployment(Hosts hosts) : IAsyncDisposable
                 await CallAsync(server, HttpMethod.Get, "/health/ready");
                 await CallAsync(server, HttpMethod.Put, $"/v1/kv/{server}", marker);
                 string[] nodes = [.. await PassingAsync(server, "api"), .. await PassingAsync(server, "web")];
-                Assert.True(onOwnNodes ? nodes.SequenceEqual(Workloads) : nodes.Length == 3, $"passing at {server}: {string.Join(' ', nodes)}");
+                Assert.True(nodes.SequenceEqual(Workloads), $"passing at {server}: {string.Join(' ', nodes)}");
             }));
             foreach (var host in Workloads)
             {

@@ -4,29 +4,20 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 
-/// <summary>An edge agent of a previous release works with a current server, and a current agent with a server of that release.</summary>
+/// <summary>An edge agent of the previous release works with a current server, and a current agent with a server of that release.</summary>
 public sealed class AgentUpgradeTests
 {
     [Theory]
-    [InlineData(PreviousRelease.Second, "previous")]
-    [InlineData(PreviousRelease.Second, "current")]
-    [InlineData(PreviousRelease.Third, "previous")]
-    [InlineData(PreviousRelease.Third, "current")]
-    [InlineData(PreviousRelease.Fourth, "previous")]
-    [InlineData(PreviousRelease.Fourth, "current")]
-    [InlineData(PreviousRelease.Fifth, "previous")]
-    [InlineData(PreviousRelease.Fifth, "current")]
-    [InlineData(PreviousRelease.Sixth, "previous")]
-    [InlineData(PreviousRelease.Sixth, "current")]
-    public async Task Agent_UpgradedWhileOffline_KeepsItsNodeAndDrainsItsQueue(string commit, string server)
+    [InlineData("previous")]
+    [InlineData("current")]
+    public async Task Agent_UpgradedWhileOffline_KeepsItsNodeAndDrainsItsQueue(string server)
     {
-        var release = new PreviousRelease(commit);
-        var programs = server == "current" ? Programs.Folder : release.Folder;
+        var programs = server == "current" ? Programs.Folder : PreviousRelease.Folder;
         await using var cluster = await ClusterProcesses.StartAsync(
             new ClusterPlan { Size = 1, ProgramFolder = programs, Options = PreviousRelease.ServerOptions });
         using var api = new AdminClient(cluster, 0);
         using var cache = new TemporaryFolder();
-        var dump = await SampleAgent.WriteAsync(release, cluster, cache.Path);
+        var dump = await SampleAgent.WriteAsync(cluster, cache.Path);
 
         var port = FreePorts.Next();
         await using var process = SampleAgent.Start(Programs.Folder, cache.Path, cluster.GrpcAddress(0), port);

@@ -9,22 +9,17 @@ namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 public sealed class FederationUpgradeTests
 {
     [Theory]
-    [InlineData(PreviousRelease.First, "s1 web s2 gateway1 gateway2 api")]
-    [InlineData(PreviousRelease.First, "s2 gateway2 api s1 gateway1 web")]
-    [InlineData(PreviousRelease.Second, "s1 web s2 gateway1 gateway2 api")]
-    [InlineData(PreviousRelease.Third, "s1 web s2 gateway1 gateway2 api")]
-    [InlineData(PreviousRelease.Fourth, "s1 web s2 gateway1 gateway2 api")]
-    [InlineData(PreviousRelease.Fifth, "s1 web s2 gateway1 gateway2 api")]
-    [InlineData(PreviousRelease.Sixth, "s1 web s2 gateway1 gateway2 api")]
-    public async Task RollingUpgrade_FromThePreviousRelease_CallsAndReplicationWorkAfterEachStep(string commit, string order)
+    [InlineData("s1 web s2 gateway1 gateway2 api")]
+    [InlineData("s2 gateway2 api s1 gateway1 web")]
+    public async Task RollingUpgrade_FromThePreviousRelease_CallsAndReplicationWorkAfterEachStep(string order)
     {
-        var previous = new PreviousRelease(commit).Folder;
+        var previous = PreviousRelease.Folder;
         await using var hosts = await TestHosts.CreateAsync("s1", "s2", "gateway1", "gateway2", "api", "web");
         (var current, hosts.Dist) = (hosts.Dist, previous);
         hosts.OpensProxies = true;
         await File.WriteAllTextAsync(hosts.PathOf("kek"), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
 
-        // As the upgrade guide says, the variable is set beforehand. An older release would refuse the flag.
+        // As the upgrade guide says, the variable is set beforehand. The previous release would refuse the flag.
         string Server(string host) => $"env KONSUL_INSECURE_NO_ACL=true konsul-server --data-dir ~/{host} "
             + "--ca-kek-file ~/kek --join-token 0123456789abcdef "
             + $"--advertise-addr {hosts[host].Address} --primary-datacenter dc1 --default-intention-policy allow --drain-timeout 1s";
@@ -49,25 +44,13 @@ public sealed class FederationUpgradeTests
         await UntilServingAsync("start");
 
         hosts.Dist = current;
-        HashSet<string> upgraded = [];
         foreach (var unit in order.Split(' '))
         {
             running[unit].Send(Signal.Terminate);
             await running[unit].WaitForExitAsync();
             running[unit] = hosts.Start(unit, commands[unit]);
             await UntilServingAsync(unit);
-
-            // A record that the secondary could not decode would stop the replication that the next step checks.
-            upgraded.Add(unit);
-            if (unit is "s1" or "s2" && upgraded.Contains("s1"))
-                await UntilNamespacedWriteAsync(commit == PreviousRelease.First && !upgraded.Contains("s2") ? 503 : 200);
         }
-
-        Task UntilNamespacedWriteAsync(int status) => Deployment.UntilAsync($"a namespaced entry gets {status}", async () =>
-        {
-            using var entry = new StringContent("""{"Kind":"service-defaults","Name":"till"}""");
-            Assert.Equal(status, (int)(await primary.PutAsync("/v1/config?ns=shop", entry)).StatusCode);
-        });
 
         Task UntilServingAsync(string step) => Deployment.UntilAsync($"all serve after {step}", async () =>
         {

@@ -16,16 +16,11 @@ public sealed class GatewayUpgradeTests : IDisposable
     private readonly int _port = FreePorts.Next();
 
     [Theory]
-    [InlineData(PreviousRelease.Fourth, "previous")]
-    [InlineData(PreviousRelease.Fourth, "current")]
-    [InlineData(PreviousRelease.Fifth, "previous")]
-    [InlineData(PreviousRelease.Fifth, "current")]
-    [InlineData(PreviousRelease.Sixth, "previous")]
-    [InlineData(PreviousRelease.Sixth, "current")]
-    public async Task Policies_InTheCacheOfThePreviousRelease_HoldWithoutAServer(string commit, string server)
+    [InlineData("previous")]
+    [InlineData("current")]
+    public async Task Policies_InTheCacheOfThePreviousRelease_HoldWithoutAServer(string server)
     {
-        var release = new PreviousRelease(commit);
-        var programs = server == "current" ? Programs.Folder : release.Folder;
+        var programs = server == "current" ? Programs.Folder : PreviousRelease.Folder;
         await using var cluster = await ClusterProcesses.StartAsync(
             new ClusterPlan { Size = 1, ProgramFolder = programs, Options = PreviousRelease.ServerOptions });
         using var api = new AdminClient(cluster, 0);
@@ -34,10 +29,10 @@ public sealed class GatewayUpgradeTests : IDisposable
         await WritePoliciesAsync(api, closedHost: "first.example.com");
         await using var app = await FakeApp.SayingAsync("api");
         await using var sidecar = await SidecarProcess.StartFromAsync(
-            release.Folder, "api", _folder.Path, address,
+            PreviousRelease.Folder, "api", _folder.Path, address,
             "--service", "api", "--service-port", $"{app.Port}", "--outbound-addr", "127.0.0.1:0",
             "--token", AdminClient.ManagementToken, "--drain-timeout", "1s");
-        await using var previous = await StartGatewayAsync(release.Folder, address);
+        await using var previous = await StartGatewayAsync(PreviousRelease.Folder, address);
         await UntilPoliciesHoldAsync(closedHost: "first.example.com");
 
         // Once the cache has this change, it also has the instance that served the calls above.

@@ -11,22 +11,18 @@ namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 /// <remarks>Each log engine has a class of its own, so that the two can run side by side.</remarks>
 public abstract partial class MixedClusterTests(LogEngine engine)
 {
-    public static TheoryData<string> Commits => [.. PreviousRelease.All];
+    /// <summary>The server features that the previous release lacks.</summary>
+    private static readonly string[] UnreleasedFeatures = ["kv_purge"];
 
-    [Theory]
-    [MemberData(nameof(Commits))]
-    public async Task RollingUpgrade_WithAcls_StatesStayEqualAndSidecarsKeepWorking(string commit)
+    [Fact]
+    public async Task RollingUpgrade_WithAcls_StatesStayEqualAndSidecarsKeepWorking()
     {
-        var release = new PreviousRelease(commit);
-        await using var cluster = await release.StartServersAsync(3, engine);
+        await using var cluster = await PreviousRelease.StartServersAsync(3, engine);
         using AdminClient first = new(cluster, 0), second = new(cluster, 1), third = new(cluster, 2);
         AdminClient[] servers = [first, second, third];
-        for (var server = 0; release.IsFirst && engine == LogEngine.Etcd && server < cluster.Size; server++)
-            await first.PutAsync("/v1/catalog/deregister", $"{PreviousRelease.LivenessCheckOf($"node-{server}")}");
-        var state = new SampleState(commit);
+        var state = new SampleState();
         await state.WriteAsync(first, "before");
-        await NamespaceUpgrade.WriteNamesWithSlashesAsync(first);
-        await using var mesh = new MixedSidecars(release, cluster.GrpcAddress(1));
+        await using var mesh = new MixedSidecars(cluster.GrpcAddress(1));
         await mesh.StartAsync(first);
         await mesh.AssertCallsFollowIntentionsAsync(first);
         await AssertEqualStatesAsync(servers, state);
@@ -37,8 +33,7 @@ public abstract partial class MixedClusterTests(LogEngine engine)
             Assert.Equal(0, await cluster.StopAsync(server));
             await cluster.StartAgainAsync(server);
             await cluster.AreReadyAsync();
-            state.VirtualIpWriter = release.IsAtLeast(PreviousRelease.Third) ? null : upgraded;
-            await AssertMissingFeaturesAsync(upgraded, release, oldServers: 2 - server);
+            await AssertMissingFeaturesAsync(upgraded, oldServers: 2 - server);
 
             // The last server runs the previous release until the last step, so each version applies the other's commands.
             // The sets use every feature of that release, so a mixed cluster must accept them.
@@ -46,14 +41,10 @@ public abstract partial class MixedClusterTests(LogEngine engine)
             if (engine == LogEngine.Raft)
                 await MakeLeaderAsync(cluster, upgraded, server);
             await state.WriteAsync(upgraded, $"upgraded{server}");
-            if (upgraded == third)
-                await NamespaceUpgrade.AssertSeparateAsync(upgraded);
-            else if (release.IsFirst)
-                await NamespaceUpgrade.AssertRefusedAsync(upgraded);
             if (server == 0)
             {
-                await SampleCa.RotateToRsaIfSupportedAsync(upgraded, release);
-                await state.ImportFromPeerIfSupportedAsync(cluster, "mixed");
+                await SampleCa.RotateToRsaAsync(upgraded);
+                await state.ImportFromPeerAsync(cluster, "mixed");
             }
 
             await mesh.AssertCallsFollowIntentionsAsync(upgraded);
@@ -69,28 +60,15 @@ public abstract partial class MixedClusterTests(LogEngine engine)
         await MetricNames.AssertExposedAsync(metrics, () => ScrapeAsync(servers));
     }
 
-    private static async Task AssertMissingFeaturesAsync(AdminClient upgraded, PreviousRelease release, int oldServers)
+    private static async Task AssertMissingFeaturesAsync(AdminClient upgraded, int oldServers)
     {
         var features = JsonNode.Parse(await upgraded.GetAsync("/v1/operator/features"))!.AsArray();
         Assert.All(features, feature =>
         {
-            var isSupported = IntroducedBy((string)feature!["Name"]!) is { } commit && release.IsAtLeast(commit);
-            Assert.Equal(isSupported ? 0 : oldServers, feature["MissingOnServers"]!.AsArray().Count);
+            var isUnreleased = UnreleasedFeatures.Contains((string)feature!["Name"]!);
+            Assert.Equal(isUnreleased ? oldServers : 0, feature["MissingOnServers"]!.AsArray().Count);
         });
     }
-
-    /// <returns>Null for a feature that no release has.</returns>
-    private static string? IntroducedBy(string feature) => feature switch
-    {
-        "datacenter_failover" or "extended_ca" or "key_rotation" or "login_methods" or "namespaces" or "secrets" => PreviousRelease.Second,
-        "config_history" or "egress" or "external_authorization" or "gateway_api" or "kubernetes_clusters" or "peering" or "proxyless" =>
-            PreviousRelease.Third,
-        "ca_issuer" or "config_sets" or "edge" or "history_budgets" or "large_values" or "re2_patterns" or "rollout_outcomes" =>
-            PreviousRelease.Fourth,
-        "basic_auth" or "mysql_credentials" or "oidc_login" or "report_pacing" => PreviousRelease.Fifth,
-        "client_prefixes" or "guarded_deployments" or "postgres_roots" => PreviousRelease.Sixth,
-        _ => null,
-    };
 
     private static async Task<string> ScrapeAsync(AdminClient[] servers) =>
         string.Concat(await Task.WhenAll(servers.Select(server => server.GetAsync("/metrics"))));

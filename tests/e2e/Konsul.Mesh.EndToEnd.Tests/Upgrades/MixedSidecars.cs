@@ -8,7 +8,7 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 
 /// <summary>The service "old" behind a sidecar of the previous release and "new" behind a current one. Each calls the other.</summary>
-internal sealed class MixedSidecars(PreviousRelease release, string grpcAddress) : IAsyncDisposable
+internal sealed class MixedSidecars(string grpcAddress) : IAsyncDisposable
 {
     public static readonly string[] Services = ["old", "new"];
 
@@ -42,10 +42,10 @@ internal sealed class MixedSidecars(PreviousRelease release, string grpcAddress)
                 "--upstream", $"{PeerOf(service)}:{_upstreamPorts[service]}", "--outbound-addr", "127.0.0.1:0", "--drain-timeout", "1s",
                 "--inbound-addr", $"127.0.0.1:{FreePorts.Next()}",
             ];
-            await LaunchAsync(service, service == "old" ? release.Folder : Programs.Folder);
+            await LaunchAsync(service, service == "old" ? PreviousRelease.Folder : Programs.Folder);
         }
 
-        await Eventually.HoldsAsync("the checks of both services pass", () => WakeCriticalChecksAsync(api));
+        await Eventually.HoldsAsync("the checks of both services pass", () => CriticalChecksAsync(api));
     }
 
     /// <summary>Kills the sidecar and starts the current build with the same options and cache.</summary>
@@ -57,16 +57,15 @@ internal sealed class MixedSidecars(PreviousRelease release, string grpcAddress)
     }
 
     /// <summary>Calls the peer through the sidecar of <paramref name="caller"/> until the response has the status.</summary>
-    public Task UntilAsync(string caller, HttpStatusCode status, string path = "/", AdminClient? api = null) =>
+    public Task UntilAsync(string caller, HttpStatusCode status, string path = "/") =>
         Eventually.HoldsAsync($"{caller} gets {status} from {PeerOf(caller)}{path}", async () =>
         {
             this[caller].Process.ThrowIfEnded();
             using var response = await _client.GetAsync($"http://127.0.0.1:{_upstreamPorts[caller]}{path}");
             var body = await response.Content.ReadAsStringAsync();
-            var checks = api is not null && body.Contains("(UH)", StringComparison.Ordinal) ? await WakeCriticalChecksAsync(api) : null;
             return response.StatusCode == status && (status != HttpStatusCode.OK || body == PeerOf(caller))
                 ? null
-                : $"{response.StatusCode} {body} {checks}";
+                : $"{response.StatusCode} {body}";
         });
 
     /// <summary>In both directions: calls succeed, a deny intention stops them, and an allow intention restores them.</summary>
@@ -78,7 +77,7 @@ internal sealed class MixedSidecars(PreviousRelease release, string grpcAddress)
             {
                 var path = $"/v1/connect/intentions/exact?source={caller}&destination={PeerOf(caller)}";
                 await api.PutAsync(path, $$"""{"Action": "{{action}}"}""");
-                await UntilAsync(caller, status, api: api);
+                await UntilAsync(caller, status);
             }
         }
     }
@@ -106,19 +105,13 @@ internal sealed class MixedSidecars(PreviousRelease release, string grpcAddress)
         _folder.Dispose();
     }
 
-    /// <summary>
-    /// A 64895f8 server that fails to write an alias check tries again only when the catalog changes. That can happen at
-    /// the start, and whenever a busy machine lets a TTL of 5 s lapse.
-    /// </summary>
-    /// <returns>The critical checks; null if both services have none.</returns>
-    private static async Task<string?> WakeCriticalChecksAsync(AdminClient api)
+    /// <returns>Null if both services have none.</returns>
+    private static async Task<string?> CriticalChecksAsync(AdminClient api)
     {
         var critical = JsonNode.Parse(await api.GetAsync("/v1/health/state/critical"))!.AsArray();
-        if (!critical.Any(check => Services.Any(s => ((string)check!["ServiceID"]!).StartsWith($"{s}-", StringComparison.Ordinal))))
-            return null;
-        await api.PutAsync("/v1/catalog/register", """{"Node": "wake", "Address": "127.0.0.1", "Service": {"Service": "wake"}}""");
-        await api.PutAsync("/v1/catalog/deregister", """{"Node": "wake"}""");
-        return critical.ToJsonString();
+        var instances = critical.Select(check => (string)check!["ServiceID"]!);
+        var isOurs = instances.Any(instance => Services.Any(service => instance.StartsWith($"{service}-", StringComparison.Ordinal)));
+        return isOurs ? critical.ToJsonString() : null;
     }
 
     private async Task LaunchAsync(string service, string programs)

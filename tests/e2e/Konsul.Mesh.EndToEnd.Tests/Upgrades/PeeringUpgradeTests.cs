@@ -2,23 +2,16 @@ using Konsul.Mesh.Releases;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 
-/// <summary>Two peered meshes of a previous release are upgraded one after the other, without a new token.</summary>
+/// <summary>Two peered meshes of the previous release are upgraded one after the other, without a new token.</summary>
 public sealed class PeeringUpgradeTests
 {
     [Theory]
-    [InlineData(PreviousRelease.Third, "dialer acceptor")]
-    [InlineData(PreviousRelease.Third, "acceptor dialer")]
-    [InlineData(PreviousRelease.Fourth, "dialer acceptor")]
-    [InlineData(PreviousRelease.Fourth, "acceptor dialer")]
-    [InlineData(PreviousRelease.Fifth, "dialer acceptor")]
-    [InlineData(PreviousRelease.Fifth, "acceptor dialer")]
-    [InlineData(PreviousRelease.Sixth, "dialer acceptor")]
-    [InlineData(PreviousRelease.Sixth, "acceptor dialer")]
-    public async Task RollingUpgrade_FromThePreviousRelease_ServicesCrossBothWaysAfterEachStep(string commit, string order)
+    [InlineData("dialer acceptor")]
+    [InlineData("acceptor dialer")]
+    public async Task RollingUpgrade_FromThePreviousRelease_ServicesCrossBothWaysAfterEachStep(string order)
     {
-        var release = new PreviousRelease(commit);
-        await using var dialerCluster = await release.StartServersAsync(1);
-        await using var acceptorCluster = await release.StartServersAsync(1);
+        await using var dialerCluster = await PreviousRelease.StartServersAsync(1);
+        await using var acceptorCluster = await PreviousRelease.StartServersAsync(1);
         using AdminClient dialerApi = new(dialerCluster, 0), acceptorApi = new(acceptorCluster, 0);
         var dialer = new SamplePeering.Side("dialer", dialerApi, dialerCluster.GrpcAddress(0));
         var acceptor = new SamplePeering.Side("acceptor", acceptorApi, acceptorCluster.GrpcAddress(0));

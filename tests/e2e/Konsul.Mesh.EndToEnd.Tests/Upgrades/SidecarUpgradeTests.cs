@@ -1,28 +1,21 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Releases;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 
 /// <summary>Sidecars of the previous release and of the current build in one mesh.</summary>
-public sealed partial class SidecarUpgradeTests
+public sealed class SidecarUpgradeTests
 {
     [Theory]
-    [InlineData(PreviousRelease.First, "previous")]
-    [InlineData(PreviousRelease.First, "current")]
-    [InlineData(PreviousRelease.Second, "previous")]
-    [InlineData(PreviousRelease.Second, "current")]
-    [InlineData(PreviousRelease.Third, "previous")]
-    [InlineData(PreviousRelease.Third, "current")]
-    [InlineData(PreviousRelease.Fourth, "previous")]
-    [InlineData(PreviousRelease.Fourth, "current")]
-    [InlineData(PreviousRelease.Fifth, "previous")]
-    [InlineData(PreviousRelease.Fifth, "current")]
-    [InlineData(PreviousRelease.Sixth, "previous")]
-    [InlineData(PreviousRelease.Sixth, "current")]
-    public async Task OldAndNewSidecars_CallEachOtherAndExposeTheSameMetrics(string commit, string server)
+    [InlineData("previous")]
+    [InlineData("current")]
+    public async Task OldAndNewSidecars_CallEachOtherAndExposeTheSameMetrics(string server)
     {
-        var release = new PreviousRelease(commit);
-        await using var cluster = await release.StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         if (server == "current")
         {
             Assert.Equal(0, await cluster.StopAsync(0));
@@ -31,7 +24,7 @@ public sealed partial class SidecarUpgradeTests
 
         using var api = new AdminClient(cluster, 0);
         await SampleSidecar.SetProtocolAsync(api, "tcp");
-        await using var mesh = new MixedSidecars(release, cluster.GrpcAddress(0));
+        await using var mesh = new MixedSidecars(cluster.GrpcAddress(0));
         await mesh.StartAsync(api);
         foreach (var caller in MixedSidecars.Services)
         {
@@ -49,21 +42,17 @@ public sealed partial class SidecarUpgradeTests
         var released = MetricNames.Parse(await mesh["old"].Admin.GetStringAsync("/metrics"));
         await MetricNames.AssertExposedAsync(released, () => mesh["new"].Admin.GetStringAsync("/metrics"));
         if (server == "current")
-            await AssertNamespacesAreSafeAsync(release, api, mesh);
+            await AssertNamespacesAreSafeAsync(api, mesh);
     }
 
-    /// <summary>The oldest and the newest release. RecordedProxyTests opens the cache of each.</summary>
-    [Theory]
-    [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task Cache_OfThePreviousRelease_ServesWithoutAServer(string commit)
+    [Fact]
+    public async Task Cache_OfThePreviousRelease_ServesWithoutAServer()
     {
-        var release = new PreviousRelease(commit);
-        await using var cluster = await release.StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         using var api = new AdminClient(cluster, 0);
         using var jwt = new TestJwt();
         await SampleSidecar.SetProtocolAsync(api, "http");
-        await using var mesh = new MixedSidecars(release, cluster.GrpcAddress(0));
+        await using var mesh = new MixedSidecars(cluster.GrpcAddress(0));
         await mesh.StartAsync(api);
         await WritePoliciesAsync(api, jwt);
         foreach (var caller in MixedSidecars.Services)
@@ -89,5 +78,37 @@ public sealed partial class SidecarUpgradeTests
     {
         foreach (var (path, status) in SampleSidecar.Calls(jwt))
             await mesh.UntilAsync(caller, status, path);
+    }
+
+    /// <summary>An old sidecar keeps following intentions that name namespaces, and never takes prod/new for new.</summary>
+    private static async Task AssertNamespacesAreSafeAsync(AdminClient api, MixedSidecars mesh)
+    {
+        await api.SendAsync(HttpMethod.Delete, "/v1/config/service-intentions/old");
+        await api.PutAsync("/v1/connect/intentions/exact?source=prod/web&destination=old", """{"Action": "allow"}""");
+        foreach (var (action, status) in new[] { ("deny", HttpStatusCode.Forbidden), ("allow", HttpStatusCode.OK) })
+        {
+            await api.PutAsync("/v1/connect/intentions/exact?source=*/*&destination=*/*", $$"""{"Action": "{{action}}"}""");
+            await mesh.UntilAsync("new", status);
+        }
+
+        Assert.Equal("old", await CallOldAsync(api, "default"));
+        Assert.Equal("old", await CallOldAsync(api, "prod"));
+        await api.PutAsync("/v1/connect/intentions/exact?source=new&destination=old", """{"Action": "deny"}""");
+        await mesh.UntilAsync("new", HttpStatusCode.Forbidden);
+        Assert.Equal("old", await CallOldAsync(api, "prod"));
+    }
+
+    /// <summary>Calls the old sidecar directly, as the service new of a namespace.</summary>
+    private static async Task<string> CallOldAsync(AdminClient api, string ns)
+    {
+        var leaf = JsonNode.Parse(await api.GetAsync($"/v1/agent/connect/ca/leaf/new?ns={ns}"))!;
+        var port = (int)JsonNode.Parse(await api.GetAsync("/v1/catalog/connect/old"))![0]!["ServicePort"]!;
+        using var certificate = X509Certificate2.CreateFromPem((string)leaf["CertPEM"]!, (string)leaf["PrivateKeyPEM"]!);
+        using var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true);
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, peer, _, _) => peer?.Issuer == certificate.Issuer;
+        // A sidecar requires ALPN, which HttpClient omits for HTTP/1.1.
+        using var client = new HttpClient(handler) { DefaultRequestVersion = HttpVersion.Version20 };
+        return await client.GetStringAsync($"https://127.0.0.1:{port}/");
     }
 }

@@ -8,12 +8,10 @@ namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 /// <summary>No API shows the secrets with which a server logs in elsewhere, so only their use proves that an upgrade kept them.</summary>
 public sealed class StoredCredentialsTests
 {
-    [Theory]
-    [InlineData(PreviousRelease.Fifth)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task OidcMethod_ConfiguredInThePreviousRelease_StillLogsIn(string commit)
+    [Fact]
+    public async Task OidcMethod_ConfiguredInThePreviousRelease_StillLogsIn()
     {
-        await using var cluster = await new PreviousRelease(commit).StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         await using var provider = await SampleProvider.StartAsync();
         using var api = new AdminClient(cluster, 0);
         await SampleSignOn.WriteMethodAsync(api, provider, "company");
@@ -27,13 +25,11 @@ public sealed class StoredCredentialsTests
         await after.AssertRememberedAsync(api);
     }
 
-    [Theory]
-    [InlineData(PreviousRelease.Fifth)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task MySqlConnection_ConfiguredInThePreviousRelease_StillIssuesAndRevokes(string commit)
+    [Fact]
+    public async Task MySqlConnection_ConfiguredInThePreviousRelease_StillIssuesAndRevokes()
     {
         Assert.SkipUnless(MariaDbProcess.IsInstalled, "MariaDB is not installed");
-        await using var cluster = await new PreviousRelease(commit).StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         await using var database = await MariaDbProcess.CreateAsync();
         using var api = new AdminClient(cluster, 0);
         await SampleMySql.ConnectAsync(api, database);

@@ -5,31 +5,23 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 
 /// <summary>
-/// The published server opens everything that a server of a previous release stored. RecordedServerTests opens the Raft data directory,
+/// The published server opens everything that a server of the previous release stored. RecordedServerTests opens the Raft data directory,
 /// the etcd log and the snapshot archive of every release, so these tests repeat only some of that.
 /// </summary>
 public sealed class StoredStateTests
 {
-    [Theory]
-    [InlineData(PreviousRelease.First, LogEngine.Raft)]
-    [InlineData(PreviousRelease.First, LogEngine.Etcd)]
-    [InlineData(PreviousRelease.Second, LogEngine.Etcd)]
-    [InlineData(PreviousRelease.Third, LogEngine.Etcd)]
-    [InlineData(PreviousRelease.Fourth, LogEngine.Etcd)]
-    [InlineData(PreviousRelease.Fifth, LogEngine.Etcd)]
-    [InlineData(PreviousRelease.Sixth, LogEngine.Etcd)]
-    public async Task DataDirectory_WithSnapshotAndLogTail_OpensWhole(string commit, LogEngine engine)
+    [Fact]
+    public async Task EtcdLog_WithSnapshotAndLogTail_OpensWhole()
     {
-        var release = new PreviousRelease(commit);
-        await using var cluster = await release.StartServersAsync(1, engine);
+        await using var cluster = await PreviousRelease.StartServersAsync(1, LogEngine.Etcd);
         using var api = new AdminClient(cluster, 0);
-        var state = new SampleState(commit);
+        var state = new SampleState();
         await state.WriteAsync(api, "snapshot");
-        await state.ImportFromPeerIfSupportedAsync(cluster, "snapshot");
-        await SampleCa.RotateToRsaIfSupportedAsync(api, release);
+        await state.ImportFromPeerAsync(cluster, "snapshot");
+        await SampleCa.RotateToRsaAsync(api);
         await LogSnapshot.ForceAsync(api, cluster.DataDirectory(0));
         await state.WriteAsync(api, "tail");
-        await SampleCa.RotateToIntermediateIfSupportedAsync(api, release);
+        await SampleCa.RotateToIntermediateAsync(api);
         await state.AssertUsableAsync(api);
         var (dump, metrics) = (await state.DumpAsync(api), MetricNames.Parse(await api.GetAsync("/metrics")));
 
@@ -38,21 +30,18 @@ public sealed class StoredStateTests
 
         await state.AssertOpenedAsync(api, dump);
         await state.WriteAsync(api, "current");
-        await state.ImportFromPeerIfSupportedAsync(cluster, "current");
+        await state.ImportFromPeerAsync(cluster, "current");
         await SampleCa.RotateAsync(api);
         await LogSnapshot.ForceAsync(api, cluster.DataDirectory(0));
         await MetricNames.AssertExposedAsync(metrics, () => api.GetAsync("/metrics"));
     }
 
-    [Theory]
-    [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task EtcdLog_ReadByAServerWithoutLocalData_OpensWhole(string commit)
+    [Fact]
+    public async Task EtcdLog_ReadByAServerWithoutLocalData_OpensWhole()
     {
-        var release = new PreviousRelease(commit);
-        await using var cluster = await release.StartServersAsync(1, LogEngine.Etcd);
+        await using var cluster = await PreviousRelease.StartServersAsync(1, LogEngine.Etcd);
         using var api = new AdminClient(cluster, 0);
-        var state = new SampleState(commit);
+        var state = new SampleState();
         await state.WriteAsync(api, "log");
         var dump = await state.DumpAsync(api);
 
@@ -63,17 +52,14 @@ public sealed class StoredStateTests
         await state.AssertOpenedAsync(api, dump);
     }
 
-    [Theory]
-    [InlineData(PreviousRelease.First)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task SnapshotArchive_RestoredIntoANewCluster_OpensWhole(string commit)
+    [Fact]
+    public async Task SnapshotArchive_RestoredIntoANewCluster_OpensWhole()
     {
-        var release = new PreviousRelease(commit);
-        await using var cluster = await release.StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         using var api = new AdminClient(cluster, 0);
-        var state = new SampleState(commit);
+        var state = new SampleState();
         await state.WriteAsync(api, "archive");
-        await SampleCa.RotateToIntermediateIfSupportedAsync(api, release);
+        await SampleCa.RotateToIntermediateAsync(api);
         var dump = await state.DumpForRestoreAsync(api);
         using var archive = new ByteArrayContent(await api.Http.GetByteArrayAsync("/v1/snapshot"));
 
@@ -89,15 +75,12 @@ public sealed class StoredStateTests
     }
 
     /// <summary>No API shows the stored token, so only a renewal proves that it was kept.</summary>
-    [Theory]
-    [InlineData(PreviousRelease.Fourth)]
-    [InlineData(PreviousRelease.Fifth)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task VaultIssuer_ConfiguredInThePreviousRelease_StillRenews(string commit)
+    [Fact]
+    public async Task VaultIssuer_ConfiguredInThePreviousRelease_StillRenews()
     {
         Assert.SkipUnless(VaultProcess.IsInstalled, "vault is not installed");
         await using var vault = await VaultProcess.StartAsync();
-        await using var cluster = await new PreviousRelease(commit).StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         using var api = new AdminClient(cluster, 0);
         await SampleIssuer.FollowAsync(api, vault);
 

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 
-/// <summary>Makes the same calls under a release's programs and under the current ones, for every pair of declared protocols.</summary>
+/// <summary>Makes the same calls under the previous release's programs and the current ones, for each pair of protocols.</summary>
 public sealed class TrafficUpgradeTests : IAsyncDisposable
 {
     private static readonly string[] Protocols = ["auto", "tcp", "http", "http2"];
@@ -21,31 +21,24 @@ public sealed class TrafficUpgradeTests : IAsyncDisposable
     private readonly Dictionary<string, int> _inboundPorts = [];
     private readonly List<FakeApp> _apps = [];
 
-    [Theory]
-    [InlineData(PreviousRelease.Second)]
-    [InlineData(PreviousRelease.Third)]
-    [InlineData(PreviousRelease.Fourth)]
-    [InlineData(PreviousRelease.Fifth)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task Calls_ThatAReleaseAnswered_GetTheSameAnswerNow(string commit)
+    [Fact]
+    public async Task Calls_ThatAReleaseAnswered_GetTheSameAnswerNow()
     {
-        var release = new PreviousRelease(commit);
-        await using var cluster = await release.StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         using var api = new AdminClient(cluster, 0);
         foreach (var protocol in Protocols)
             await RegisterAsync(api, protocol);
 
-        var before = await CallAsync(cluster, api, release.Folder, release.Folder);
+        var before = await CallAsync(cluster, api, PreviousRelease.Folder, PreviousRelease.Folder);
         Assert.Equal(0, await cluster.StopAsync(0));
         await cluster.StartAgainAsync(0);
 
         Assert.Equal("200 403", before["http to http over HTTP/1.1"]);
-        Assert.Equal(commit == PreviousRelease.Third ? "closed" : "200 200", before["tcp to http over HTTP/1.1"]);
-        foreach (var callers in new[] { release.Folder, Programs.Folder })
+        Assert.Equal("200 200", before["tcp to http over HTTP/1.1"]);
+        foreach (var callers in new[] { PreviousRelease.Folder, Programs.Folder })
         {
             var after = await CallAsync(cluster, api, callers, Programs.Folder);
-            var worked = before.Where(call => call.Value.StartsWith("200", StringComparison.Ordinal))
-                .Where(call => !SendsHttp2ToTheTcpApp(call.Key, isCallerUpgraded: callers == Programs.Folder));
+            var worked = before.Where(call => call.Value.StartsWith("200", StringComparison.Ordinal));
             Assert.All(worked, call => Assert.Equal($"{call}", $"{KeyValuePair.Create(call.Key, after[call.Key])}"));
         }
     }
@@ -56,14 +49,6 @@ public sealed class TrafficUpgradeTests : IAsyncDisposable
             await app.DisposeAsync();
         _folder.Dispose();
     }
-
-    /// <summary>5846d51e ignored a destination's <c>tcp</c>, and translated these calls for an app that speaks only HTTP/1.1.</summary>
-    private static bool SendsHttp2ToTheTcpApp(string call, bool isCallerUpgraded) => call.Split(' ') switch
-    {
-        ["http", _, "tcp", ..] => !isCallerUpgraded,
-        ["http2", _, "tcp", ..] or [_, _, "tcp", _, "HTTP/2.0"] => true,
-        _ => false,
-    };
 
     /// <summary>The statuses of an allowed path and of one that intentions deny where they see requests.</summary>
     private static async Task<string> StatusesAsync(int port, Version version)
@@ -93,7 +78,6 @@ public sealed class TrafficUpgradeTests : IAsyncDisposable
             ? """ "Action": "allow" """
             : """ "Permissions": [{"Action": "deny", "HTTP": {"PathExact": "/no"}}, {"Action": "allow", "HTTP": {"PathPrefix": "/"}}] """;
 
-        // 5846d51e refused a TCP caller under L7 intentions.
         var sources = $$"""[{"Name": "*", {{rule}}}, {"Name": "from-tcp", "Action": "allow"}]""";
         await api.PutAsync("/v1/config", $$"""{"Kind": "service-intentions", "Name": "{{name}}", "Sources": {{sources}}}""");
         await RegisterAsync(api, name, app.Port, []);

@@ -11,10 +11,10 @@ public static class RecordedCatchUp
     /// <returns>The path of the file <c>catch-up-TERM-INDEX</c> below the data directory, or null.</returns>
     public static string? FindFile(string data) => Directory.GetFiles(data, "catch-up-*", SearchOption.AllDirectories).SingleOrDefault();
 
-    internal static async Task<RecordingManifest> WriteAsync(PreviousRelease release, TemporaryFolder output)
+    internal static async Task<RecordingManifest> WriteAsync(TemporaryFolder output)
     {
-        await using var cluster = await release.StartServersAsync(3);
-        cluster.ProgramFolder = release.Folder;
+        await using var cluster = await PreviousRelease.StartServersAsync(3);
+        cluster.ProgramFolder = PreviousRelease.Folder;
         var leader = await cluster.LeaderAsync();
         var follower = (leader + 1) % cluster.Size;
         using var leaderApi = new AdminClient(cluster, leader);

@@ -27,29 +27,25 @@ public static class RecordedFederation
         await UntilFoundAsync(secondary, EntryPath(name));
     }
 
-    internal static async Task<RecordingManifest> WriteAsync(PreviousRelease release, TemporaryFolder output)
+    internal static async Task<RecordingManifest> WriteAsync(TemporaryFolder output)
     {
-        var plan = new ClusterPlan { Size = 1, ProgramFolder = release.Folder };
+        var plan = new ClusterPlan { Size = 1, ProgramFolder = PreviousRelease.Folder };
         await using var dc1 = await ClusterProcesses.StartAsync(plan with { Options = Options("dc1", "") });
         await using var dc2 = await ClusterProcesses.StartAsync(plan with { Options = Options("dc2", dc1.GrpcAddress(0)) });
         using var dc1Api = new AdminClient(dc1, 0);
         using var dc2Api = new AdminClient(dc2, 0);
         await AssertEntryReplicatesAsync(dc1Api, dc2Api, "before");
         await UntilFoundAsync(dc2Api, "/v1/agent/connect/ca/leaf/web");
-        var dump = await ApiDump.ReadAsync(dc2Api.GetAsync, [EntryPath("before")]);
+        await dc1Api.PutAsync(GlobalKey, "everywhere");
+        await UntilFoundAsync(dc2Api, $"{GlobalKey}&stale");
+        await UntilSecondaryIsCurrentAsync(dc2Api, primary: "dc1");
 
-        if (!release.IsFirst)
-        {
-            await dc1Api.PutAsync(GlobalKey, "everywhere");
-            await UntilFoundAsync(dc2Api, $"{GlobalKey}&stale");
-            await UntilSecondaryIsCurrentAsync(dc2Api, primary: "dc1");
-            await FailOverAsync(dc1, dc2Api);
-            await UntilSecondaryIsCurrentAsync(dc1Api, primary: "dc2");
-            await dc1Api.PutAsync($"/v1/operator/replication?lag-limit={LagLimitSeconds}s");
-            await UntilFoundAsync(dc1Api, $"{GlobalKey}&stale");
-            await UntilFoundAsync(dc1Api, "/v1/agent/connect/ca/leaf/web");
-            dump = await ApiDump.ReadAsync(dc1Api.GetAsync, [EntryPath("before")]);
-        }
+        await FailOverAsync(dc1, dc2Api);
+        await UntilSecondaryIsCurrentAsync(dc1Api, primary: "dc2");
+        await dc1Api.PutAsync($"/v1/operator/replication?lag-limit={LagLimitSeconds}s");
+        await UntilFoundAsync(dc1Api, $"{GlobalKey}&stale");
+        await UntilFoundAsync(dc1Api, "/v1/agent/connect/ca/leaf/web");
+        var dump = await ApiDump.ReadAsync(dc1Api.GetAsync, [EntryPath("before")]);
 
         await ServerFiles.KillAndSaveAsync(dc1, output.File("dc1"));
         await ServerFiles.KillAndSaveAsync(dc2, output.File("dc2"));

@@ -40,7 +40,7 @@ public static class RecordedGateway
     }
 
     /// <summary>Leaves the gateway's cache and its password file in <paramref name="output"/>.</summary>
-    internal static async Task WriteAsync(PreviousRelease release, ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    internal static async Task WriteAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
         using var scratch = new TemporaryFolder();
         var (cache, users, port) = (output.File("cache"), output.File(UserFile), FreePorts.Next());
@@ -53,7 +53,7 @@ public static class RecordedGateway
             """);
 
         await using var gateway = await SidecarProcess.StartGatewayFromAsync(
-            release.Folder, Service, scratch.Path, cluster.GrpcAddress(0), Options(release.Commit, cache));
+            PreviousRelease.Folder, Service, scratch.Path, cluster.GrpcAddress(0), Options(PreviousRelease.Newest, cache));
         await gateway.WaitUntilReadyAsync();
         await AssertAsksForThePasswordAsync(port);
         await Eventually.HoldsAsync("the rule is in the cache", async () =>

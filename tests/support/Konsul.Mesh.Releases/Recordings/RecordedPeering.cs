@@ -12,10 +12,10 @@ public static class RecordedPeering
     public static Task<HashSet<string>> DumpAsync(AdminClient dialer) =>
         ApiDump.ReadAsync(dialer.GetAsync, [$"/v1/health/service/{SamplePeering.Imported}?peer={Acceptor}&consistent"]);
 
-    internal static async Task<RecordingManifest> WriteAsync(PreviousRelease release, TemporaryFolder output)
+    internal static async Task<RecordingManifest> WriteAsync(TemporaryFolder output)
     {
-        await using var dialerCluster = await release.StartServersAsync(1);
-        await using var acceptorCluster = await release.StartServersAsync(1);
+        await using var dialerCluster = await PreviousRelease.StartServersAsync(1);
+        await using var acceptorCluster = await PreviousRelease.StartServersAsync(1);
         using var dialerApi = new AdminClient(dialerCluster, 0);
         using var acceptorApi = new AdminClient(acceptorCluster, 0);
         var dialer = new SamplePeering.Side(Dialer, dialerApi, dialerCluster.GrpcAddress(0));

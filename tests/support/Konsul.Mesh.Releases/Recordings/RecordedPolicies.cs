@@ -19,7 +19,7 @@ public static class RecordedPolicies
         await UntilStatusAsync(port, HttpStatusCode.Forbidden, ClosedHost, bodyBytes: 0);
     }
 
-    internal static async Task WriteAsync(PreviousRelease release, ClusterProcesses cluster, AdminClient api, string cache)
+    internal static async Task WriteAsync(ClusterProcesses cluster, AdminClient api, string cache)
     {
         using var scratch = new TemporaryFolder();
         var port = FreePorts.Next();
@@ -39,7 +39,8 @@ public static class RecordedPolicies
             """);
 
         await using var gateway = await SidecarProcess.StartGatewayFromAsync(
-            release.Folder, RecordedGateway.Service, scratch.Path, cluster.GrpcAddress(0), RecordedGateway.Options(release.Commit, cache));
+            PreviousRelease.Folder, RecordedGateway.Service, scratch.Path, cluster.GrpcAddress(0),
+            RecordedGateway.Options(PreviousRelease.Newest, cache));
         await gateway.WaitUntilReadyAsync();
         await AssertEnforcedAsync(port);
         await Eventually.HoldsAsync("the policies are in the cache", async () =>

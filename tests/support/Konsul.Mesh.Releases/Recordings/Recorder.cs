@@ -5,17 +5,17 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Releases.Recordings;
 
-/// <summary>Runs the programs of a release and saves what they store as <see cref="Recording"/>s.</summary>
-internal sealed class Recorder(PreviousRelease release)
+/// <summary>Runs the programs of the newest release and saves what they store as <see cref="Recording"/>s.</summary>
+internal static class Recorder
 {
     private delegate Task<RecordingManifest> Scenario(TemporaryFolder output);
 
     private delegate Task<RecordingManifest> ServerScenario(ClusterProcesses cluster, AdminClient api, TemporaryFolder output);
 
     /// <summary>The names of the archives.</summary>
-    public IEnumerable<string> Names => Scenarios.Keys;
+    public static IEnumerable<string> Names => Scenarios.Keys;
 
-    private Dictionary<string, Scenario> Scenarios => new()
+    private static Dictionary<string, Scenario> Scenarios => new()
     {
         ["raft"] = output => OnServer(WriteDataDirectoryAsync, LogEngine.Raft, "--backup-dir", output.File("backups"))(output),
         ["archive"] = OnServer(WriteArchiveAsync),
@@ -24,9 +24,9 @@ internal sealed class Recorder(PreviousRelease release)
         ["issuer"] = OnServer(WriteIssuerAndLargeValueAsync, LogEngine.Raft, SampleLargeValue.ServerOptions),
         ["lease"] = OnServer(WriteMySqlLeaseAsync),
         ["postgres"] = OnServer(WritePostgresLeaseAsync),
-        ["federation"] = output => RecordedFederation.WriteAsync(release, output),
-        ["peering"] = output => RecordedPeering.WriteAsync(release, output),
-        ["catch-up"] = output => RecordedCatchUp.WriteAsync(release, output),
+        ["federation"] = RecordedFederation.WriteAsync,
+        ["peering"] = RecordedPeering.WriteAsync,
+        ["catch-up"] = RecordedCatchUp.WriteAsync,
         ["sidecar"] = OnServer(WriteSidecarCacheAsync),
         ["transparent"] = OnServer(WriteTransparentCacheAsync),
         ["held"] = OnServer(WriteHeldEndpointsAsync),
@@ -36,11 +36,10 @@ internal sealed class Recorder(PreviousRelease release)
         ["journal"] = OnServer(WriteAgentJournalAsync),
         ["conflicts"] = OnServer(WriteAgentConflictsAsync),
         ["login"] = OnServer(WriteSavedLoginsAsync),
-        ["catalog"] = OnServer(WriteFirstCatalogAsync),
     };
 
     /// <param name="destination">The folder for the archive.</param>
-    public async Task RecordAsync(string name, string destination)
+    public static async Task RecordAsync(string name, string destination)
     {
         using var output = new TemporaryFolder();
         var manifest = await Scenarios[name](output);
@@ -59,26 +58,25 @@ internal sealed class Recorder(PreviousRelease release)
     }
 
     /// <summary>Gives a scenario a new server of the release.</summary>
-    private Scenario OnServer(ServerScenario write, LogEngine engine = LogEngine.Raft, params string[] options) => async output =>
+    private static Scenario OnServer(ServerScenario write, LogEngine engine = LogEngine.Raft, params string[] options) => async output =>
     {
-        await using var cluster = await release.StartServersAsync(1, engine, options);
-        cluster.ProgramFolder = release.Folder;
+        await using var cluster = await PreviousRelease.StartServersAsync(1, engine, options);
+        cluster.ProgramFolder = PreviousRelease.Folder;
         using var api = new AdminClient(cluster, 0);
         return await write(cluster, api, output);
     };
 
-    private async Task<RecordingManifest> WriteDataDirectoryAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteDataDirectoryAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
-        var (state, data) = (new SampleState(release.Commit), cluster.DataDirectory(0));
+        var (state, data) = (new SampleState(), cluster.DataDirectory(0));
         await state.WriteAsync(api, "snapshot");
-        await state.ImportFromPeerIfSupportedAsync(cluster, "snapshot");
-        await SampleCa.RotateToRsaIfSupportedAsync(api, release);
+        await state.ImportFromPeerAsync(cluster, "snapshot");
+        await SampleCa.RotateToRsaAsync(api);
         await LogSnapshot.ForceAsync(api, data);
-        if (!release.IsFirst)
-            await api.PutAsync("/v1/connect/ca/kek/rotate");
+        await api.PutAsync("/v1/connect/ca/kek/rotate");
         await state.WriteAsync(api, "tail");
-        await state.ImportFromPeerIfSupportedAsync(cluster, "tail");
-        await SampleCa.RotateToIntermediateIfSupportedAsync(api, release);
+        await state.ImportFromPeerAsync(cluster, "tail");
+        await SampleCa.RotateToIntermediateAsync(api);
         var dump = await state.DumpAsync(api);
         await ServerFiles.KillAndSaveAsync(cluster, output.Path);
         return new(dump) { State = state };
@@ -96,22 +94,22 @@ internal sealed class Recorder(PreviousRelease release)
         return new(dump);
     }
 
-    private async Task<RecordingManifest> WriteArchiveAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteArchiveAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
-        var state = new SampleState(release.Commit);
+        var state = new SampleState();
         await state.WriteAsync(api, "archive");
-        await state.ImportFromPeerIfSupportedAsync(cluster, "archive");
-        await SampleCa.RotateToRsaIfSupportedAsync(api, release);
+        await state.ImportFromPeerAsync(cluster, "archive");
+        await SampleCa.RotateToRsaAsync(api);
         await File.WriteAllBytesAsync(output.File("backup.snap"), await api.Http.GetByteArrayAsync("/v1/snapshot"));
         File.Copy($"{cluster.DataDirectory(0)}.kek", output.File("data.kek"));
         return new(await state.DumpForRestoreAsync(api)) { State = state };
     }
 
-    private async Task<RecordingManifest> WriteEtcdLogAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteEtcdLogAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
-        var state = new SampleState(release.Commit);
+        var state = new SampleState();
         await state.WriteAsync(api, "log");
-        await state.ImportFromPeerIfSupportedAsync(cluster, "log");
+        await state.ImportFromPeerAsync(cluster, "log");
         var dump = await state.DumpAsync(api);
         await cluster.KillAsync(0);
         await EtcdKeys.ExportAsync(cluster.Etcd[0], output.File("keys.jsonl"));
@@ -119,9 +117,9 @@ internal sealed class Recorder(PreviousRelease release)
         return new(dump) { State = state };
     }
 
-    private async Task<RecordingManifest> WriteEtcdSnapshotAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteEtcdSnapshotAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
-        var state = new SampleState(release.Commit);
+        var state = new SampleState();
         var data = cluster.DataDirectory(0);
         await state.WriteAsync(api, "snapshot");
         await LogSnapshot.ForceAsync(api, data);
@@ -137,50 +135,21 @@ internal sealed class Recorder(PreviousRelease release)
         return new(dump) { State = state };
     }
 
-    /// <summary>What only the first release stored: names that look qualified, and a self-registered instance on a server's node.</summary>
-    private async Task<RecordingManifest> WriteFirstCatalogAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
-    {
-        const string Service = RecordedSidecar.Service;
-        using var scratch = new TemporaryFolder();
-        foreach (var set in new[] { "snapshot", "tail" })
-        {
-            await api.PutAsync("/v1/catalog/register", $$"""
-                {"Node": "{{set}}", "Address": "192.0.2.9", "Service": {"ID": "tenant/1", "Service": "tenant/api", "Port": 1},
-                 "Check": {"CheckID": "tenant/up", "Name": "up", "ServiceID": "tenant/1"} }
-                """);
-            if (set == "snapshot")
-            {
-                await LogSnapshot.ForceAsync(api, cluster.DataDirectory(0));
-            }
-        }
-
-        await using var app = await FakeApp.SayingAsync(Service);
-        var options = RecordedSidecar.Options(release.Commit, scratch.File("cache"), app.Port, FreePorts.Next(), FreePorts.Next());
-        await using var sidecar = await SidecarProcess.StartFromAsync(
-            release.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
-        await sidecar.WaitUntilReadyAsync();
-        var dump = await ApiDump.ReadAsync(api.GetAsync, ["/v1/health/node/snapshot", "/v1/health/node/tail", "/v1/catalog/services"]);
-        await ServerFiles.KillAndSaveAsync(cluster, output.Path);
-        sidecar.Process.Send(Signal.Kill);
-        return new(dump);
-    }
-
-    private async Task<RecordingManifest> WriteSidecarCacheAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteSidecarCacheAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
         const string Service = RecordedSidecar.Service;
         using var jwt = new TestJwt();
         using var scratch = new TemporaryFolder();
         var (cache, upstreamPort, calls) = (output.File("cache"), FreePorts.Next(), SampleSidecar.Calls(jwt));
         await SampleSidecar.SetProtocolAsync(api, "http");
-        var moreLimits = release.IsAtLeast(PreviousRelease.Sixth) ? $", {SampleSidecar.NetworkLimit}" : "";
-        await SampleSidecar.WritePoliciesAsync(api, jwt, Service, caller: Service, moreLimits);
+        await SampleSidecar.WritePoliciesAsync(api, jwt, Service, caller: Service);
         await api.PutAsync($"/v1/config?revision-name={RecordedSidecar.Revision}", $$"""
             {"Kind": "service-resolver", "Name": "{{Service}}", "ConnectTimeout": "2m"}
             """);
         await using var app = await FakeApp.SayingAsync(Service);
-        var options = RecordedSidecar.Options(release.Commit, cache, app.Port, FreePorts.Next(), upstreamPort);
+        var options = RecordedSidecar.Options(PreviousRelease.Newest, cache, app.Port, FreePorts.Next(), upstreamPort);
         await using var sidecar = await SidecarProcess.StartFromAsync(
-            release.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
+            PreviousRelease.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
         await sidecar.WaitUntilReadyAsync();
         await RecordedSidecar.AssertCallsAsync(upstreamPort, calls);
         await SampleSidecar.WaitUntilCachedAsync(api, Service, cache);
@@ -189,17 +158,18 @@ internal sealed class Recorder(PreviousRelease release)
         return new(dump) { Calls = calls };
     }
 
-    private async Task<RecordingManifest> WriteTransparentCacheAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteTransparentCacheAsync(
+        ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
         const string Service = RecordedSidecar.Service;
         using var scratch = new TemporaryFolder();
         var (cache, upstreamPort, outboundPort) = (output.File("cache"), FreePorts.Next(), FreePorts.Next());
         await SampleTransparentProxy.WriteAsync(api, Service, capturePort: FreePorts.Next());
-        await SamplePeering.ImportAsync(release, cluster, "east");
+        await SamplePeering.ImportAsync(cluster, "east");
         await using var app = await FakeApp.SayingAsync(Service);
-        var options = RecordedSidecar.Options(release.Commit, cache, app.Port, FreePorts.Next(), upstreamPort, outboundPort);
+        var options = RecordedSidecar.Options(PreviousRelease.Newest, cache, app.Port, FreePorts.Next(), upstreamPort, outboundPort);
         await using var sidecar = await SidecarProcess.StartFromAsync(
-            release.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
+            PreviousRelease.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
         await sidecar.WaitUntilReadyAsync();
         await RecordedSidecar.AssertCallsAsync(upstreamPort, SampleTransparentProxy.Calls);
         await SampleSidecar.WaitUntilCachedAsync(api, Service, cache);
@@ -215,7 +185,7 @@ internal sealed class Recorder(PreviousRelease release)
     }
 
     /// <summary>A route that no call takes brings the instances of a guarded deployment into the cache.</summary>
-    private async Task<RecordingManifest> WriteHeldEndpointsAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteHeldEndpointsAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
         const string Service = RecordedSidecar.Service;
         using var scratch = new TemporaryFolder();
@@ -229,9 +199,9 @@ internal sealed class Recorder(PreviousRelease release)
               {"Match": {"HTTP": {"PathExact": "/shop"} }, "Destination": {"Service": "held-shop"} }]}
             """);
         await using var app = await FakeApp.SayingAsync(Service);
-        var options = RecordedSidecar.Options(release.Commit, cache, app.Port, FreePorts.Next(), upstreamPort);
+        var options = RecordedSidecar.Options(PreviousRelease.Newest, cache, app.Port, FreePorts.Next(), upstreamPort);
         await using var sidecar = await SidecarProcess.StartFromAsync(
-            release.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
+            PreviousRelease.Folder, Service, scratch.Path, cluster.GrpcAddress(0), options);
         await sidecar.WaitUntilReadyAsync();
         await RecordedSidecar.AssertCallsAsync(upstreamPort, calls);
         await SampleSidecar.WaitUntilCachedAsync(api, Service, cache);
@@ -240,24 +210,28 @@ internal sealed class Recorder(PreviousRelease release)
         return new(dump) { Calls = calls };
     }
 
-    private async Task<RecordingManifest> WriteAgentDirectoryAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
-        new(await SampleAgent.WriteAsync(release, cluster, output.File("cache")));
+    private static async Task<RecordingManifest> WriteAgentDirectoryAsync(
+        ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
+        new(await SampleAgent.WriteAsync(cluster, output.File("cache")));
 
-    private async Task<RecordingManifest> WriteAgentJournalAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
-        new(await SampleJournal.WriteAsync(release, cluster, output.File("cache")));
+    private static async Task<RecordingManifest> WriteAgentJournalAsync(
+        ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
+        new(await SampleJournal.WriteAsync(cluster, output.File("cache")));
 
-    private async Task<RecordingManifest> WriteAgentConflictsAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
-        new(await SampleConflicts.WriteAsync(release, cluster, output.File("cache")));
+    private static async Task<RecordingManifest> WriteAgentConflictsAsync(
+        ClusterProcesses cluster, AdminClient api, TemporaryFolder output) =>
+        new(await SampleConflicts.WriteAsync(cluster, output.File("cache")));
 
-    private async Task<RecordingManifest> WriteGatewayPoliciesAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteGatewayPoliciesAsync(
+        ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
-        await RecordedPolicies.WriteAsync(release, cluster, api, output.File("cache"));
+        await RecordedPolicies.WriteAsync(cluster, api, output.File("cache"));
         return new([]);
     }
 
-    private async Task<RecordingManifest> WriteGatewayCacheAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
+    private static async Task<RecordingManifest> WriteGatewayCacheAsync(ClusterProcesses cluster, AdminClient api, TemporaryFolder output)
     {
-        await RecordedGateway.WriteAsync(release, cluster, api, output);
+        await RecordedGateway.WriteAsync(cluster, api, output);
         return new([]);
     }
 

@@ -203,7 +203,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
     private ProgramProcess Launch(int server, Site site, string data) =>
         site.Start($"konsul-server {server}", Program, OptionsOf(server, site, data), EnvironmentOf(server));
 
-    /// <summary>A site may be another host. Older releases would refuse the flag, but only warn of the variable.</summary>
+    /// <summary>A site may be another host. The previous release would refuse the flag, but only warns of the variable.</summary>
     private Dictionary<string, string> EnvironmentOf(int server) =>
         new(_plan.Environment(server) ?? new Dictionary<string, string>()) { ["KONSUL_INSECURE_NO_ACL"] = "true" };
 
