@@ -6,7 +6,7 @@
 #   3. The suites that must run alone take turns. They mostly wait.
 #   4. The other shared suites run, one for each core.
 #
-# From step 2 on, the idle lane gets the CPU time that those leave. It builds the newest release, and then runs the suites without deadlines.
+# From step 2 on, the idle lane gets the CPU time that those leave. It builds the old release, and then runs the suites without deadlines.
 # shellcheck disable=SC2154 # verify.sh sets the table's columns, logs, pending and form, and defines run_suite
 
 # COLUMN VALUE-PATTERN SUITE...: whether one of the suites has such a value.
