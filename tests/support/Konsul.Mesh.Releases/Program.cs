@@ -7,14 +7,17 @@ internal static class Program
 {
     private static async Task<int> Main(string[] arguments)
     {
-        if (arguments is not [var commit, var folder] || !PreviousRelease.All.Contains(commit))
+        if (arguments is not [var folder, .. var names] || names.Except(Recorder.Names).Any())
         {
-            var known = string.Join(", ", PreviousRelease.All);
-            await Console.Error.WriteLineAsync($"Pass a commit that PreviousRelease.cs lists ({known}), and a folder.");
+            await Console.Error.WriteLineAsync($"Pass a folder, and any of these archives: {string.Join(", ", Recorder.Names)}.");
             return 64;
         }
 
-        await new Recorder(new PreviousRelease(commit), folder).RecordAsync();
+        foreach (var name in names.Length > 0 ? names : Recorder.Names)
+        {
+            await Recorder.RecordAsync(name, folder);
+        }
+
         return 0;
     }
 }

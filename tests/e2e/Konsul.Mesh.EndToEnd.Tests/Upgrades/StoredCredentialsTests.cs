@@ -8,12 +8,10 @@ namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 /// <summary>No API shows the secrets with which a server logs in elsewhere, so only their use proves that an upgrade kept them.</summary>
 public sealed class StoredCredentialsTests
 {
-    [Theory]
-    [InlineData(PreviousRelease.Fifth)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task OidcMethod_ConfiguredInThePreviousRelease_StillLogsIn(string commit)
+    [Fact]
+    public async Task OidcMethod_ConfiguredInThePreviousRelease_StillLogsIn()
     {
-        await using var cluster = await new PreviousRelease(commit).StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         await using var provider = await SampleProvider.StartAsync();
         using var api = new AdminClient(cluster, 0);
         await SampleSignOn.WriteMethodAsync(api, provider, "company");
@@ -27,22 +25,20 @@ public sealed class StoredCredentialsTests
         await after.AssertRememberedAsync(api);
     }
 
-    [Theory]
-    [InlineData(PreviousRelease.Fifth)]
-    [InlineData(PreviousRelease.Sixth)]
-    public async Task MySqlConnection_ConfiguredInThePreviousRelease_StillIssuesAndRevokes(string commit)
+    [Fact]
+    public async Task MySqlConnection_ConfiguredInThePreviousRelease_StillIssuesAndRevokes()
     {
         Assert.SkipUnless(MariaDbProcess.IsInstalled, "MariaDB is not installed");
-        await using var cluster = await new PreviousRelease(commit).StartServersAsync(1);
+        await using var cluster = await PreviousRelease.StartServersAsync(1);
         await using var database = await MariaDbProcess.CreateAsync();
         using var api = new AdminClient(cluster, 0);
         await SampleMySql.ConnectAsync(api, database);
-        var before = await SampleMySql.IssueAsync(api);
+        var before = await SampleLease.IssueAsync(api);
         Assert.True(await database.HasUserAsync(before.User));
 
         await cluster.KillAsync(0);
         await cluster.StartAgainAsync(0);
-        var after = await SampleMySql.IssueAsync(api);
+        var after = await SampleLease.IssueAsync(api);
         await api.SendAsync(HttpMethod.Put, $"/v1/sys/leases/revoke/{before.Lease}", expected: HttpStatusCode.NoContent);
 
         await Eventually.HoldsAsync("the earlier user is dropped", async () => !await database.HasUserAsync(before.User));
