@@ -24,8 +24,5 @@ public sealed record AssignManualAddresses : Command
     /// <summary>Whether only the Kubernetes controller sends such addresses: those with a port, or those of a named cluster.</summary>
     public bool IsForKubernetes() => Cluster is not null || Addresses.Any(a => a.Contains(':', StringComparison.Ordinal));
 
-    /// <inheritdoc cref="IsForKubernetes"/>
-    public bool UsesNamespaces() => IsForKubernetes();
-
     internal static string KeyOf(string service, string? cluster) => cluster is null ? service : $"{service}\n{cluster}";
 }

@@ -16,7 +16,7 @@ internal sealed class PrimaryTrust : IHasFieldRules
 
     FieldRules IHasFieldRules.FieldRules => new() { IsOpen = true };
 
-    /// <summary>The responding datacenter; empty from release 0.1.0.</summary>
+    /// <summary>The responding datacenter.</summary>
     public string Datacenter { get; set; } = "";
 
     /// <summary>Names the trust domain.</summary>

@@ -51,7 +51,7 @@ internal sealed class ManualAddressesRequest : IHasFieldRules
             Cluster = Cluster.Length == 0 ? null : Cluster,
             Addresses = [.. Addresses.Select(Address).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)],
         };
-        return command.UsesNamespaces() && QualifiedName.Check(command.Service) is { } reason
+        return command.IsForKubernetes() && QualifiedName.Check(command.Service) is { } reason
             ? throw new DecodeException($"the service name {reason}")
             : command;
     }

@@ -28,7 +28,7 @@ internal sealed class TrustRequest : IHasFieldRules
     [JsonPropertyName("RootID")]
     public string RootId { get; set; } = "";
 
-    /// <summary>In a status request: the cluster ID of the caller's CA. Empty from releases before 0.3.0.</summary>
+    /// <summary>In a status request: the cluster ID of the caller's CA.</summary>
     [JsonPropertyName("ClusterID")]
     public string ClusterId { get; set; } = "";
 
