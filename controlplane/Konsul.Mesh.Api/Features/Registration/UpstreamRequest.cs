@@ -72,24 +72,24 @@ public sealed class UpstreamRequest : IJsonOnDeserialized, IHasFieldRules
     public void Write(Utf8JsonWriter writer, string ns)
     {
         writer.WriteStartObject();
-        writer.WriteString("DestinationType", "service");
+        writer.WriteString(nameof(DestinationType), "service");
         if (ns.Length > 0 || !NamespacedKey.IsDefault(Namespace))
         {
             writer.WriteNonEmpty("DestinationNamespace", Namespace);
         }
 
-        writer.WriteString("DestinationName", Name);
+        writer.WriteString(nameof(DestinationName), Name);
         writer.WriteNonEmpty("DestinationPeer", Peer);
         writer.WriteNonEmpty("Datacenter", Datacenter);
         writer.WriteNonEmpty("LocalBindAddress", Address);
         writer.WriteNumber("LocalBindPort", Port);
         if (Config.Json is not "{}")
         {
-            writer.WritePropertyName("Config");
+            writer.WritePropertyName(nameof(Config));
             writer.WriteRawValue(Config.Json);
         }
 
-        writer.WritePropertyName("MeshGateway");
+        writer.WritePropertyName(nameof(MeshGateway));
         writer.WriteRawValue(MeshGateway.Json);
         writer.WriteEndObject();
     }
