@@ -64,14 +64,14 @@ internal abstract class VaultProviderConfig
 
     public static void Write(Utf8JsonWriter writer, VaultSettings settings)
     {
-        writer.WriteString("Address", settings.Address);
+        writer.WriteString(nameof(Address), settings.Address);
         writer.WriteString("RootPKIPath", settings.PkiPath);
         writer.WriteDuration("IntermediateCertTTL", settings.IntermediateTtl);
-        writer.WriteString("Namespace", settings.Namespace);
+        writer.WriteString(nameof(Namespace), settings.Namespace);
         writer.WriteString("RootPKINamespace", settings.PkiNamespace);
         writer.WriteString("CAFile", settings.CaPath);
-        writer.WriteString("CertFile", settings.CertFile);
-        writer.WriteString("KeyFile", settings.KeyFile);
+        writer.WriteString(nameof(CertFile), settings.CertFile);
+        writer.WriteString(nameof(KeyFile), settings.KeyFile);
         writer.WriteString("TLSServerName", settings.TlsServerName);
         writer.WriteBoolean("TLSSkipVerify", settings.TlsSkipVerify);
     }
