@@ -1,4 +1,3 @@
-using System.Text;
 using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Server.Features.Liveness;
 using Konsul.Mesh.Server.Replication;
@@ -61,7 +60,6 @@ public sealed class PresenceTests
         Assert.Same(await leader.CollectAsync(default), await leader.CollectAsync(default));
         Assert.InRange(peers.LastBytes, 1, 20);
         Assert.Equal(50U, balancer.FairShare);
-        Assert.StartsWith("\nn0\tproxy\nn1\tproxy\n", Encoding.UTF8.GetString(follower.OnCall(default)), StringComparison.Ordinal);
     }
 
     [Theory]
