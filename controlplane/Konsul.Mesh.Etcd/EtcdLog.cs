@@ -157,6 +157,9 @@ public sealed class EtcdLog : IReplicatedLog, IAuditedLog
     public Task<IReadOnlyList<CheckpointReport>> ExchangeAsync(CheckpointReport own, CancellationToken cancellationToken) =>
         _servers.ExchangeAsync(own, cancellationToken);
 
+    /// <summary>While leadership is not allowed, this server resigns if it leads, and does not campaign.</summary>
+    public void AllowLeadership(bool isAllowed) => _session.AllowLeadership(isAllowed);
+
     public bool IsMember(string server) => _servers.IsMember(server);
 
     public void Fence(string reason) => _loop.Post(() => throw new LogStoppedException(reason));

@@ -24,6 +24,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
     private long _lease;
     private long _until;
     private long _renewal;
+    private volatile bool _mayLead = true;
 
     /// <summary>Raised on the session's task when the view has changed.</summary>
     public event Action? Changed;
@@ -45,6 +46,13 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
     public void Register(ulong snapshotIndex)
     {
         Volatile.Write(ref _snapshotIndex, snapshotIndex);
+        Wake();
+    }
+
+    /// <inheritdoc cref="EtcdLog.AllowLeadership"/>
+    public void AllowLeadership(bool isAllowed)
+    {
+        _mayLead = isAllowed;
         Wake();
     }
 
@@ -91,6 +99,12 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
         {
             await RegisterAsync(stop);
             await CampaignAsync(stop);
+            if (_view.Mine && !_mayLead)
+            {
+                await LeaveAsync();
+                return;
+            }
+
             if (!await WokenBeforeRenewalAsync(stop) && !await RenewAsync(stop))
             {
                 logger.LogWarning("Lost the etcd lease");
@@ -198,7 +212,7 @@ internal sealed class LeaseSession(EtcdClient client, LogKeys keys, string node,
         {
             // Reading first: a transaction that could write goes through etcd's log even if it does not.
             var current = await client.RangeAsync(read, stop);
-            if (current.Kvs.Count == 0)
+            if (current.Kvs.Count == 0 && _mayLead)
             {
                 var answer = await client.TxnAsync(claim, stop);
                 if (answer.Succeeded)

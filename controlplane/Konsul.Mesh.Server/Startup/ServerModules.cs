@@ -143,7 +143,7 @@ internal sealed class ServerModules
         server.Map(
             new NodeAgentEndpoints(
                 new(state, server.Heartbeats, server.Identity, time), new(parts.Metrics) { Time = time }, _diagnostics.Agents,
-                _diagnostics.Outdated, queries, server.Acl, api, () => Queries.Dns),
+                _diagnostics.Outdated.RequireSupported, queries, server.Acl, api, () => Queries.Dns),
             new EventEndpoints(state, queries),
             new CoordinateEndpoints(state, queries, Cluster.Members, api),
             new TxnEndpoints(state, queries, api, server.Settings.ValueLimits),

@@ -24,6 +24,24 @@ public sealed class LeadershipTests(SharedEtcd shared) : IClassFixture<SharedEtc
     }
 
     [Fact]
+    public async Task Leader_ThatMayNotLead_ResignsAndCampaignsOnlyOnceItMayAgain()
+    {
+        await using var etcd = await LocalEtcd.StartAsync();
+        await using var a = await Node.OpenAsync("a", etcd, o => o with { LeaseTtl = TimeSpan.FromMinutes(10) });
+        await a.BecomesLeaderAsync();
+
+        a.Log.AllowLeadership(false);
+        await Eventually.HoldsAsync("a has resigned", () => Task.FromResult(a.Log.Status.Role == LogRole.Follower));
+        await a.ProposeAsync("without a leader");
+        await using var b = await Node.OpenAsync("b", etcd);
+        await b.BecomesLeaderAsync();
+
+        await b.Log.DisposeAsync();
+        a.Log.AllowLeadership(true);
+        await a.BecomesLeaderAsync();
+    }
+
+    [Fact]
     public async Task Leader_Closed_IsReplacedInAHigherTerm()
     {
         await using var etcd = await LocalEtcd.StartAsync();

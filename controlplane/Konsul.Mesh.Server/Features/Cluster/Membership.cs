@@ -87,7 +87,8 @@ internal sealed class Membership : IAsyncDisposable
                 }
 
                 _identity = identity;
-                await _outdated.WaitUntilStoppedAsync(cancellationToken);
+                await _outdated.WaitUntilStoppedAsync(YieldLeadershipAsync, cancellationToken);
+                _etcd?.AllowLeadership(true);
                 await _outdated.FenceOffAsync(cancellationToken);
                 await token.MigrateAsync(cancellationToken);
                 await security.RegisterAsync(cancellationToken);
@@ -201,6 +202,24 @@ internal sealed class Membership : IAsyncDisposable
         catch (PeerCallException e)
         {
             return e.Error is PeerCallError.UnknownKind or PeerCallError.Busy;
+        }
+    }
+
+    private async Task YieldLeadershipAsync(ServerMember successor, CancellationToken cancellationToken)
+    {
+        _etcd?.AllowLeadership(false);
+        if (_node is null || _state.Log.Status.Role != LogRole.Leader)
+        {
+            return;
+        }
+
+        try
+        {
+            await _node.TransferLeadershipAsync(Parse(successor.Id), cancellationToken);
+        }
+        catch (ConsensusRefusedException e)
+        {
+            _log.LogDebug("Failed to transfer leadership to {Server}: {Reason}", successor.Name, e.Message);
         }
     }
 

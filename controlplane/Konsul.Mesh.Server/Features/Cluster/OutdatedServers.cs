@@ -27,7 +27,7 @@ internal sealed class OutdatedServers(
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Upgraded servers that start together replace their old records within this time, which is not worth a message.</summary>
+    /// <summary>Upgraded servers that start together replace their old records within this time, which needs no reaction.</summary>
     private static readonly TimeSpan QuietWait = TimeSpan.FromSeconds(3);
 
     /// <summary>Its kind is new in the oldest supported release, and no service has an empty name.</summary>
@@ -37,15 +37,22 @@ internal sealed class OutdatedServers(
     private readonly Dictionary<string, ulong> _fenced = [];
 
     /// <summary>Returns once no server with an old record is running. Call it after this server has written its own record.</summary>
-    public async Task WaitUntilStoppedAsync(CancellationToken cancellation)
+    /// <param name="yieldLeadership">Lets the given server lead, because a waiting server does none of a leader's work.</param>
+    public async Task WaitUntilStoppedAsync(Func<ServerMember, CancellationToken, Task> yieldLeadership, CancellationToken cancellation)
     {
         var started = time.GetTimestamp();
         HashSet<string> logged = [];
         while (await FindRunningAsync(cancellation) is { } server)
         {
-            if (time.GetElapsedTime(started) >= QuietWait && logged.Add(server.Id))
+            var isLasting = time.GetElapsedTime(started) >= QuietWait;
+            if (isLasting && logged.Add(server.Id))
             {
                 log.LogError("{Refusal}", SupportedVersions.Refusal($"This server waits for {server.Name}, which runs", server.Version));
+            }
+
+            if (isLasting)
+            {
+                await yieldLeadership(server, cancellation);
             }
 
             await Task.Delay(PollInterval, time, cancellation);

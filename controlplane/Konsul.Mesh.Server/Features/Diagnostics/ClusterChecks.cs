@@ -90,11 +90,13 @@ internal sealed class ClusterChecks(MeshFacts facts)
         var versions = facts.View.Cluster.Servers.Where(s => s.Version.Length > 0).GroupBy(s => s.Version)
             .Select(g => $"{g.Key} ({Finding.List(g.Select(s => s.Name))})").ToList();
         var lacking = AnnouncedFeatures.Members(facts.View).Select(server => Shortfall(server)?.About(server.Name)).OfType<Finding>();
+        var fix = facts.View.Cluster.Servers.Any(s => SupportedVersions.IsOutdated(s.Version))
+            ? "No rolling upgrade leads from one to the other. A newer server that only waits can return to the older version."
+            : "Finish the rolling upgrade.";
         return versions.Count < 2 ? lacking :
         [
             .. lacking,
-            Finding.Warning($"The servers run different versions: {string.Join(", ", versions)}.", "Finish the rolling upgrade.")
-                .About(facts.Datacenter),
+            Finding.Warning($"The servers run different versions: {string.Join(", ", versions)}.", fix).About(facts.Datacenter),
         ];
     }
 

@@ -7,16 +7,16 @@ using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Authorization;
-using Konsul.Mesh.Server.Features.Diagnostics.Refusals;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
+using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Server.Features.NodeAgents;
 
 /// <summary><c>/v1/internal/agent/*</c>: the routes that node agents call (docs/internals/node-agent.md).</summary>
 internal sealed class NodeAgentEndpoints(
-    AgentRegistry registry, EdgeMetrics metrics, AgentConditions conditions, OutdatedClients outdated, BlockingQueries queries,
-    IAclResolver acl, ApiSettings settings, Func<DnsServer?> dns)
+    AgentRegistry registry, EdgeMetrics metrics, AgentConditions conditions, Action<SyncRequest, HttpContext> requireSupportedVersion,
+    BlockingQueries queries, IAclResolver acl, ApiSettings settings, Func<DnsServer?> dns)
     : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
@@ -63,7 +63,7 @@ internal sealed class NodeAgentEndpoints(
         }
 
         context.Access.Require(AclResource.Node, AclAccess.Write, request.Node);
-        outdated.RequireSupported(request, context.Http);
+        requireSupportedVersion(request, context.Http);
         var response = await registry.SyncAsync(request, context.Aborted);
         conditions.Record(request.Node, request.Conditions);
         if (request.Metrics is { } report)

@@ -1,6 +1,7 @@
 using System.Net;
 using Konsul.Mesh.Etcd.Client;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Log;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Tests.Features.Diagnostics;
 using Konsul.Mesh.Server.Tests.Functional;
@@ -37,6 +38,28 @@ public sealed class OutdatedServerTests
         await cluster.WriteAsync(1, "/v1/kv/upgraded");
     }
 
+    /// <summary>A waiting server does none of a leader's work, so dead nodes would stay healthy under it.</summary>
+    [Fact]
+    public async Task WaitingServer_MadeTheRaftLeader_HandsOverToTheOlderOne()
+    {
+        using var log = new CapturedLog();
+        await using var cluster = new ThreeServers();
+        await cluster.StartAsync();
+        var waiting = await cluster.IdOfAsync(1);
+        await cluster.StopAsync(0);
+        await cluster.StartAsync(0, settings => settings with { Version = "0.4.0" });
+        await cluster.StopAsync(1);
+        var starting = cluster.StartAsync(1, around: log.Attach);
+        await AssertWaitsAsync(starting, log, "node-0");
+
+        await cluster.ChangeMembersAsync(0, "PUT", $"transfer-leader?id={waiting}");
+
+        await Eventually.HoldsAsync("the older server leads", () => Task.FromResult(cluster[0].Server.Log.Status.Role == LogRole.Leader));
+        Assert.DoesNotContain("Finish the rolling upgrade", await CheckAsync(cluster[2], "server-versions"), StringComparison.Ordinal);
+        await cluster.StopAsync(0);
+        await starting;
+    }
+
     [Fact]
     public async Task Start_BesideAnOlderServerOnEtcd_WaitsUntilThatOneStops()
     {
@@ -58,6 +81,7 @@ public sealed class OutdatedServerTests
 
         await using var server = await starting;
         Assert.Equal("true", (await server.PutAsync("/v1/kv/upgraded", "x")).Text);
+        await Eventually.HoldsAsync("it leads", () => Task.FromResult(server.Server.Log.Status.Role == LogRole.Leader));
     }
 
     [Fact]
