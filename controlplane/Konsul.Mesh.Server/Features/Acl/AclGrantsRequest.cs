@@ -51,7 +51,10 @@ internal abstract class AclGrantsRequest
     private static void CheckName(AclTemplate template, string name)
     {
         if (!template.Accepts(name))
-            throw ApiException.BadRequest($"identity \"{JsonValues.Shown(name)}\" has an invalid name. Only alphanumeric characters, '-', '_' and '.' are allowed");
+        {
+            throw ApiException.BadRequest(
+                $"identity \"{JsonValues.Shown(name)}\" has an invalid name. Only alphanumeric characters, '-', '_' and '.' are allowed");
+        }
     }
 
     internal sealed class TemplateUse : IHasFieldRules
