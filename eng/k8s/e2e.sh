@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # make e2e-k8s: provides clusters and the images, then runs the pod scenarios. A failed scenario does not stop the others.
 #   ONLY="NAME..."           only these scenarios, on the local cluster:
-#                              comparison, egress, helm   compare.sh and two scenarios, which share one installation of the chart
+#                              gateway, guard             the Gateway API, and guarded Deployments; each installs and removes the chart
+#                              comparison, egress         compare.sh, and calls that leave the mesh
+#                              library, helm              the .NET library in pods, and the chart with unmodified apps
 #                              tutorial                   the commands of docs/tutorial-kubernetes.md
-#                              library, gateway           the .NET library in pods, and the Gateway API
-#                              guard                      guarded Deployments, released with Helm
 #                              kustomize                  scenario.sh
 #                              cni                        the CNI plugin, with compare.sh under Pod Security "restricted"
 #                              nodes                      an upgrade, a drain and a lost node, on two nodes
 #                              platforms                  platform-scenario.sh and ipv6-scenario.sh, on an IPv6-only cluster
+#                            The first six share a cluster. Of those, the last four also share one installation of the chart.
 #   CLUSTER=local (default)  clusters in namespaces of their own, removed afterwards
 #   CLUSTER=kubeconfig       scenario.sh on the current context. For kind, Docker builds the images; other clusters must pull them
 set -euo pipefail
@@ -19,7 +20,7 @@ require() {
   for tool; do command -v "$tool" >/dev/null || { echo "CLUSTER=kubeconfig needs $tool on PATH" >&2; exit 69; }; done
 }
 
-scenarios=(comparison egress helm tutorial library gateway guard kustomize cni nodes platforms)
+scenarios=(gateway guard comparison egress library helm tutorial kustomize cni nodes platforms)
 only=${ONLY:-}
 read -ra selected <<<"${only//,/ }"
 for name in "${selected[@]}"; do
@@ -88,18 +89,38 @@ compare() { eng/k8s/compare.sh "$dir" | tee -a "$results"; }
 # NAME COMMAND...: runs the command if that scenario is wanted, and notes a failure.
 attempt() {
   wants "$1" || return 0
+  local began=$SECONDS
   "${@:2}" || failed+=("$1")
+  echo "$1 took $((SECONDS - began)) s"
+}
+
+# Keeps the cluster that the previous scenario has left, or starts one.
+shared_cluster() { [ -e "$dir" ] || new_cluster; }
+
+# COMMAND...: runs a scenario that installs and removes the chart. A failure may leave anything behind, so the cluster goes with it.
+with_own_installation() {
+  shared_cluster && "$@" && return
+  eng/k8s/cluster.sh down "$dir"
+  return 1
+}
+
+# Two scenarios need this image, and a cluster gets it once.
+load_library_image() {
+  [ -e "$dir/has-library-image" ] || { eng/k8s/library/image.sh "$dir" >/dev/null && touch "$dir/has-library-image"; }
+}
+
+run_gateway() { scenario gateway-scenario "$(gateway_api_data)"; }
+run_guard() { load_library_image && eng/k8s/guard/images.sh "$dir" >/dev/null && scenario guard-scenario "$(gateway_api_data)"; }
+
+# A failure skips the last step, which frees the installation for the next scenario.
+run_library() {
+  load_library_image && scenario library-scenario && return
+  eng/k8s/cluster.sh run "$dir" eng/k8s/library-scenario.sh remove_apps >/dev/null
+  return 1
 }
 
 run_tutorial() { new_cluster apps && scenario tutorial-scenario; }
-run_library() { new_cluster && eng/k8s/library/image.sh "$dir" >/dev/null && scenario library-scenario; }
-run_gateway() { new_cluster && scenario gateway-scenario "$(gateway_api_data)"; }
 run_kustomize() { new_cluster && scenario scenario; }
-
-run_guard() {
-  new_cluster mesh apps && eng/k8s/library/image.sh "$dir" >/dev/null && eng/k8s/guard/images.sh "$dir" >/dev/null &&
-    scenario guard-scenario "$(gateway_api_data)"
-}
 
 run_cni() {
   local code=0
@@ -126,16 +147,20 @@ run_platforms() {
   scenario ipv6-scenario && return $code
 }
 
-if wants comparison || wants egress || wants helm; then
-  if new_cluster && scenario helm-scenario install; then
+# The Gateway API scenario starts without that API's CRDs. The scenario helm is the last, because it uninstalls the shared release.
+attempt gateway with_own_installation run_gateway
+attempt guard with_own_installation run_guard
+if wants comparison || wants egress || wants library || wants helm; then
+  if shared_cluster && scenario helm-scenario install; then
     attempt comparison compare
     attempt egress scenario egress-scenario
+    attempt library run_library
     attempt helm scenario helm-scenario --installed
   else
     failed+=("the chart's installation")
   fi
 fi
-for name in tutorial library gateway guard kustomize cni nodes platforms; do attempt $name run_$name; done
+for name in tutorial kustomize cni nodes platforms; do attempt $name run_$name; done
 
 [ ${#failed[@]} -eq 0 ] || printf 'failed: e2e-k8s %s\n' "${failed[@]}"
 # A scenario that could not start has printed no count.

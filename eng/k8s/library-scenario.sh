@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the chart and tests pods that use the .NET library. Runs on the node (cluster.sh run), after library/image.sh.
+# Tests pods that use the .NET library. Runs on the node (cluster.sh run), after library/image.sh and helm-scenario.sh install.
 #   library-scenario.sh [STEP...]   only these steps
 set -euo pipefail
 cd "$(dirname "$0")/../.."

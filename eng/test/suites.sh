@@ -164,23 +164,15 @@ suite wan 'three datacenters and two peers joined only by mesh gateways, and the
   "${harness[@]}" "$e2e/Wan" "$features"/{Federation,Peerings} "$plane".State/{Federation,Peerings} "$plane.Discovery/Remote" \
   "$proxy.Proxy.Core/Gateways/Mesh" docs/guides/disaster-recovery.md
 
-suite k8s-chart 'the chart on real pods, and the same workloads with and without the mesh (root)' \
-  needs=images runs=alone command="ONLY='comparison egress helm' eng/k8s/e2e.sh" -- \
-  "${pods[@]}" eng/k8s/{compare.sh,egress-scenario.sh,helm,helm-scenario.sh} tests/e2e/Konsul.Mesh.Comparison.Tests "${engine[@]}" \
-  "$controller"/{Catalog,Clusters,Peering,Redis,Resources,Rollouts,Secrets,Trust,Webhooks}
+suite k8s-chart 'real pods on one cluster: the chart, the comparison, egress, the .NET library, the Gateway API and guards (root)' \
+  needs=images runs=alone command="ONLY='gateway guard comparison egress library helm' eng/k8s/e2e.sh" -- \
+  "${pods[@]}" eng/k8s/{egress,gateway,guard,helm,library}-scenario.sh eng/k8s/{gateway-api.yaml,gateway_api,guard,helm,library} \
+  eng/k8s/compare.sh tests/e2e/Konsul.Mesh.Comparison.Tests "${engine[@]}" project:AspNetCore \
+  "$controller"/{Catalog,Clusters,Deployments,GatewayApi,Gateways,Peering,Redis,Resources,Rollouts,Secrets,Trust,Webhooks}
 suite k8s-tutorial 'the commands of the Kubernetes tutorial on real pods (root)' \
   needs=images runs=alone command='ONLY=tutorial eng/k8s/e2e.sh' -- \
   "${pods[@]}" eng/k8s/{tutorial,tutorial-scenario.sh} docs/tutorial-kubernetes.md deploy/k8s/samples/tutorial \
   "$controller"/{Deployments,Resources,Rollouts}
-suite k8s-gateway 'the Gateway API on real pods (root)' \
-  needs=images runs=alone command='ONLY=gateway eng/k8s/e2e.sh' -- \
-  "${pods[@]}" eng/k8s/{gateway-api.yaml,gateway-scenario.sh,gateway_api} "$controller"/{GatewayApi,Gateways} "${engine[@]}"
-suite k8s-library 'the .NET library in real pods (root)' \
-  needs=images runs=alone command='ONLY=library eng/k8s/e2e.sh' -- \
-  "${pods[@]}" eng/k8s/{library,library-scenario.sh} "$controller/Webhooks" project:AspNetCore
-suite k8s-guard 'guarded Deployments on real pods, released with Helm (root)' \
-  needs=images runs=alone command='ONLY=guard eng/k8s/e2e.sh' -- \
-  "${pods[@]}" eng/k8s/{guard,guard-scenario.sh,library/App.cs,library/image.sh} "$controller"/{Catalog,Deployments,Webhooks}
 suite k8s-kustomize 'the kustomize manifests on real pods, under load (root)' \
   needs=images runs=alone command='ONLY=kustomize eng/k8s/e2e.sh' -- \
   "${local_cluster[@]}" eng/k8s/{load.yaml,scenario.sh} deploy/k8s/{base,samples}

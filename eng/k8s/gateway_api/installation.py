@@ -71,3 +71,5 @@ def uninstall() -> None:
     expect(not kube.select("GatewayClass", ""), "the GatewayClass outlives the release")
     run("kubectl", "delete", "namespace", SYSTEM, "--timeout=120s")
     run("kubectl", "delete", "-f", str(DATA / "crds"))
+    # The next scenario on this cluster needs the CPU that these namespaces' pods have requested.
+    run("kubectl", "delete", "namespace", "-l", "gateway-conformance", "--timeout=120s")

@@ -2,9 +2,10 @@
 
 import sys
 
-from scenarios import SHOP, SYSTEM, named, run_steps
+from scenarios import SYSTEM, named, run_steps
 
 from . import disruptions, installation, releases
+from .apps import NAMESPACE
 
 STEPS = [
     installation.install,
@@ -16,8 +17,8 @@ STEPS = [
 GATES = r'jsonpath={range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="konsul.io/guard")].message}{"\n"}{end}'
 DIAGNOSIS = [
     ["kubectl", "get", "pods", "-A", "-o", "wide"],
-    ["kubectl", "-n", SHOP, "get", "pods", "-o", GATES],
-    ["kubectl", "-n", SHOP, "events", "--types=Warning"],
+    ["kubectl", "-n", NAMESPACE, "get", "pods", "-o", GATES],
+    ["kubectl", "-n", NAMESPACE, "events", "--types=Warning"],
     ["kubectl", "-n", SYSTEM, "logs", "deployment/konsul-controller", "--tail=25"],
 ]
 

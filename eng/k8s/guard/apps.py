@@ -6,8 +6,8 @@ from pathlib import Path
 
 import kube
 from kube import Json, eventually, expect, run
-from scenarios import SHOP
 
+NAMESPACE = "guarded"
 GUARD = "konsul.io/guard"
 GOOD, FAULTY, ASPNET = "konsul-mesh/e2e-guard:good", "konsul-mesh/e2e-guard:faulty", "konsul-mesh/e2e-library:test"
 CHARTS = Path.home() / "guard-charts"
@@ -43,15 +43,15 @@ class App:
         repository, tag = image.split(":")
         annotations = {GUARD: guard, "build": str(build), **self.annotations}
         return [
-            "helm", "upgrade", "--install", self.name, str(CHARTS / self.name), "-n", SHOP,
+            "helm", "upgrade", "--install", self.name, str(CHARTS / self.name), "-n", NAMESPACE,
             f"--set=image.repository={repository},image.tag={tag}", f"--set-json=podAnnotations={json.dumps(annotations)}", *flags,
         ]
 
     def roll_back(self) -> None:
-        run("helm", "rollback", self.name, "1", "-n", SHOP, "--wait", f"--timeout={PATIENCE_SECONDS}s")
+        run("helm", "rollback", self.name, "1", "-n", NAMESPACE, "--wait", f"--timeout={PATIENCE_SECONDS}s")
 
     def pods(self, build: int) -> list[Json]:
-        of_app = kube.pods(SHOP, f"app.kubernetes.io/instance={self.name}")
+        of_app = kube.pods(NAMESPACE, f"app.kubernetes.io/instance={self.name}")
         return [pod for pod in of_app if pod["metadata"]["annotations"]["build"] == str(build)]
 
     def await_gate(self, build: int, reason: str) -> str:
@@ -66,13 +66,13 @@ class App:
 
     def await_description(self, text: str) -> None:
         def check() -> None:
-            description = run("kubectl", "-n", SHOP, "describe", "deployment", self.name)
+            description = run("kubectl", "-n", NAMESPACE, "describe", "deployment", self.name)
             expect(text in description, f"the Deployment's description lacks {text}:\n{description}")
 
         eventually(check, 20, pause=1)
 
     def expect_unwritten(self) -> None:
-        deployment = kube.get(kube.resource("Deployment", SHOP, self.name))
+        deployment = kube.get(kube.resource("Deployment", NAMESPACE, self.name))
         writers = {entry["manager"] for entry in deployment["metadata"]["managedFields"]}
         expect(writers <= {"helm", "kube-controller-manager"}, f"the Deployment {self.name} was written by {writers}")
 

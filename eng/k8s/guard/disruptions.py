@@ -4,9 +4,9 @@ import json
 
 import kube
 from kube import Json, eventually, expect, run
-from scenarios import SHOP, SYSTEM, matches, system
+from scenarios import SYSTEM, matches, system
 
-from .apps import GOOD, GUARD, PATIENCE_SECONDS, STOCK, condition, has_gate, is_ready
+from .apps import GOOD, GUARD, NAMESPACE, PATIENCE_SECONDS, STOCK, condition, has_gate, is_ready
 from .load import no_failed_call
 
 OLD, HELD, NEWEST = 1, 2, 3
@@ -33,8 +33,8 @@ def await_old_pods_serving(count: int) -> None:
 def evict(pod: Json) -> None:
     """As kubectl drain does, whose cordon would leave the only node's pods nowhere to go."""
     name = pod["metadata"]["name"]
-    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name, "namespace": SHOP}}
-    run("kubectl", "create", "--raw", f"/api/v1/namespaces/{SHOP}/pods/{name}/eviction", "-f", "-", stdin=json.dumps(eviction))
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name, "namespace": NAMESPACE}}
+    run("kubectl", "create", "--raw", f"/api/v1/namespaces/{NAMESPACE}/pods/{name}/eviction", "-f", "-", stdin=json.dumps(eviction))
 
 
 def crash(*names: str) -> None:
@@ -86,7 +86,7 @@ def disrupted_trials() -> str:
         expect(all(gate.get("status") != "True" for gate in gates), f"the trial ended with the crashes, or before them: {gates}")
 
         matches("found no regression", STOCK.await_gate(NEWEST, "Released"))
-        kube.rolled_out(SHOP, STOCK.name)
+        kube.rolled_out(NAMESPACE, STOCK.name)
     expect(len(STOCK.pods(NEWEST)) == 3 and not STOCK.pods(OLD) + STOCK.pods(HELD), "the newest version has not replaced the others")
     STOCK.expect_unwritten()
     return f"{len(calls)} calls, none failed"

@@ -6,26 +6,27 @@ from pathlib import Path
 
 import kube
 from kube import Json, eventually, expect, run
-from scenarios import CHART, SHOP, SYSTEM, helm, matches, meshed_namespace, shop
+from scenarios import CHART, SYSTEM, helm, matches, meshed_namespace
 
-from .apps import ASPNET, BILLING, GOOD, ORDERS, PATIENCE_SECONDS, STOCK, STOREFRONT, App, has_gate
+from .apps import ASPNET, BILLING, GOOD, NAMESPACE, ORDERS, PATIENCE_SECONDS, STOCK, STOREFRONT, App, has_gate
 
 CRDS = Path(os.environ["KONSUL_GATEWAY_API"]) / "crds"
 HAS_GATEWAY_API = CRDS.is_dir()
 # The node has two CPUs and no load balancer.
+# With one server and one controller, the crashes during a trial leave no process that remembers it.
 VALUES = (
     "--set=crds.keep=false,injector.resources.requests.cpu=10m,cluster.enabled=false,controller.replicas=1",
     '--set-json=gatewayAPI.parameters={"replicas": 1, "service": {"type": "ClusterIP"}, "resources": {"requests": {"cpu": "10m"}}}',
 )
-WEB = kube.resource("Pod", SHOP, "web", spec={
+WEB = kube.resource("Pod", NAMESPACE, "web", spec={
     "terminationGracePeriodSeconds": 1,
     "containers": [{"name": "web", "image": "konsul-mesh/e2e-apps:test", "command": ["sleep", "86400"]}],
 })
-GATEWAY = kube.resource("Gateway", SHOP, "edge", spec={
+GATEWAY = kube.resource("Gateway", NAMESPACE, "edge", spec={
     "gatewayClassName": "konsul",
     "listeners": [{"name": "http", "port": 80, "protocol": "HTTP"}],
 })
-ROUTE = kube.resource("HTTPRoute", SHOP, STOREFRONT.name, spec={
+ROUTE = kube.resource("HTTPRoute", NAMESPACE, STOREFRONT.name, spec={
     "parentRefs": [{"name": "edge"}],
     "rules": [{"backendRefs": [{"name": STOREFRONT.name, "port": 80}]}],
 })
@@ -39,7 +40,7 @@ def gateway_address() -> str:
 
 def intentions_of(app: App) -> Json:
     sources = [{"name": name, "action": "allow"} for name in ("web", "edge-konsul")]
-    return kube.resource("ServiceIntentions", SHOP, app.name, spec={"destination": {"name": app.name}, "sources": sources})
+    return kube.resource("ServiceIntentions", NAMESPACE, app.name, spec={"destination": {"name": app.name}, "sources": sources})
 
 
 def install_app(app: App) -> None:
@@ -56,17 +57,17 @@ def install() -> None:
         run("kubectl", "apply", "--server-side", "-f", str(CRDS))
         run("kubectl", "wait", "--for=condition=Established", "crd", "--all")
     helm("install", CHART, "--create-namespace", "--wait", *VALUES)
-    meshed_namespace(SHOP)
+    meshed_namespace(NAMESPACE)
     eventually(lambda: kube.apply(WEB))
     if HAS_GATEWAY_API:
         kube.apply(GATEWAY, ROUTE)
     with ThreadPoolExecutor() as pool:
         list(pool.map(install_app, [ORDERS, BILLING, STOREFRONT, STOCK]))
-    shop("wait", "--for=condition=Ready", f"--timeout={PATIENCE_SECONDS}s", "pod/web")
+    run("kubectl", "-n", NAMESPACE, "wait", "--for=condition=Ready", f"--timeout={PATIENCE_SECONDS}s", "pod/web")
 
 
 def uninstall() -> None:
-    run("kubectl", "delete", "namespace", SHOP, "--timeout=120s")
+    run("kubectl", "delete", "namespace", NAMESPACE, "--timeout=120s")
     helm("uninstall", "--wait")
     run("kubectl", "delete", "namespace", SYSTEM, "--timeout=120s")
     if HAS_GATEWAY_API:

@@ -9,9 +9,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from kube import eventually, expect
-from scenarios import SHOP
 
-FROM_WEB = ("kubectl", "-n", SHOP, "exec", "web", "-c", "web", "--")
+from .apps import NAMESPACE
+
+FROM_WEB = ("kubectl", "-n", NAMESPACE, "exec", "web", "-c", "web", "--")
 FROM_NODE: tuple[str, ...] = ()
 ROUTES = "abcde"
 # One run of curl takes 5 s, so the load ends that soon after it is told to.

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from kube import Json, eventually, expect, run
-from scenarios import SHOP, matches, output_of
+from scenarios import matches, output_of
 
-from .apps import ASPNET, BILLING, FAULTY, GUARD, ORDERS, PATIENCE_SECONDS, STOREFRONT, App, has_gate, is_ready
+from .apps import ASPNET, BILLING, FAULTY, GUARD, NAMESPACE, ORDERS, PATIENCE_SECONDS, STOREFRONT, App, has_gate, is_ready
 from .installation import HAS_GATEWAY_API, gateway_address
 from .load import FROM_NODE, FROM_WEB, failures, no_failed_call, steady_calls
 
@@ -22,7 +22,8 @@ HELM_TIMEOUT = "--timeout=80s"
 
 
 def dry_run(patch: Json) -> str:
-    return output_of("kubectl", "-n", SHOP, "patch", "deployment", ORDERS.name, "--dry-run=server", "--type=merge", "-p", json.dumps(patch))
+    command = ("kubectl", "-n", NAMESPACE, "patch", "deployment", ORDERS.name, "--dry-run=server", "--type=merge")
+    return output_of(*command, "-p", json.dumps(patch))
 
 
 def annotated(value: str | None) -> Json:
@@ -37,7 +38,7 @@ def misplaced_guards() -> None:
 
     template = {**annotated("1m"), "spec": {"restartPolicy": "Never", "containers": [{"name": "app", "image": FAULTY}]}}
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "report"}, "spec": {"template": template}}
-    create = ["kubectl", "-n", SHOP, "create", "--dry-run=server", "-f", "-"]
+    create = ["kubectl", "-n", NAMESPACE, "create", "--dry-run=server", "-f", "-"]
     created = subprocess.run(create, input=json.dumps(job), capture_output=True, text=True, check=False)
     matches("^Warning: .*no effect on a Job", created.stderr)
 

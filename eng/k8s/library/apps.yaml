@@ -12,7 +12,7 @@ spec:
         konsul.io/library: "true"
         konsul.io/library-container: app
         konsul.io/exclude-inbound-ports: metrics
-        konsul.io/upstreams: shop/api:9191
+        konsul.io/upstreams: mall/api:9191
     spec:
       securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
       containers:

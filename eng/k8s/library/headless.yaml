@@ -40,7 +40,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: stock
-  namespace: shop
+  namespace: mall
   labels: {app: stock}
   annotations: {konsul.io/exclude-inbound-ports: "8080"}
 spec:
@@ -51,7 +51,7 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: stock, namespace: shop}
+metadata: {name: stock, namespace: mall}
 spec:
   clusterIP: None
   selector: {app: stock}

@@ -1,26 +1,17 @@
-"""The namespace store has the library's pods. The namespace shop has sidecars: web, which runs curl, and api, which is nginx."""
+"""The namespace store has the library's pods. The namespace mall has sidecars: web, which runs curl, and api, which is nginx."""
 
 import json
-import os
 import re
 import subprocess
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from urllib.parse import quote
 
 import kube
 from kube import Json, eventually, expect, run
+from scenarios import SYSTEM, meshed_namespace
 
-# Installing and uninstalling delete CRDs and namespaces, which must never happen in someone's own cluster.
-if not (Path.home() / ".cluster").exists() or os.environ.get("KUBECONFIG") != f"{Path.home()}/pki/admin.conf":
-    raise SystemExit("this runs only on the local cluster, within eng/k8s/cluster.sh run")
-
-SYSTEM, STORE, SHOP = "konsul-system", "store", "shop"
-RELEASE = ("konsul", "-n", SYSTEM, "--wait", "--timeout", "5m")
-# The node has two CPUs for all pods.
-VALUES = ("--set=crds.keep=false,injector.resources.requests.cpu=10m,cluster.enabled=false,controller.replicas=1",
-          "--set=redis.enabled=true,ingressGateway.enabled=true,ingressGateway.replicas=1")
+STORE, MALL = "store", "mall"
 CURL = ("curl", "-sS", "-m", "20", "-w", " %{http_code}\n")
 
 
@@ -35,7 +26,7 @@ def allow(namespace: str, destination: str, *sources: str) -> None:
 
 
 def from_web(url: str) -> str:
-    return run("kubectl", "-n", SHOP, "exec", "web", "-c", "web", "--", *CURL, url)
+    return run("kubectl", "-n", MALL, "exec", "web", "-c", "web", "--", *CURL, url)
 
 
 def from_billing(url: str) -> str:
@@ -48,7 +39,7 @@ def grpc_from_billing(target: str) -> str:
 
 def grpc_from_stock(target: str) -> str:
     """Makes 20 calls on one channel of gRPC for Node.js, through a sidecar, and counts them by their reply or status."""
-    address = kube.pods(SHOP, "app=stock")[0]["status"]["podIP"]
+    address = kube.pods(MALL, "app=stock")[0]["status"]["podIP"]
     reply = run("curl", "-sS", "-m", "60", f"http://{address}:8080/?target={target}&count=20")
     return json.dumps(json.loads(reply)["outcomes"], sort_keys=True)
 
@@ -71,15 +62,12 @@ def orders_pod() -> Json:
     return kube.pods(STORE, "app=orders")[0]
 
 
-def install() -> None:
-    run("helm", "install", *RELEASE, "deploy/k8s/chart", "--create-namespace", *VALUES)
-    for namespace in (SHOP, STORE):
-        run("kubectl", "create", "namespace", namespace)
-        run("kubectl", "label", "namespace", namespace, "konsul.io/inject=enabled")
-    run("kubectl", "label", "namespace", STORE, "pod-security.kubernetes.io/enforce=restricted")
-    eventually(lambda: run("kubectl", "-n", SHOP, "apply", "-f", "eng/k8s/apps/shop.yaml"))
-    kube.rolled_out(SHOP, "api-v1")
-    run("kubectl", "-n", SHOP, "wait", "--for=condition=Ready", "--timeout=180s", "pod/web")
+def sidecar_pods_start() -> None:
+    meshed_namespace(MALL)
+    meshed_namespace(STORE, "pod-security.kubernetes.io/enforce=restricted")
+    eventually(lambda: run("kubectl", "-n", MALL, "apply", "-f", "eng/k8s/apps/shop.yaml"))
+    kube.rolled_out(MALL, "api-v1")
+    run("kubectl", "-n", MALL, "wait", "--for=condition=Ready", "--timeout=180s", "pod/web")
 
 
 def restricted_pods_start() -> None:
@@ -92,24 +80,24 @@ def restricted_pods_start() -> None:
 
 
 def sidecar_calls_library() -> None:
-    allow(STORE, "orders", "shop/web")
-    allow(STORE, "billing", "shop/web")
-    answers(from_web, "http://orders.store", "^orders-.* called by shop/web 200")
-    answers(from_web, "http://orders.store.svc.cluster.local:9000", "^orders-.* called by shop/web 200")
-    answers(from_web, f"http://{orders_pod()['status']['podIP']}:8080", "^orders-.* called by shop/web 200")
+    allow(STORE, "orders", "mall/web")
+    allow(STORE, "billing", "mall/web")
+    answers(from_web, "http://orders.store", "^orders-.* called by mall/web 200")
+    answers(from_web, "http://orders.store.svc.cluster.local:9000", "^orders-.* called by mall/web 200")
+    answers(from_web, f"http://{orders_pod()['status']['podIP']}:8080", "^orders-.* called by mall/web 200")
 
 
 def library_calls_library() -> None:
     answers(from_billing, "http://orders", "^403 ")
-    allow(STORE, "orders", "shop/web", "store/billing")
+    allow(STORE, "orders", "mall/web", "store/billing")
     for url in ("http://orders", "http://orders:9000", "http://orders.store", "http://orders.store.svc"):
         answers(from_billing, url, "^200 orders-.* called by billing")
 
 
 def library_calls_sidecar() -> None:
-    allow(SHOP, "api", "store/billing", "store/orders")
-    answers(from_billing, "http://api.shop", "^200 api api-v1.*/ns/store/dc/dc1/svc/billing")
-    answers(from_billing, "http://api.shop.svc.cluster.local:9000", "^200 admin api-v1")
+    allow(MALL, "api", "store/billing", "store/orders")
+    answers(from_billing, "http://api.mall", "^200 api api-v1.*/ns/store/dc/dc1/svc/billing")
+    answers(from_billing, "http://api.mall.svc.cluster.local:9000", "^200 admin api-v1")
 
     def from_exporter(url: str) -> str:
         return run("kubectl", "-n", STORE, "exec", "deployment/orders", "-c", "exporter", "--", *CURL, url)
@@ -129,7 +117,7 @@ def gateway_calls_library() -> None:
     for resource in (mesh_resource("ServiceDefaults", STORE, "orders", {"protocol": "http"}),
                      mesh_resource("IngressGateway", SYSTEM, "ingress-gateway", {"listeners": [listener]})):
         run("kubectl", "apply", "-f", "-", stdin=json.dumps(resource))
-    allow(STORE, "orders", "shop/web", "store/billing", "default/ingress-gateway")
+    allow(STORE, "orders", "mall/web", "store/billing", "default/ingress-gateway")
 
     def from_outside(url: str) -> str:
         return run(*CURL, "-H", "Host: orders.example", url)
@@ -140,28 +128,28 @@ def gateway_calls_library() -> None:
 def stateful_pods_pass_a_grpc_probe() -> None:
     run("kubectl", "apply", "-f", "eng/k8s/library/headless.yaml")
     run("kubectl", "-n", STORE, "rollout", "status", "--timeout=180s", "statefulset/ledger")
-    run("kubectl", "-n", SHOP, "wait", "--for=condition=Ready", "--timeout=180s", "pod/stock")
+    run("kubectl", "-n", MALL, "wait", "--for=condition=Ready", "--timeout=180s", "pod/stock")
 
 
 def grpc_in_both_directions() -> None:
     """Without an intention, a caller does not know a service of another namespace, and its plaintext is refused."""
     answers(grpc_from_billing, "any-ledger:9000", "^PermissionDenied")
-    answers(grpc_from_billing, "stock.shop:50051", "^Unavailable")
+    answers(grpc_from_billing, "stock.mall:50051", "^Unavailable")
     answers(grpc_from_stock, "any-ledger.store:9000", '^{"UNAVAILABLE": 20}')
-    allow(STORE, "ledger", "shop/web", "shop/stock", "store/billing", "store/ledger")
-    allow(SHOP, "stock", "store/billing")
-    both_pods = r'^{"ledger-0 called by shop/stock": \d+, "ledger-1 called by shop/stock": \d+}'
+    allow(STORE, "ledger", "mall/web", "mall/stock", "store/billing", "store/ledger")
+    allow(MALL, "stock", "store/billing")
+    both_pods = r'^{"ledger-0 called by mall/stock": \d+, "ledger-1 called by mall/stock": \d+}'
     answers(grpc_from_stock, "any-ledger.store:9000", both_pods)
     answers(grpc_from_billing, "any-ledger:9000", "^OK ledger-. called by billing")
-    answers(grpc_from_billing, "stock.shop:50051", "^OK stock")
+    answers(grpc_from_billing, "stock.mall:50051", "^OK stock")
 
 
 def reaches_only(pod: str) -> None:
     """Every kind of caller, by the pod's name in the headless Service."""
     host = f"{pod}.ledger.store"
-    answers(from_web, f"http://{host}:8080/?[1-10]", f"^({pod} called by shop/web 200\n?){{10}}$")
+    answers(from_web, f"http://{host}:8080/?[1-10]", f"^({pod} called by mall/web 200\n?){{10}}$")
     answers(from_web, f"http://billing.store:8080/call?url=http://{host}:8080/?[1-10]", f"^(200 {pod} called by billing 200\n?){{10}}$")
-    answers(grpc_from_stock, f"{host}:8081", f'^{{"{pod} called by shop/stock": 20}}')
+    answers(grpc_from_stock, f"{host}:8081", f'^{{"{pod} called by mall/stock": 20}}')
     answers(grpc_from_billing, f"{host}:8081", f"^OK {pod} called by billing")
 
 
@@ -224,12 +212,12 @@ def unready_until_joined() -> None:
     kube.delete(pod)
 
 
-def uninstall() -> None:
-    run("kubectl", "delete", "namespace", SHOP, STORE, "--timeout=120s")
-    run("helm", "uninstall", *RELEASE)
-    run("kubectl", "delete", "namespace", SYSTEM, "--timeout=120s")
+def remove_apps() -> None:
+    """Leaves the installation as the scenario found it, also after a failed step."""
+    run("kubectl", "-n", SYSTEM, "delete", "--ignore-not-found", "--timeout=60s", "ingressgateways.konsul.io/ingress-gateway")
+    run("kubectl", "delete", "namespace", "--ignore-not-found", "--timeout=120s", MALL, STORE)
 
 
-ALL = [install, restricted_pods_start, sidecar_calls_library, library_calls_library, library_calls_sidecar, plaintext_ports,
+ALL = [sidecar_pods_start, restricted_pods_start, sidecar_calls_library, library_calls_library, library_calls_sidecar, plaintext_ports,
        gateway_calls_library, stateful_pods_pass_a_grpc_probe, grpc_in_both_directions, headless_service_names_each_pod,
-       replaced_stateful_pod_keeps_its_name, rollout_under_load, unready_until_joined, own_probe_decides_readiness, uninstall]
+       replaced_stateful_pod_keeps_its_name, rollout_under_load, unready_until_joined, own_probe_decides_readiness, remove_apps]

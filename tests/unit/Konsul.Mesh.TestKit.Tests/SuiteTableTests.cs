@@ -43,7 +43,10 @@ public sealed class SuiteTableTests
     [InlineData(
         "proxy/Konsul.Mesh.Proxy.Core/Gateways/Ingress/IngressPipeline.cs",
         "gate long e2e defaults library framework replacements neighbors workloads",
-        "k8s-chart k8s-gateway k8s-library")]
+        "k8s-chart")]
+    [InlineData($"{Controller}/GatewayApi/RuleTranslator.cs", "gate manifests", "k8s-chart")]
+    [InlineData($"{Controller}/Deployments/GateWriter.cs", "gate manifests", "k8s-chart k8s-tutorial")]
+    [InlineData("eng/k8s/library/App.cs", "gate", "k8s-chart")]
     [InlineData($"{Controller}/Cni/Daemon.cs", "gate manifests", "k8s-cni")]
     [InlineData("cli/Konsul.Mesh.Cli/Konsul.Mesh.Cli.csproj", "gate e2e smoke", "e2e smoke package")]
     public async Task Change_ToOnePath_SelectsOnlyItsSuites(string path, string suites, string leftForTestAll)
@@ -62,7 +65,7 @@ public sealed class SuiteTableTests
 
         var output = await SelectAsync(Changed, "NATIVE=1");
 
-        string[] suites = ["cluster", "library", "neighbors", "upgrade", "k8s-gateway"];
+        string[] suites = ["cluster", "library", "neighbors", "upgrade", "k8s-chart"];
         Assert.All(suites, suite => Assert.Matches($"(?m)^{suite} +would run, for {Changed}$", output));
     }
 
