@@ -134,7 +134,7 @@ internal sealed class ClusterChecks(MeshFacts facts)
         {
             yield return Finding.Error(
                 "The server has no valid certificate, so proxies cannot connect to it.",
-                "Its log says why. Every server needs the same `--ca-kek-file`.").About(server.Name);
+                "Its log says why. It may still be starting, or lack the others' `--ca-kek-file`.").About(server.Name);
         }
     }
 

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Sidecar.Options;
@@ -21,6 +22,27 @@ public sealed class LimitOptionsTests
         File.WriteAllText(folder.File("proxy.yaml"), "max_canceled_requests: 7\nretry_buffer_bytes: 9\n");
 
         AssertLimits(Read(["--config", folder.File("proxy.yaml")], []));
+    }
+
+    [Theory]
+    [InlineData("--max-held-body", "--retry-buffer-bytes")]
+    [InlineData("--max-given-up", "--max-canceled-requests")]
+    public void FormerFlag_IsRefusedWithItsReplacement(string former, string replacement)
+    {
+        var refusal = Assert.Throws<StartupException>(() => Read([former, "5"], []));
+
+        Assert.Contains($"did you mean {replacement}?", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void FormerVariable_DrawsAWarningWithItsReplacement()
+    {
+        var variables = new Dictionary<string, string> { ["KONSUL_MAX_HELD_BODY"] = "5" };
+        var environment = new ProcessEnvironment(["sidecar", "--sidecar-for", "web"], variables, Stream.Null, Stream.Null);
+
+        var warning = Assert.Single(ProxySchema.Create().Parse(environment).Values!.Warnings);
+
+        Assert.EndsWith("did you mean KONSUL_RETRY_BUFFER_BYTES?", warning, StringComparison.Ordinal);
     }
 
     private static void AssertLimits(ProxyEngineOptions options) =>
