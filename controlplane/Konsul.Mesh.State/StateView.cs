@@ -10,6 +10,7 @@ using Konsul.Mesh.State.Intentions;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Network;
 using Konsul.Mesh.State.Peerings;
+using Konsul.Mesh.State.Restores;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Tables;
@@ -85,7 +86,8 @@ public sealed class StateView
         new PeeringDescriptor(),
         new HistoryDescriptor(),
         new RolloutDescriptor(),
-        new ConfigSetDescriptor());
+        new ConfigSetDescriptor(),
+        new RestoreDescriptor());
 
     /// <summary>A node agent writes only its own registrations and queued keys.</summary>
     private static StateSchema AgentSchema() => new(

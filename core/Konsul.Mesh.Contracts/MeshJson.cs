@@ -7,6 +7,7 @@ using Konsul.Mesh.Contracts.Rehearsal;
 using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Contracts.Secrets;
 using Konsul.Mesh.Contracts.Security;
+using Konsul.Mesh.Contracts.Snapshots;
 using Konsul.Mesh.Contracts.Traffic;
 
 namespace Konsul.Mesh.Contracts;
@@ -26,6 +27,10 @@ namespace Konsul.Mesh.Contracts;
 
 // Any list of strings
 [JsonSerializable(typeof(IReadOnlyList<string>))]
+
+// Snapshots. A byte array stands for a response that is a file.
+[JsonSerializable(typeof(RestoreCopyList))]
+[JsonSerializable(typeof(byte[]))]
 
 // Diagnosis and traffic
 [JsonSerializable(typeof(MeshCheckReport))]

@@ -7,6 +7,7 @@ using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Restores;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Api.Replication;
@@ -102,7 +103,8 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
     private async ValueTask<ApplyResult?> ResultIfNoEffectAsync(Command command, StateView? current, CancellationToken cancellationToken)
     {
         // An agent also records the token of an unchanged registration. A restore is too costly to evaluate twice.
-        if (!IsServer || command is StagePiece or RestoreStaged || StateStore.ResultIfNoEffect(current ?? View, command) is not { } result)
+        var isRestore = command is StagePiece or RestoreStaged or MergeStaged;
+        if (!IsServer || isRestore || StateStore.ResultIfNoEffect(current ?? View, command) is not { } result)
             return null;
         if (current is not null)
             return result;

@@ -52,4 +52,10 @@ internal static class PeerCallKind
 
     /// <summary>Has no handler: a server of any release shows that it runs by responding that it does not know this kind.</summary>
     public const ushort Ping = ClusterNode.FirstHostKind + 16;
+
+    /// <summary>Lists the snapshots that a server saved before restores, as JSON.</summary>
+    public const ushort ListRestoreCopies = ClusterNode.FirstHostKind + 17;
+
+    /// <summary>Fetches one chunk of such a snapshot.</summary>
+    public const ushort ReadRestoreCopy = ClusterNode.FirstHostKind + 18;
 }

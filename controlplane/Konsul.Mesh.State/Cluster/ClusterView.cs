@@ -18,6 +18,10 @@ public sealed class ClusterView
     /// <summary>Permanently removed server IDs, sorted.</summary>
     public IEnumerable<string> Removed => Tables.Removed.Select(e => e.Key);
 
+    /// <summary>The upload whose pieces are staged, and how many it has so far; null if there is none.</summary>
+    public (string Upload, int Pieces)? Staged =>
+        Tables.Staged.Values.FirstOrDefault() is { Bytes.IsEmpty: false } first ? (first.Upload, Tables.Staged.Count) : null;
+
     public bool IsRemoved(string id) => Tables.Removed.ContainsKey(id);
 
     public ServerMember? Server(string id) => Tables.Servers.GetValueOrDefault(id);

@@ -5,6 +5,9 @@ namespace Konsul.Mesh.State.Cluster;
 /// <summary>A piece of a snapshot to be restored; nothing of it shows until <see cref="RestoreStaged"/>.</summary>
 public sealed record StagePiece : Command
 {
+    /// <summary>Frees what was staged, in every release.</summary>
+    public static StagePiece DropAll { get; } = new() { Upload = "none", Number = 0, Bytes = ReadOnlyMemory<byte>.Empty };
+
     /// <summary>Names the upload; piece 0 of another one drops what was staged.</summary>
     public required string Upload { get; init; }
 

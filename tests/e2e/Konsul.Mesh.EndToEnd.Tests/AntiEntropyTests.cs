@@ -8,7 +8,7 @@ namespace Konsul.Mesh.EndToEnd.Tests;
 public sealed class AntiEntropyTests
 {
     [Fact]
-    public async Task Registration_LostInARestore_ComesBack_ButADeregistrationHoldsUntilARestart()
+    public async Task Registration_OutlivesARestore_ButADeregistrationHoldsUntilARestart()
     {
         await using var mesh = await MeshHarness.StartAsync();
         var (http, app) = (mesh.Server.Http, mesh.Keep(await FakeApp.SayingAsync("shop")));

@@ -203,6 +203,21 @@ public sealed class OperatorVerbTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Restore_ServerSavedACopy_SaysHowToUndo()
+    {
+        await File.WriteAllBytesAsync(SnapshotPath, TestSnapshot.Whole, TestContext.Current.CancellationToken);
+        _server.On("PUT /v1/snapshot", "");
+        _server.WithHeader("PUT /v1/snapshot", "X-Konsul-Copy-Server", "s1");
+        _server.WithHeader("PUT /v1/snapshot", "X-Konsul-Copy-Name", "a.snap");
+
+        var run = await RunAsync("snapshot", "restore", SnapshotPath);
+
+        Assert.EndsWith(
+            "The server s1 saved the replaced state. To undo: konsulctl snapshot restore --copy a.snap\n",
+            run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Restore_Refused_SaysWhyAndSendsNoBody()
     {
         await File.WriteAllBytesAsync(SnapshotPath, TestSnapshot.Whole, TestContext.Current.CancellationToken);

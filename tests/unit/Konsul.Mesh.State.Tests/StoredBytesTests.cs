@@ -11,6 +11,7 @@ using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.History;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Peerings;
+using Konsul.Mesh.State.Restores;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Snapshots;
@@ -93,6 +94,8 @@ public sealed class StoredBytesTests
     private static readonly Command[] PurgeLog =
         [new KvSet { Key = "plain", Value = new byte[] { 3 } }, new KvPurge { Key = "pla", Recurse = true }];
 
+    private static readonly Command[] MergeLog = [new MergeStaged { Upload = "other", Pieces = 1, Sha256 = "" }];
+
     [Fact]
     public void Apply_EveryKindOfCommand_GivesThePinnedBytesDigestsAndSnapshot()
     {
@@ -103,6 +106,7 @@ public sealed class StoredBytesTests
         lines.AddRange([.. Describe(store, BudgetsLog).Except(lines)]);
         lines.AddRange([.. Describe(store, DeploymentLog).Except(lines)]);
         lines.AddRange([.. Describe(store, PurgeLog).Except(lines)]);
+        lines.AddRange([.. Describe(store, MergeLog).Except(lines)]);
 
         var snapshot = Snapshot(store);
         var restored = new StateStore();

@@ -18,7 +18,10 @@ internal static class SnapshotSaveCommand
 
     public static Command Create(CliEnvironment environment)
     {
-        var command = new Command("save", "Save a snapshot of the server state; --timeout is an idle timeout") { Destination, Output };
+        var command = new Command("save", "Save a snapshot of the server state; --timeout is an idle timeout")
+        {
+            Destination, Output, SnapshotCommands.Copy,
+        };
         return command.Runs(environment, RunAsync);
     }
 
@@ -93,7 +96,11 @@ internal static class SnapshotSaveCommand
 
     private static async Task<SnapshotMeta> DownloadAsync(Invocation run, FileStream file)
     {
-        if (!(await run.Api.DownloadAsync(SnapshotCommands.Path, file, run.Progress, run.Cancellation)).IsFound)
+        if (SnapshotCommands.CopyRouteOf(run) is { } copy)
+        {
+            (await run.Api.DownloadAsync(copy, file, run.Progress, run.Cancellation)).Found(SnapshotCommands.CopiesFeature);
+        }
+        else if (!(await run.Api.DownloadAsync(SnapshotCommands.Path, file, run.Progress, run.Cancellation)).IsFound)
         {
             throw SnapshotCommands.NotFound();
         }

@@ -33,7 +33,7 @@ internal static class AuditPolicy
     /// <summary>Whether a sensitive request is recorded before its handler runs: it writes, or streams its response.</summary>
     /// <remarks>A GET of database credentials creates a user.</remarks>
     public static bool IsRecordedFirst(ApiRoute route, string method) =>
-        !IsRead(method) || route.Pattern is Snapshot or "/v1/database/creds/";
+        !IsRead(method) || route.Pattern is Snapshot or "/v1/database/creds/" || route.Pattern == SnapshotRoutes.Download.Prefix;
 
     /// <summary>Two reads count: one returns a certificate, and the other replicates tokens to another datacenter.</summary>
     public static bool IsRecorded(ApiRoute route, string method) => IsRead(method)

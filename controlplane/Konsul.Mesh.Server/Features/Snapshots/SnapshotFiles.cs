@@ -1,4 +1,5 @@
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
@@ -17,12 +18,14 @@ internal static class SnapshotFiles
         {
             await using (var file = new FileStream(partial, options))
             {
-                await StateArchive.WriteAsync(
-                    state.View, state.Log.Status.Term, ServerOptions.ProgramVersion, folder, file, cancellation);
+                await using var captured = await StateArchive.CaptureAsync(
+                    state.View, state.Log.Status.Term, ServerOptions.ProgramVersion, folder, cancellation);
+                await captured.WriteArchiveAsync(file, cancellation);
                 file.Flush(flushToDisk: true);
             }
 
             File.Move(partial, path, overwrite: true);
+            PrivateFiles.SyncDirectory(folder);
         }
         finally
         {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Formats;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
 
@@ -17,12 +18,22 @@ internal static class StateArchive
 
     /// <param name="term">The log's term, for the metadata.</param>
     /// <param name="scratch">Directory for a file as large as the state.</param>
-    public static async Task WriteAsync(
-        StateView view, ulong term, string version, string scratch, Stream destination, CancellationToken cancellation)
+    public static async Task<CapturedState> CaptureAsync(
+        StateView view, ulong term, string version, string scratch, CancellationToken cancellation)
     {
-        await using var file = ScratchFile(scratch);
-        await Task.Run(() => StateStore.WriteSnapshot(view, file), cancellation);
-        await SnapshotArchive.WriteAsync(MetaOf(view, term, version, file.Length), file, destination, cancellation);
+        // The pieces of a running restore could double the size of the archive.
+        var content = view.Cluster.Staged is null ? view : StateStore.Preview(view, [StagePiece.DropAll]).View!;
+        var file = ScratchFile(scratch);
+        try
+        {
+            await Task.Run(() => StateStore.WriteSnapshot(content, file), cancellation);
+            return new CapturedState(file, MetaOf(view, term, version, file.Length), view.Index);
+        }
+        catch
+        {
+            await file.DisposeAsync();
+            throw;
+        }
     }
 
     /// <summary>Unpacks and verifies an archive.</summary>
@@ -103,7 +114,7 @@ internal static class StateArchive
     }
 
     /// <summary>Deleted on close. Only the owner can read it: it holds secrets.</summary>
-    private static FileStream ScratchFile(string directory)
+    public static FileStream ScratchFile(string directory)
     {
         var options = new FileStreamOptions
         {

@@ -167,6 +167,10 @@ public sealed class EtcdLogTests
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         foreach (var (i, value) in values.Index())
             Assert.Equal(value, (await a.GetAsync($"/v1/kv/{i}?raw&consistent")).Text);
+
+        var copy = response.Headers.GetValues("X-Konsul-Copy-Name").Single();
+        Assert.Equal(HttpStatusCode.OK, (await a.SendAsync("POST", $"/v1/mesh/restore-copy/{copy}")).Status);
+        Assert.Equal(HttpStatusCode.NotFound, (await b.GetAsync("/v1/kv/0?consistent")).Status);
     }
 
     private static ServerSettings On(EtcdMember etcd, ServerSettings settings, string node) => settings with

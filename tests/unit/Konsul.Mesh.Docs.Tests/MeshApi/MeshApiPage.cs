@@ -92,6 +92,8 @@ internal static class MeshApiPage
             return $"[{type.Name}](#{type.Name.ToLowerInvariant()})";
         if (type == typeof(JsonObject))
             return "object";
+        if (type == typeof(byte[]))
+            return "a gzip file";
         if (type == typeof(DateTimeOffset))
             return "RFC 3339 time";
 

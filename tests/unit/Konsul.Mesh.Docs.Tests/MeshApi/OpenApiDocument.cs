@@ -83,6 +83,12 @@ internal static class OpenApiDocument
 
     private static JsonObject Success(MeshRoute route)
     {
+        if (route.Response.Type == typeof(byte[]))
+        {
+            var file = new JsonObject { ["type"] = "string", ["format"] = "binary" };
+            return new JsonObject { ["description"] = "The file.", ["content"] = Content("application/x-gzip", file) };
+        }
+
         var schema = Schema(route.Response.Type);
         if (route.LastLine is not { } last)
             return new JsonObject { ["description"] = "The request succeeded.", ["content"] = Content("application/json", schema) };

@@ -72,7 +72,9 @@ public sealed class SnapshotArchiveTests : IDisposable
     private async Task<byte[]> WriteAsync()
     {
         using var archive = new MemoryStream();
-        await StateArchive.WriteAsync(new StateStore().View, 1, "test", _scratch, archive, TestContext.Current.CancellationToken);
+        var cancellation = TestContext.Current.CancellationToken;
+        await using var captured = await StateArchive.CaptureAsync(new StateStore().View, 1, "test", _scratch, cancellation);
+        await captured.WriteArchiveAsync(archive, cancellation);
         return archive.ToArray();
     }
 
