@@ -122,10 +122,11 @@ internal sealed class KeyMerge(StateDraft draft, TableSet live, TableSet saved, 
         return now;
     }
 
-    /// <summary>The same row, unless its lock differs or it is older than the live one. Then the restore counts as a write.</summary>
+    /// <summary>The same row, unless its lock differs or it undoes a later change. Then the restore counts as a write.</summary>
     private KvRow WithLock(KvRow row, KvRow? now, ulong lockIndex, string session)
     {
-        if (LockIndexOf(row) == lockIndex && row.Session == session && row.ModifyIndex >= (now?.ModifyIndex ?? 0))
+        var undoesChange = now is null ? origin == SnapshotOrigin.Past : row.ModifyIndex < now.ModifyIndex;
+        if (!undoesChange && LockIndexOf(row) == lockIndex && row.Session == session)
             return row;
         var hold = KvLockAndTtl.Of(lockIndex, session, row.Hold?.Ttl ?? TimeSpan.Zero);
         return new KvRow(row.Value, row.Flags, row.CreateIndex, draft.Index, row.Version, hold);

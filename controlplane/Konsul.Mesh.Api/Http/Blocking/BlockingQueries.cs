@@ -54,7 +54,10 @@ public sealed class BlockingQueries
             if (found.Missing && missing)
                 minIndex = Math.Max(minIndex, found.Index);
             missing = found.Missing;
-            return (found, !Blocks(found.Index, minIndex, now));
+
+            // A restore can bring back an older record, with its index.
+            var hasFallen = found.Index < answer.Index && !(found.Missing && answer.Missing);
+            return (found, hasFallen || !Blocks(found.Index, minIndex, now));
         });
     }
 

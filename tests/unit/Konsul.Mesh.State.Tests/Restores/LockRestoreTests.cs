@@ -78,7 +78,7 @@ public sealed class LockRestoreTests
         Assert.Equal(["a/changed", "b/deleted", "c/same"], kv.Keys(""));
         Assert.All(kv.List(""), entry => Assert.Equal("old", Encoding.UTF8.GetString(entry.Value.Span)));
         Assert.Equal(same, kv.EntryIndex("c/same"));
-        Assert.True(kv.EntryIndex("a/changed") > changed && kv.PrefixIndex("c/") > added);
+        Assert.True(kv.EntryIndex("a/changed") > changed && kv.EntryIndex("b/deleted") > added && kv.PrefixIndex("c/") > added);
         Assert.Empty(_mesh.View.Deadlines);
     }
 

@@ -26,7 +26,6 @@ internal static class RestoreScene
     {
         mesh.Do(new StagePiece { Upload = "u", Number = 0, Bytes = snapshot });
         whileStaged?.Invoke();
-        if (Environment.GetEnvironmentVariable("OLD") is not null) mesh.Do(new RestoreStaged { Upload = "u", Pieces = 1, Sha256 = Convert.ToHexStringLower(SHA256.HashData(snapshot)) }); else // TEMP
         mesh.Do(new MergeStaged { Upload = "u", Pieces = 1, Sha256 = Convert.ToHexStringLower(SHA256.HashData(snapshot)) });
 
         var loaded = StateStore.ReadSnapshot(new MemoryStream(mesh.Save()));

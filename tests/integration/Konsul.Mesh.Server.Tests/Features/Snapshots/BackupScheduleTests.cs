@@ -111,7 +111,7 @@ public sealed class BackupScheduleTests : IDisposable
         },
         around: parts => parts with { Logging = log ?? parts.Logging });
 
-    private string[] Files() => Directory.GetFiles(_backups.Path, "*.snap");
+    private string[] Files() => Directory.GetFiles(_backups.Path, "dc1-*.snap");
 
     private Task<string> NextAsync()
     {

@@ -115,6 +115,22 @@ public sealed class SafeRestoreTests
         Assert.All(await Task.WhenAll(watches), reply => Assert.Equal("old", reply.Text));
     }
 
+    [Fact]
+    public async Task Restore_WakesTheWatcherOfAConfigEntry()
+    {
+        const string Entry = "/v1/config/service-defaults/api";
+        await using var server = await TestServer.StartAsync();
+        await server.MustPutAsync("/v1/config", """{"Kind":"service-defaults","Name":"api","Protocol":"http"}""");
+        var snapshot = await server.SnapshotAsync();
+        await server.MustPutAsync("/v1/config", """{"Kind":"service-defaults","Name":"api","Protocol":"grpc"}""");
+        var watch = server.GetAsync($"{Entry}?index={(await server.GetAsync(Entry)).Index}");
+        await server.UntilWaitingAsync(1);
+
+        await server.RestoreAsync(snapshot);
+
+        Assert.Equal("http", (await watch).Json.GetProperty("Protocol").GetString());
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
