@@ -9,6 +9,9 @@ public static class NamespacedKey
     /// <summary>Starts the namespaces in which servers keep records of their own.</summary>
     public const string ReservedPrefix = "konsul.reserved.";
 
+    /// <summary>The namespace of the servers' records that are not secret.</summary>
+    public const string System = ReservedPrefix + "system";
+
     /// <summary>Holds encrypted secrets. Its keys have no history, so that a destroyed value leaves the state.</summary>
     public const string Secrets = "\0" + ReservedPrefix + "secrets\0";
 

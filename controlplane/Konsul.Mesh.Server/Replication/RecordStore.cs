@@ -16,7 +16,7 @@ internal sealed class RecordStore<T>(string name, JsonTypeInfo<T> type, bool sec
     where T : class
 {
     private readonly string _prefix =
-        secret ? NamespacedKey.Secrets + name : NamespacedKey.Of(NamespacedKey.ReservedPrefix + "system", name);
+        secret ? NamespacedKey.Secrets + name : NamespacedKey.Of(NamespacedKey.System, name);
 
     public string KeyOf(string id) => _prefix + id;
 

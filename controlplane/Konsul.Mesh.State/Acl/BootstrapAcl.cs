@@ -11,4 +11,6 @@ public sealed record BootstrapAcl : Command
     public required AclToken Token { get; init; }
 
     public ulong ResetIndex { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

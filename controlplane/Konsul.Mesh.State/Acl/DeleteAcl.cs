@@ -8,4 +8,6 @@ public sealed record DeleteAcl : Command
     public AclKind Kind { get; init; }
 
     public required string Id { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

@@ -15,4 +15,6 @@ public sealed record ActivateRoot : Command
 
     /// <summary>The expected CA revision, for compare-and-set.</summary>
     public required ulong Cas { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -9,4 +9,6 @@ public sealed record InitializeCa : Command
     public required Guid ClusterId { get; init; }
 
     public required ImmutableArray<CaRoot> Roots { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -16,4 +16,6 @@ public sealed record PublishRoot : Command
 
     /// <summary>The expected CA revision, for compare-and-set.</summary>
     public required ulong Cas { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -12,4 +12,6 @@ public sealed record RemoveRoot : Command
 
     /// <summary>The expected CA revision, for compare-and-set.</summary>
     public required ulong Cas { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

@@ -10,4 +10,6 @@ public sealed record SetRoots : Command
 
     /// <summary>The CA table's index that the issuer read.</summary>
     public required ulong Cas { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -25,4 +25,6 @@ public sealed record AssignManualAddresses : Command
     public bool IsForKubernetes() => Cluster is not null || Addresses.Any(a => a.Contains(':', StringComparison.Ordinal));
 
     internal static string KeyOf(string service, string? cluster) => cluster is null ? service : $"{service}\n{cluster}";
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -13,4 +13,6 @@ public sealed record Deregister : Command
     public ImmutableArray<string> ServiceIds { get; init; } = [];
 
     public ImmutableArray<string> CheckIds { get; init; } = [];
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

@@ -26,4 +26,6 @@ public sealed record Register : Command
 
     /// <summary>A check that exists keeps its status and output: a registration that is repeated does not undo what the check has found.</summary>
     public bool KeepCheckStatus { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

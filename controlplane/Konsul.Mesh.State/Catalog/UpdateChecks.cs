@@ -7,4 +7,6 @@ namespace Konsul.Mesh.State.Catalog;
 public sealed record UpdateChecks : Command
 {
     public required ImmutableArray<CheckUpdate> Updates { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

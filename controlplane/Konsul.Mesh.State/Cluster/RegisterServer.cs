@@ -6,4 +6,6 @@ namespace Konsul.Mesh.State.Cluster;
 public sealed record RegisterServer : Command
 {
     public required ServerMember Server { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

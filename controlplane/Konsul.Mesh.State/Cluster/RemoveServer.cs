@@ -9,4 +9,6 @@ public sealed record RemoveServer : Command
 
     /// <summary>If true, the server can rejoin when it restarts; otherwise its ID is banned permanently.</summary>
     public bool MayReturn { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

@@ -8,4 +8,6 @@ public sealed record SetAutopilot : Command
 
     /// <summary>Write only if the configuration's ModifyIndex is this; null writes in any case.</summary>
     public ulong? Cas { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -12,4 +12,7 @@ public sealed record StagePiece : Command
     public required int Number { get; init; }
 
     public required ReadOnlyMemory<byte> Bytes { get; init; }
+
+    /// <summary>An empty piece only drops what was staged.</summary>
+    public override WritePriority Priority() => Bytes.IsEmpty ? WritePriority.Deletion : WritePriority.Ordinary;
 }

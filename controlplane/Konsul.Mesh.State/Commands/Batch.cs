@@ -8,4 +8,6 @@ public sealed record Batch : Command
     public const int MaxCommands = 1024;
 
     public required ImmutableArray<Command> Commands { get; init; }
+
+    public override WritePriority Priority() => Commands.IsEmpty ? WritePriority.Ordinary : Commands.Min(command => command.Priority());
 }

@@ -1,3 +1,5 @@
+using Konsul.Mesh.State.Commands;
+
 namespace Konsul.Mesh.State.ConfigEntries;
 
 /// <summary>
@@ -8,4 +10,7 @@ public sealed record ApplyConfigSet : ConfigCommand
 {
     /// <summary>Names no entry twice.</summary>
     public required ChangeSet Changes { get; init; }
+
+    public override WritePriority Priority() =>
+        Changes.Writes.IsEmpty ? WritePriority.Deletion : Changes.Writes.Min(write => write.Priority());
 }

@@ -1,3 +1,5 @@
+using Konsul.Mesh.State.Commands;
+
 namespace Konsul.Mesh.State.ConfigEntries;
 
 /// <summary>Deletes an entry unless others depend on it. A missing entry is not an error.</summary>
@@ -9,4 +11,6 @@ public sealed record DeleteConfigEntry : ConfigCommand
 
     /// <summary>Delete only if the entry's ModifyIndex is this.</summary>
     public ulong? Cas { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

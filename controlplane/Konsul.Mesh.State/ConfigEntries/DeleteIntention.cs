@@ -1,3 +1,5 @@
+using Konsul.Mesh.State.Commands;
+
 namespace Konsul.Mesh.State.ConfigEntries;
 
 /// <summary>Deletes by ID, or by source and destination if <see cref="Id"/> is empty. A missing intention is not an error.</summary>
@@ -8,4 +10,6 @@ public sealed record DeleteIntention : ConfigCommand
     public string SourceName { get; init; } = "";
 
     public string DestinationName { get; init; } = "";
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

@@ -6,4 +6,6 @@ namespace Konsul.Mesh.State.ConfigEntries;
 public sealed record DeletePreparedQuery : Command
 {
     public required string Id { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

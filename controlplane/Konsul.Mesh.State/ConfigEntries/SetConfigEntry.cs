@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.ConfigEntries;
 
@@ -16,4 +18,10 @@ public sealed record SetConfigEntry : ConfigCommand
 
     /// <summary>Creation and update time of those intentions.</summary>
     public DateTimeOffset At { get; init; }
+
+    public override WritePriority Priority() =>
+        Entry is ServiceIntentions intentions && intentions.Sources.Any(IsDenial) ? WritePriority.Essential : WritePriority.Ordinary;
+
+    private static bool IsDenial(SourceIntention source) =>
+        source.Action == "deny" || source.Permissions.Any(permission => permission.Action == "deny");
 }

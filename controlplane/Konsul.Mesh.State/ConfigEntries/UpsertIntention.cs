@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.ConfigEntries;
 
@@ -13,4 +14,7 @@ public sealed record UpsertIntention : ConfigCommand
 
     /// <summary>Fails as a conflict when there is one for the pair.</summary>
     public bool CreateOnly { get; init; }
+
+    public override WritePriority Priority() =>
+        Intention.Action == IntentionAction.Deny ? WritePriority.Essential : WritePriority.Ordinary;
 }

@@ -10,4 +10,6 @@ public sealed record Expire : Command
     public const int MaxDue = 256;
 
     public ImmutableArray<Deadline> Due { get; init; } = [];
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

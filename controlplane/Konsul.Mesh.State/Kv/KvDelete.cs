@@ -12,4 +12,6 @@ public sealed record KvDelete : Command
 
     /// <summary><see cref="Key"/> is a prefix; "" is everything.</summary>
     public bool Recurse { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

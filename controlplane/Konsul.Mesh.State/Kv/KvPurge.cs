@@ -12,4 +12,6 @@ public sealed record KvPurge : Command
     public bool Recurse { get; init; }
 
     public override string RequiredFeature() => ServerFeatures.KvPurge;
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

@@ -6,4 +6,6 @@ namespace Konsul.Mesh.State.Peerings;
 public sealed record DeletePeering : Command
 {
     public required string Name { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

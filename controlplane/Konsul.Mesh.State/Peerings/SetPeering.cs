@@ -8,4 +8,7 @@ namespace Konsul.Mesh.State.Peerings;
 public sealed record SetPeering : Command
 {
     public required Peering Peering { get; init; }
+
+    /// <summary>A peering that exists must learn of its peer's new roots.</summary>
+    public override WritePriority Priority() => Peering.ModifyIndex > 0 ? WritePriority.Essential : WritePriority.Ordinary;
 }

@@ -13,4 +13,6 @@ public sealed record UpdateImports : Command
     public ImmutableArray<string> Removed { get; init; } = [];
 
     public ImmutableArray<ImportedService> Services { get; init; } = [];
+
+    public override WritePriority Priority() => Services.IsEmpty ? WritePriority.Deletion : WritePriority.Essential;
 }

@@ -8,4 +8,6 @@ public sealed record ForgetRejection : Command
     public required string Service { get; init; }
 
     public required string Version { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

@@ -10,4 +10,6 @@ public sealed record SetDeployment : Command
 {
     /// <summary>Its ModifyIndex must be the stored one, or 0 for a new rollout.</summary>
     public required Rollout Rollout { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -1,3 +1,4 @@
+using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
 
 namespace Konsul.Mesh.State.Rollouts;
@@ -10,4 +11,7 @@ public sealed record SetRollout : ConfigCommand
 
     /// <summary>Refused if any entry of the rollout has been edited.</summary>
     public ChangeSet? Changes { get; init; }
+
+    /// <summary>A rollout that has begun must be able to end.</summary>
+    public override WritePriority Priority() => Rollout.ModifyIndex > 0 ? WritePriority.Essential : WritePriority.Ordinary;
 }

@@ -7,4 +7,6 @@ namespace Konsul.Mesh.State.Sessions;
 public sealed record CreateSession : Command
 {
     public required Session Session { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -7,4 +7,6 @@ public sealed record DestroySession : Command
 {
     /// <summary>The id with its namespace, see <see cref="Model.NamespacedKey"/>.</summary>
     public required string Key { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Deletion;
 }

@@ -16,4 +16,6 @@ public sealed record KvLock : Command
 
     /// <summary>The session's id; it is looked for in the key's namespace.</summary>
     public required string Session { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

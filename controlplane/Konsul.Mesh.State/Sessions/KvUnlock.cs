@@ -13,4 +13,6 @@ public sealed record KvUnlock : Command
 
     /// <summary>The session's id.</summary>
     public required string Session { get; init; }
+
+    public override WritePriority Priority() => WritePriority.Essential;
 }

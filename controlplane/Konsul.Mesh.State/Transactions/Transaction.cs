@@ -16,4 +16,7 @@ public sealed record Transaction : Command
     public const int MaxResults = 65_536;
 
     public required ImmutableArray<TxnOperation> Operations { get; init; }
+
+    public override WritePriority Priority() =>
+        Operations.IsEmpty ? WritePriority.Ordinary : Operations.Min(operation => operation.Priority());
 }

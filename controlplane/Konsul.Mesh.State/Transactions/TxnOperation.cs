@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Transactions;
 
@@ -33,4 +34,13 @@ public sealed record TxnOperation
 
     /// <summary>Whether it leaves the state as it is.</summary>
     public bool IsRead => Verb is TxnVerb.Get or TxnVerb.GetOrEmpty or TxnVerb.GetTree or TxnVerb.CheckIndex or TxnVerb.CheckSession or TxnVerb.CheckNotExists;
+
+    /// <summary>A read takes no room, so it does not lower its transaction's priority.</summary>
+    public WritePriority Priority() => Verb switch
+    {
+        _ when IsRead => WritePriority.Deletion,
+        TxnVerb.Delete or TxnVerb.DeleteCas or TxnVerb.DeleteTree => WritePriority.Deletion,
+        TxnVerb.Lock or TxnVerb.Unlock => WritePriority.Essential,
+        _ => Subject == TxnSubject.Key ? WritePriority.Ordinary : WritePriority.Essential,
+    };
 }
