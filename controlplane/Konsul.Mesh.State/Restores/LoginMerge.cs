@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.State.Acl;
@@ -63,7 +65,24 @@ internal static class LoginMerge
     private static bool IsSame(AclRecord? now, AclRecord? then) => Content(now) == Content(then);
 
     private static AclRecord? Content(AclRecord? record) =>
-        record is null ? null : record with { Description = "", CreateIndex = 0, ModifyIndex = 0 };
+        record is null ? null : WithoutReviewer(record) with { Description = "", CreateIndex = 0, ModifyIndex = 0 };
+
+    /// <summary>The controller renews the token with which the servers call Kubernetes. It does not decide who may log in.</summary>
+    private static AclRecord WithoutReviewer(AclRecord record)
+    {
+        if (record is not AclAuthMethod { Type: "kubernetes" } method)
+            return record;
+        try
+        {
+            var config = JsonNode.Parse(method.Config) as JsonObject;
+            config?.Remove("ServiceAccountJWT");
+            return method with { Config = config?.ToJsonString() ?? method.Config };
+        }
+        catch (JsonException)
+        {
+            return record;
+        }
+    }
 
     /// <summary>Rules bind by name, so a renamed policy or role is one that they never gave. A missing one may have held a deny.</summary>
     private static bool IsAsIssued(AclToken token, AclView now, AclView then) => token.ModifyIndex == token.CreateIndex

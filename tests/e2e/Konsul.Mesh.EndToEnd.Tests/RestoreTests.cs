@@ -28,7 +28,7 @@ public sealed class RestoreTests
         Assert.Equal(0, (await Ctl.RunAsync(mesh, "snapshot", "restore", file)).Code);
         Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("/v1/kv/later")).StatusCode);
         Assert.DoesNotContain("api-1", await http.GetStringAsync("/v1/health/connect/api"), StringComparison.Ordinal);
-        var copy = (await Ctl.RunAsync(mesh, "snapshot", "copies", "--no-headers")).Out.Split(' ')[0];
+        var copy = (await Ctl.RunAsync(mesh, "snapshot", "copies", "--no-headers")).Output.Split(' ')[0];
         Assert.Equal(0, (await Ctl.RunAsync(mesh, "snapshot", "save", "--copy", copy, file)).Code);
         Assert.Equal(0, (await Ctl.RunAsync(mesh, "snapshot", "restore", "--copy", copy)).Code);
         isDone.SetResult();

@@ -358,6 +358,56 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/mesh/restore-copies": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Lists the snapshots that the servers saved of the states that restores replaced
+         * @description Lists the snapshots that the servers saved of the states that restores replaced.
+         *
+         *     The token needs `acl:write`.
+         */
+        get: operations["listRestoreCopies"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/mesh/restore-copy/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Gives a copy as an archive like that of `GET /v1/snapshot`
+         * @description Gives a copy as an archive like that of `GET /v1/snapshot`.
+         *
+         *     The token needs `acl:write`.
+         */
+        get: operations["downloadRestoreCopy"];
+        put?: never;
+        /**
+         * Restores a copy
+         * @description Restores a copy. The response is the new copy of the state that this replaced.
+         *
+         *     The token needs `acl:write`.
+         */
+        post: operations["restoreCopy"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/mesh/traffic/services": {
         parameters: {
             query?: never;
@@ -1091,6 +1141,39 @@ export interface components {
                 [key: string]: string;
             };
         };
+        /** @description A snapshot that a server saved of the state that a restore was about to replace. */
+        RestoreCopy: {
+            /** @description The name of its file, which identifies it in the datacenter. */
+            Name: string;
+            /** @description The server that took the restore and has the file. */
+            Server: string;
+            /** @description The path of the file on that server. */
+            Path: string;
+            /**
+             * Format: date-time
+             * @description When the server saved it.
+             */
+            SavedAt: string;
+            /**
+             * Format: int64
+             * @description The index of the state in it.
+             */
+            Index: number;
+            /**
+             * Format: int64
+             * @description The size of the file in bytes.
+             */
+            Size: number;
+            /** @description Whether the server had saved no copy in the 24 hours before. Further tries do not push such a copy out. */
+            FirstTry: boolean;
+        };
+        /** @description The copies that the servers of a datacenter saved before restores. */
+        RestoreCopyList: {
+            /** @description The copies, oldest first. */
+            Copies: components["schemas"]["RestoreCopy"][];
+            /** @description The servers that did not respond, whose copies are missing from the list. */
+            SilentServers: string[];
+        };
         /** @description What the rollback of a release did to one config entry. */
         RestoredEntry: {
             /** @description The kind of the config entry, such as `service-router`. */
@@ -1533,6 +1616,8 @@ export type ProxyConnection = components['schemas']['ProxyConnection'];
 export type RehearsalReport = components['schemas']['RehearsalReport'];
 export type RehearsalRequest = components['schemas']['RehearsalRequest'];
 export type ResourceSync = components['schemas']['ResourceSync'];
+export type RestoreCopy = components['schemas']['RestoreCopy'];
+export type RestoreCopyList = components['schemas']['RestoreCopyList'];
 export type RestoredEntry = components['schemas']['RestoredEntry'];
 export type RevisionSummary = components['schemas']['RevisionSummary'];
 export type RolloutEvidence = components['schemas']['RolloutEvidence'];
@@ -2206,6 +2291,90 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["SecurityReport"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listRestoreCopies: {
+        parameters: {
+            query?: {
+                /** @description The datacenter that handles the request. By default it is the server's own. */
+                dc?: components["parameters"]["dc"];
+                /** @description Indents the JSON. */
+                pretty?: components["parameters"]["pretty"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The request succeeded. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RestoreCopyList"];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    downloadRestoreCopy: {
+        parameters: {
+            query?: {
+                /** @description The datacenter that handles the request. By default it is the server's own. */
+                dc?: components["parameters"]["dc"];
+                /** @description Indents the JSON. */
+                pretty?: components["parameters"]["pretty"];
+            };
+            header?: never;
+            path: {
+                /** @description The name of the copy. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The file. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-gzip": string;
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    restoreCopy: {
+        parameters: {
+            query?: {
+                /** @description The datacenter that handles the request. By default it is the server's own. */
+                dc?: components["parameters"]["dc"];
+                /** @description Indents the JSON. */
+                pretty?: components["parameters"]["pretty"];
+            };
+            header?: never;
+            path: {
+                /** @description The name of the copy. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The request succeeded. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RestoreCopy"];
                 };
             };
             default: components["responses"]["Error"];

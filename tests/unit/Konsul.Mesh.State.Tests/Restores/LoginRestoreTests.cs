@@ -5,6 +5,7 @@ namespace Konsul.Mesh.State.Tests.Restores;
 
 public sealed class LoginRestoreTests
 {
+    private static readonly AclAuthMethod Method = new() { Id = "k8s", Type = "kubernetes" };
     private static readonly AclBindingRule Rule = new() { Id = "rule", AuthMethod = "k8s", BindName = "web" };
     private static readonly AclPolicy Policy = new() { Id = "policy", Name = "web" };
 
@@ -12,7 +13,7 @@ public sealed class LoginRestoreTests
 
     public LoginRestoreTests()
     {
-        Set(new AclAuthMethod { Id = "k8s" }, isNew: true);
+        Set(Method, isNew: true);
         Set(Rule, isNew: true);
         Set(Policy, isNew: true);
     }
@@ -26,6 +27,7 @@ public sealed class LoginRestoreTests
         Set(Login("running"), isNew: true);
         Set(Login("static") with { AuthMethod = "" }, isNew: true);
         Set(Rule with { Id = "added after the login" }, isNew: true);
+        Set(Method with { Config = """{"ServiceAccountJWT":"renewed"}""" });
 
         _mesh.Restore(snapshot);
 
@@ -52,7 +54,7 @@ public sealed class LoginRestoreTests
                 token = token with { AuthMethod = "other" };
                 break;
             case "edited method":
-                Set(new AclAuthMethod { Id = "k8s", Config = """{"Host":"elsewhere"}""" });
+                Set(Method with { Config = """{"Host":"elsewhere"}""" });
                 break;
             case "new rule":
                 Set(Rule with { Id = "wider" }, isNew: true);
