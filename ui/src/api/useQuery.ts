@@ -16,14 +16,17 @@ export interface Query<T> {
 
 const timeoutMs = 30_000;
 
-/** Loads whenever the key changes, and again every `refreshMs` (0: never) while the tab is visible and updates are not paused. */
-export function useQuery<T>(key: string, load: (signal: AbortSignal) => Promise<T>, refreshMs = 5000): Query<T> {
+/** The milliseconds between two loads (0: no second load), or a function that derives them from how long the last load took. */
+type Refresh = number | ((loadMs: number) => number);
+
+/** Loads whenever the key changes, and again after each pause while the tab is visible and updates are not paused. */
+export function useQuery<T>(key: string, load: (signal: AbortSignal) => Promise<T>, refresh: Refresh = 5000): Query<T> {
   const [state, setState] = useState<{ key: string; data?: T; error?: Error }>({ key });
   const [reloads, setReloads] = useState(0);
   const [isVisible, isPaused] = [visible.use(), paused.use()];
   // A page that waits behind the sign-in form keeps what it has loaded.
   const isWaiting = isSignedOut(session.use());
-  const live = isVisible && !isPaused && refreshMs > 0;
+  const live = isVisible && !isPaused && refresh !== 0;
   const request = `${reloads} ${key}`;
   const loaded = useRef<string | null>(null);
 
@@ -35,13 +38,15 @@ export function useQuery<T>(key: string, load: (signal: AbortSignal) => Promise<
     const run = async () => {
       current = new AbortController();
       timer = setTimeout(() => current.abort(new ApiError(0, `No response within ${timeoutMs / 1000} seconds.`)), timeoutMs);
+      const started = performance.now();
       const result = await load(current.signal).then((data) => ({ data }), (error: unknown) => ({ error: toError(error) }));
       if (stopped || isSignedOut()) return;
       clearTimeout(timer);
       loaded.current = request;
       const forbidden = 'error' in result && hasStatus(result.error, 403);
       setState((last) => ({ key, data: last.key === key && !forbidden ? last.data : undefined, ...result }));
-      if (live) timer = setTimeout(() => void run(), refreshMs);
+      const pauseMs = typeof refresh === 'number' ? refresh : refresh(performance.now() - started);
+      if (live) timer = setTimeout(() => void run(), pauseMs);
     };
     void run();
     return () => {
@@ -54,7 +59,7 @@ export function useQuery<T>(key: string, load: (signal: AbortSignal) => Promise<
   return { ...(state.key === key && state), reload: () => setReloads((value) => value + 1) };
 }
 
-export const useApi = <T>(url: string, refreshMs?: number) => useQuery(url, (signal) => get<T>(url, signal), refreshMs);
+export const useApi = <T>(url: string, refresh?: Refresh) => useQuery(url, (signal) => get<T>(url, signal), refresh);
 
 /** The state of something that the user starts, such as a write. */
 export function useAction() {

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { failingCalls } from '../../api/health';
 import type { CheckFinding, EdgeTraffic, MeshCheckReport } from '../../api/mesh.generated';
+import { pauseAfter } from '../../api/refresh';
 import { successStatus } from '../../api/traffic';
 import { useApi, type Query } from '../../api/useQuery';
 import { Code, Fix, Prose } from '../../components/Command';
@@ -73,7 +74,7 @@ function Report({ report: { Checks }, edges }: FindingsProps & { report: MeshChe
 }
 
 export function Findings({ edges }: FindingsProps) {
-  const query = useApi<MeshCheckReport>('/v1/mesh/check', 15_000);
+  const query = useApi<MeshCheckReport>('/v1/mesh/check', (loadMs) => pauseAfter(loadMs, 15_000));
   return (
     <Card title="Findings" actions={<Code>konsulctl check</Code>}>
       <Loaded query={query}>{(report) => <Report report={report} edges={edges} />}</Loaded>
