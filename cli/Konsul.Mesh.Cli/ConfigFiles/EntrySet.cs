@@ -6,14 +6,31 @@ namespace Konsul.Mesh.Cli.ConfigFiles;
 /// <summary>Entries at hand: read from files, fetched from the server, or both.</summary>
 internal sealed class EntrySet : IConfigEntrySet
 {
-    private readonly SortedDictionary<(string Kind, string Name), ConfigEntry> _entries = [];
+    private readonly Dictionary<string, SortedDictionary<string, ConfigEntry>> _byKind = [];
 
-    public ConfigEntry? Find(string kind, string name) => _entries.GetValueOrDefault((kind, name));
+    /// <summary>Built when it is first needed after a change.</summary>
+    private ILookup<string, string>? _linkedFrom;
 
-    public IEnumerable<ConfigEntry> OfKind(string kind) => _entries.Where(e => e.Key.Kind == kind).Select(e => e.Value);
+    public ConfigEntry? Find(string kind, string name) => _byKind.GetValueOrDefault(kind)?.GetValueOrDefault(name);
+
+    public IEnumerable<ConfigEntry> OfKind(string kind) => _byKind.TryGetValue(kind, out var entries) ? entries.Values : [];
+
+    public IEnumerable<string> LinkedFrom(string service)
+    {
+        _linkedFrom ??= _byKind.Keys.SelectMany(OfKind)
+            .SelectMany(ConfigLinks.Of, (entry, target) => (Target: target, Source: entry.Name))
+            .ToLookup(link => link.Target, link => link.Source);
+        return _linkedFrom[service];
+    }
 
     /// <summary>Adds or replaces an entry.</summary>
-    public void Put(ConfigEntry entry) => _entries[(entry.Kind, entry.Name)] = entry;
+    public void Put(ConfigEntry entry)
+    {
+        if (!_byKind.TryGetValue(entry.Kind, out var entries))
+            entries = _byKind[entry.Kind] = [];
+        entries[entry.Name] = entry;
+        _linkedFrom = null;
+    }
 
     /// <summary>Reads files and refuses two entries with one key. With <paramref name="input"/>, "-" names that stream.</summary>
     public static IReadOnlyList<(ConfigDocument Document, ConfigEntry Entry)> ReadFiles(

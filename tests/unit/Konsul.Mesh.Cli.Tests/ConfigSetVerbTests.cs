@@ -5,9 +5,11 @@ namespace Konsul.Mesh.Cli.Tests;
 /// <summary>config apply of several entries, and config rollback --release.</summary>
 public sealed class ConfigSetVerbTests
 {
-    public const string NoRouteWarning = Warning + "this is not konsul-server\n";
+    public const string NoRouteWarning = Warning + "one at a time, not atomically: this is not konsul-server\n";
 
-    private const string Warning = "konsulctl: warning: writing the entries one at a time, not atomically: ";
+    private const string Warning = "konsulctl: warning: writing the entries ";
+    private const string TooLargeWarning = Warning + "in several sets, not atomically: they are too large for one write\n";
+    private const string TooLarge = "413 The command is too large";
     private const string Apply = "POST /v1/mesh/apply?ns=default";
     private const string Two = "Kind: service-resolver\nName: api\n---\nKind: service-defaults\nName: api\nProtocol: http\n";
     private const string Stored = """[{"Kind":"service-defaults","Name":"api","Protocol":"tcp","ModifyIndex":7}]""";
@@ -33,9 +35,9 @@ public sealed class ConfigSetVerbTests
     }
 
     [Theory]
-    [InlineData(ScriptedCli.OldServer, "not konsul-server")]
-    [InlineData("413 The command is too large", "too large for one write")]
-    public async Task Apply_ServersCannotApplyTheSet_WritesOneAtATimeAndSaysSo(string response, string reason)
+    [InlineData(ScriptedCli.OldServer, NoRouteWarning)]
+    [InlineData(TooLarge, TooLargeWarning)]
+    public async Task Apply_ServersCannotApplyTheSet_WritesOneAtATimeAndSaysSo(string response, string warning)
     {
         using var cli = new ScriptedCli(response, "true") { FileText = Two, Defaults = Stored };
 
@@ -43,20 +45,67 @@ public sealed class ConfigSetVerbTests
 
         Assert.Equal([Apply, "PUT /v1/config?cas=7", "PUT /v1/config?cas=0"], cli.Requests.Select(request => request.Line));
         Assert.Equal(0, run.Code);
-        Assert.Matches($"^{Warning}.*{reason}\nChanged 2 of 2 entries.\n$", run.Error);
+        Assert.Equal($"{warning}Changed 2 of 2 entries.\n", run.Error);
     }
 
     [Fact]
-    public async Task Apply_MoreThanARequestHolds_SendsNoSet()
+    public async Task Apply_MoreBytesThanARequestHolds_FillsEachSet()
     {
         var meta = string.Concat(Enumerable.Range(0, 60).Select(key => $"  k{key}: {new string('x', 500)}\n"));
-        var entries = Enumerable.Range(0, 18).Select(i => $"Kind: service-defaults\nName: s{i}\nMeta:\n{meta}");
-        using var cli = new ScriptedCli("true") { FileText = string.Join("---\n", entries) };
+        var entries = Enumerable.Range(0, 36).Select(i => $"Kind: service-defaults\nName: s{i}\nMeta:\n{meta}");
+        using var cli = new ScriptedCli("[]") { FileText = string.Join("---\n", entries) };
 
         var run = await cli.RunAsync("config apply FILE");
 
-        Assert.Equal(Enumerable.Repeat("PUT /v1/config?cas=0", 18), cli.Requests.Select(request => request.Line));
-        Assert.StartsWith($"{Warning}the entries are too large", run.Error, StringComparison.Ordinal);
+        Assert.Equal([17, 17, 2], cli.Requests.Select(request => KeysIn(request).Count));
+        Assert.All(cli.Requests, request => Assert.InRange(request.Body.Length, 1, 512 * 1024));
+        Assert.Equal($"{TooLargeWarning}Changed 36 of 36 entries.\n", run.Error);
+    }
+
+    [Theory]
+    [InlineData(512, new[] { 1024 })]
+    [InlineData(1025, new[] { 1024, 1024, 2 })]
+    public async Task Apply_ManyEntries_WritesTheLargestSetsInDependencyOrder(int services, int[] sizes)
+    {
+        using var cli = new ScriptedCli("[]") { FileText = ResolversBeforeDefaults(services) };
+
+        var run = await cli.RunAsync("config apply FILE");
+
+        Assert.Equal(sizes, cli.Requests.Select(request => KeysIn(request).Count));
+        Assert.Equal([.. Keys("service-defaults", services), .. Keys("service-resolver", services)], cli.Requests.SelectMany(KeysIn));
+        Assert.Equal(sizes.Length > 1, run.Error.StartsWith(TooLargeWarning, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Apply_ServersFindASetTooLarge_HalvesOnlyThatSet()
+    {
+        using var cli = new ScriptedCli(TooLarge, TooLarge, "[]") { FileText = ResolversBeforeDefaults(1024) };
+
+        var run = await cli.RunAsync("config apply FILE");
+
+        Assert.Equal([1024, 512, 256, 256, 512, 1024], cli.Requests.Select(request => KeysIn(request).Count));
+        Assert.Equal((0, $"{TooLargeWarning}Changed 2048 of 2048 entries.\n"), (run.Code, run.Error));
+    }
+
+    [Theory]
+    [InlineData("400 invalid", false)]
+    [InlineData("403 Permission denied", false)]
+    [InlineData(Conflict, false)]
+    [InlineData("500 No cluster leader", true)]
+    [InlineData(ScriptedCli.Reset, true)]
+    [InlineData(ScriptedCli.CtrlC, true)]
+    public async Task Apply_SecondSetFails_SaysWhatIsWritten(string failure, bool isInDoubt)
+    {
+        using var cli = new ScriptedCli(TooLarge, "[]", failure) { FileText = ResolversBeforeDefaults(2) };
+
+        var run = await cli.RunAsync("config apply FILE");
+
+        var summary = isInDoubt
+            ? "possibly written: service-resolver/s0\npossibly written: service-resolver/s1\nWrote 2 of 4 entries, and possibly 2 more."
+            : "Wrote 2 of 4 entries.";
+        Assert.NotEqual(0, run.Code);
+        Assert.StartsWith(
+            $"{TooLargeWarning}written: service-defaults/s0\nwritten: service-defaults/s1\n{summary}", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -121,4 +170,12 @@ public sealed class ConfigSetVerbTests
         Assert.Equal(code, run.Code);
         Assert.Contains(message, run.Error, StringComparison.Ordinal);
     }
+
+    private static string ResolversBeforeDefaults(int services) => string.Join("---\n", Enumerable.Range(0, services)
+        .Select(i => $"Kind: service-resolver\nName: s{i}\n---\nKind: service-defaults\nName: s{i}\n"));
+
+    private static IEnumerable<string> Keys(string kind, int services) => Enumerable.Range(0, services).Select(i => $"{kind}/s{i}");
+
+    private static List<string> KeysIn((string Line, string Body) request) =>
+        [.. JsonNode.Parse(request.Body)!["Entries"]!.AsArray().Select(entry => $"{entry!["Kind"]}/{entry["Name"]}")];
 }

@@ -1,43 +1,85 @@
-using System.Text.Json;
 using Konsul.Mesh.Cli.ConfigFiles;
 using Konsul.Mesh.Cli.Output;
-using Konsul.Mesh.Contracts;
-using Konsul.Mesh.Contracts.History;
 using Konsul.Mesh.Contracts.Routes;
 
 namespace Konsul.Mesh.Cli.Commands.Config;
 
-/// <summary>Writes the entries of <c>config apply</c>: atomically if they fit into one request, and otherwise one at a time.</summary>
-/// <param name="steps">In dependency order.</param>
+/// <summary>Writes the entries of <c>config apply</c>: atomically if they fit into one write, and otherwise in sets that do.</summary>
+/// <param name="steps">In dependency order, which is also the order of the writes.</param>
 internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
 {
-    /// <summary>The servers' limit. One that refuses a larger body may close the connection before its response is read.</summary>
-    private const int MaxRequestBytes = 512 * 1024;
+    private const string TooLargeWarning = "writing the entries in several sets, not atomically: they are too large for one write";
+    private const string NoSetsWarning = "writing the entries one at a time, not atomically: this is not konsul-server";
 
-    private const string TooLarge = "the entries are too large for one write";
+    private readonly HashSet<string> _warnings = [];
+    private bool _takesSets = true;
+
+    /// <summary>How many steps, from the first, the servers have confirmed.</summary>
+    private int _written;
+
+    /// <summary>How many steps after those are in a write that the servers have neither confirmed nor refused.</summary>
+    private int _inDoubt;
+
+    private enum SetResult
+    {
+        Written,
+        TooLarge,
+        Unsupported,
+    }
 
     public async Task WriteAsync()
     {
-        if (steps.Count > 1)
+        var sets = EntryBatches.Split(steps);
+        if (sets.Count > 1)
+            Warn(TooLargeWarning);
+        try
         {
-            if (await TryWriteSetAsync() is not { } obstacle)
-                return;
-            Renderer.WriteError(
-                run.Environment.Error, $"konsulctl: warning: writing the entries one at a time, not atomically: {obstacle}\n");
+            foreach (var set in sets)
+                await WriteAsync(set);
         }
-
-        foreach (var step in steps)
-            await WriteOneAsync(step);
+        finally
+        {
+            var isAtomic = _warnings.Count == 0;
+            if (!isAtomic && _written < steps.Count)
+                ReportPartialWrite();
+        }
     }
 
     private static CliException Concurrent(string message) => new(CliExit.Failed, $"{message}; run the command again");
 
-    /// <returns>Null if the set is written, or else why nothing is.</returns>
-    private async Task<string?> TryWriteSetAsync()
+    /// <summary>Halves a set that the servers find too large: only they know its size in their log, and the cost of its patterns.</summary>
+    private async Task WriteAsync(List<EntryChange> set)
+    {
+        if (set.Count == 1 || !_takesSets)
+        {
+            foreach (var step in set)
+                await WriteOneAsync(step);
+            return;
+        }
+
+        switch (await TryWriteSetAsync(set))
+        {
+            case SetResult.Written:
+                _written += set.Count;
+                break;
+            case SetResult.TooLarge:
+                Warn(TooLargeWarning);
+                await WriteAsync(set[..(set.Count / 2)]);
+                await WriteAsync(set[(set.Count / 2)..]);
+                break;
+            case SetResult.Unsupported:
+                Warn(NoSetsWarning);
+                _takesSets = false;
+                await WriteAsync(set);
+                break;
+        }
+    }
+
+    private async Task<SetResult> TryWriteSetAsync(List<EntryChange> set)
     {
         try
         {
-            return await SendWithPrimaryIndexesAsync();
+            return await SendWithPrimaryIndexesAsync(set);
         }
         catch (CliException e) when (e.Status == 409)
         {
@@ -45,53 +87,84 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
         }
         catch (CliException e) when (e.Status == 413)
         {
-            return TooLarge;
+            return SetResult.TooLarge;
         }
     }
 
     /// <summary>The indexes that were read in a secondary datacenter are not those that the primary compares.</summary>
-    private async Task<string?> SendWithPrimaryIndexesAsync()
+    private async Task<SetResult> SendWithPrimaryIndexesAsync(List<EntryChange> set)
     {
-        var localIndexes = steps.ConvertAll(step => step.Cas);
+        var localIndexes = set.ConvertAll(step => step.Cas);
         try
         {
-            return await SendSetAsync(localIndexes);
+            return await SendSetAsync(set, localIndexes);
         }
         catch (CliException e) when (e.Status == 409)
         {
             var primaryIndexes = new List<ulong>();
-            foreach (var step in steps)
+            foreach (var step in set)
                 primaryIndexes.Add(await ConfigHistory.PrimaryIndexAsync(run, step));
             if (primaryIndexes.SequenceEqual(localIndexes))
                 throw;
-            return await SendSetAsync(primaryIndexes);
+            return await SendSetAsync(set, primaryIndexes);
         }
     }
 
-    private async Task<string?> SendSetAsync(List<ulong> indexes)
+    private async Task<SetResult> SendSetAsync(List<EntryChange> set, List<ulong> indexes)
     {
-        var request = new ApplyRequest
-        {
-            Entries = steps.ConvertAll(step => ConfigCommands.ToJson(step.After!)),
-            Cas = steps.Select(step => step.Key).Zip(indexes).ToDictionary(),
-        };
-        var body = JsonSerializer.SerializeToUtf8Bytes(request, MeshJson.Default.ApplyRequest);
-        if (body.Length > MaxRequestBytes)
-            return TooLarge;
+        var body = EntryBatches.Request(set, indexes);
+        if (body.Length > EntryBatches.MaxRequestBytes)
+            return SetResult.TooLarge;
 
         // The entries' names are qualified already, so --namespace must not apply to them.
-        var response = await run.Api.PostAsync(RevisionName.AddTo(run, $"{HistoryRoutes.Apply.Path}?ns=default"), body, run.Cancellation);
-        run.Progress();
-        return response.IsFound ? null : "this is not konsul-server";
+        var path = RevisionName.AddTo(run, $"{HistoryRoutes.Apply.Path}?ns=default");
+        var response = await SendAsync(set.Count, () => run.Api.PostAsync(path, body, run.Cancellation));
+        return response.IsFound ? SetResult.Written : SetResult.Unsupported;
     }
 
     private async Task WriteOneAsync(EntryChange step)
     {
-        var response = await ConfigCommands.PutAsync(run, step.After!, step.Cas);
+        var response = await SendAsync(1, () => ConfigCommands.PutAsync(run, step.After!, step.Cas));
         if (response.Text != "true" && await ConfigHistory.PrimaryIndexAsync(run, step) is var index && index != step.Cas)
-            response = await ConfigCommands.PutAsync(run, step.After!, index);
-        run.Progress();
+            response = await SendAsync(1, () => ConfigCommands.PutAsync(run, step.After!, index));
         if (response.Text != "true")
             throw Concurrent($"{step.Key} was modified concurrently");
+        _written++;
+    }
+
+    /// <summary>A 4xx status proves that nothing was written. After any other failure, the write may still have been committed.</summary>
+    private async Task<T> SendAsync<T>(int entries, Func<Task<T>> send)
+    {
+        _inDoubt = entries;
+        try
+        {
+            var response = await send();
+            _inDoubt = 0;
+            run.Progress();
+            return response;
+        }
+        catch (CliException e) when (e.Status is >= 400 and < 500)
+        {
+            _inDoubt = 0;
+            throw;
+        }
+    }
+
+    private void Warn(string warning)
+    {
+        if (_warnings.Add(warning))
+            Renderer.WriteError(run.Environment.Error, $"konsulctl: warning: {warning}\n");
+    }
+
+    private void ReportPartialWrite()
+    {
+        var doubt = _inDoubt > 0 ? $", and possibly {_inDoubt} more" : "";
+        string[] lines =
+        [
+            .. steps.Take(_written).Select(step => $"written: {step.Key}"),
+            .. steps.Skip(_written).Take(_inDoubt).Select(step => $"possibly written: {step.Key}"),
+            $"Wrote {_written} of {steps.Count} entries{doubt}. Running the command again writes the rest.",
+        ];
+        Renderer.WriteError(run.Environment.Error, TableView.PrintableLines(lines));
     }
 }
