@@ -47,7 +47,7 @@ internal sealed class DiagnosticsEndpoints(
     private async Task CheckAsync(ApiContext context)
     {
         var hasLeader = await HasLeaderAsync(context);
-        var facts = await FactsAsync(context);
+        var facts = await FactsAsync(context, source: null, destination: "");
         var isScoped = context.Query.Has("ns") || context.Http.Request.Headers.ContainsKey("X-Consul-Namespace");
         var cluster = new ClusterChecks(facts);
         var services = new ServiceChecks(facts, Includes);
@@ -219,10 +219,10 @@ internal sealed class DiagnosticsEndpoints(
         if (external is null) context.Access.Require(AclResource.Service, AclAccess.Read, PeeredName.ServiceOf(destination));
         await HasLeaderAsync(context);
         var query = CallQuery.Read(context.Query, state.View);
-        var facts = await FactsAsync(context, external is null ? destination : "");
+        var facts = await FactsAsync(context, source, external is null ? destination : "");
         var call = new CallExplainer(facts, source, destination, query);
         await ResolveAsync(facts, [call.Path], context.Aborted);
-        var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1))).ToList();
+        var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1), about: [source])).ToList();
         string[] reached = [destination, .. call.Path.Clusters.Select(c => c.PeeredService)];
         var causes = WithCauses(steps[^1].Result, facts, context.Access, facts.Aliases.Resolve(source, facts.Sees), reached, call.Request);
 
@@ -249,7 +249,7 @@ internal sealed class DiagnosticsEndpoints(
     private Finding WithCauses(
         Finding calls, MeshFacts facts, RequestAccess access, string source, string[] reached, SimulatedRequest? request)
     {
-        var lastHour = traffic.Snapshot(TimeSpan.FromHours(1));
+        var lastHour = traffic.Snapshot(TimeSpan.FromHours(1), about: [source]);
         var blame = VersionBlame.Find(facts, lastHour, source, reached);
         var explained = blame?.Explain(calls) ?? calls;
         if (blame is { ExplainsAll: true })
@@ -274,16 +274,17 @@ internal sealed class DiagnosticsEndpoints(
         }
     }
 
-    private async Task<MeshFacts> FactsAsync(ApiContext context, string destination = "")
+    /// <param name="source">The only service whose calls are needed; null for all.</param>
+    private async Task<MeshFacts> FactsAsync(ApiContext context, string? source, string destination)
     {
         var servers = await statuses.CollectAsync(destination, context.Aborted);
         var view = state.View;
-        return new MeshFacts(view, new UpstreamResolver(view, discovery.Options), servers, traffic.Proxies, context.Sees)
+        return new MeshFacts(view, new UpstreamResolver(view, discovery.Options), servers, traffic, context.Sees)
         {
             Datacenter = discovery.Options.Datacenter,
             Now = time.GetUtcNow(),
             ReportOfRollout = rollout => reportOf(rollout, context.Access),
-            RecentTraffic = new(() => traffic.Snapshot(RecentWindow)),
+            RecentTraffic = new(() => traffic.Snapshot(RecentWindow, about: source is null ? null : [source])),
         };
     }
 

@@ -20,13 +20,24 @@ internal sealed record CatalogService(int Instances, int Healthy, int Meshed, st
 
     /// <summary>By qualified name.</summary>
     public static Dictionary<string, CatalogService> All(CatalogView catalog) => catalog.AllInstances
-        .GroupBy(i => i is { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy } ? proxy.DestinationServiceName : i.QualifiedName)
+        .GroupBy(ServiceOf)
         .Where(g => g.Key != Names.ServerService)
         .ToDictionary(g => g.Key, g => Of(catalog, [.. g]));
+
+    /// <summary>One of <see cref="All"/>; null if it is not among them.</summary>
+    public static CatalogService? Find(CatalogView catalog, string service)
+    {
+        var instances = catalog.Instances(service).Concat(catalog.ConnectInstances(service))
+            .Where(i => ServiceOf(i) == service).DistinctBy(i => (i.Node, i.Id)).ToList();
+        return instances.Count == 0 || service == Names.ServerService ? null : Of(catalog, instances);
+    }
 
     /// <summary>Of a peer's instances, those that it offers to this mesh's proxies count as meshed.</summary>
     public static CatalogService Of(ImportedService import) =>
         Of([.. import.Instances.Select(instance => instance.Status)], import.Endpoints.Length, isGateway: false);
+
+    private static string ServiceOf(ServiceInstance instance) =>
+        instance is { Kind: ServiceKind.ConnectProxy, Proxy: { } proxy } ? proxy.DestinationServiceName : instance.QualifiedName;
 
     private static CatalogService Of(CatalogView catalog, List<ServiceInstance> all)
     {

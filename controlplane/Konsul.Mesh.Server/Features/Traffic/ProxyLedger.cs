@@ -22,6 +22,8 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
     private const long JitterMs = 1000;
 
     private readonly Dictionary<(string Node, string Id), TrackedProxy> _proxies = [];
+    private readonly MultiMap<TrackedProxy> _byService = new(StringComparer.Ordinal);
+    private readonly MultiMap<TrackedProxy> _byNode = new(StringComparer.OrdinalIgnoreCase);
     private readonly ProxylessServers _proxylessServers = new();
 
     /// <summary>Proxies that have not been compared with the catalog, or not since their node changed.</summary>
@@ -30,9 +32,20 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
 
     public IEnumerable<TrackedProxy> Proxies => _proxies.Values;
 
-    public void Import(TrackedProxy proxy)
+    public IEnumerable<TrackedProxy> ProxiesOn(string node) => _byNode[node];
+
+    /// <param name="services">Null for all.</param>
+    public IEnumerable<TrackedProxy> ProxiesOf(IEnumerable<string>? services) =>
+        services?.SelectMany(service => _byService[service]) ?? Proxies;
+
+    /// <summary>Replaces any proxy with the same node and ID.</summary>
+    public void Put(TrackedProxy proxy)
     {
+        if (_proxies.TryGetValue((proxy.Node, proxy.Id), out var replaced))
+            RemoveFromIndexes(replaced);
         _proxies[(proxy.Node, proxy.Id)] = proxy;
+        _byService.Add(proxy.Service, proxy);
+        _byNode.Add(proxy.Node, proxy);
         _unverified.Add((proxy.Node, proxy.Id));
     }
 
@@ -90,10 +103,11 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
     }
 
     /// <summary>For each service with a running proxy, the period for which all of those have reported.</summary>
-    public Dictionary<string, (long From, long To)> Coverage(long now)
+    /// <param name="services">Null for all.</param>
+    public Dictionary<string, (long From, long To)> Coverage(IReadOnlySet<string>? services, long now)
     {
         var coverage = new Dictionary<string, (long From, long To)>();
-        foreach (var proxy in _proxies.Values)
+        foreach (var proxy in ProxiesOf(services))
         {
             foreach (var run in proxy.Runs)
             {
@@ -105,17 +119,37 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
         return coverage;
     }
 
+    /// <summary>From the first report of any proxy until the time up to which every running one has reported.</summary>
+    public (long From, long To) ReportedPeriod(long now)
+    {
+        var (from, to) = (now, now);
+        foreach (var proxy in _proxies.Values)
+        {
+            for (var i = 0; i < proxy.Runs.Count; i++)
+            {
+                var run = proxy.Runs[i];
+                from = Math.Min(from, run.StartMs);
+                if (run.EndMs < to && IsLive(run, now))
+                    to = run.EndMs;
+            }
+        }
+
+        return (from, to);
+    }
+
     /// <summary>Records the gaps that have become final.</summary>
-    public void Maintain(CatalogView catalog, long now)
+    /// <param name="services">Those whose proxies to look at; null for all.</param>
+    public void Maintain(CatalogView catalog, IReadOnlySet<string>? services, long now)
     {
         Follow(catalog, now);
         _proxylessServers.AddGaps(gaps, now);
-        foreach (var (key, proxy) in _proxies)
+        foreach (var proxy in ProxiesOf(services).ToList())
         {
             if (proxy.DeregisteredMs > 0 && now - Math.Max(proxy.DeregisteredMs, proxy.LastReportMs) > KeepDeregisteredMs)
             {
                 FindMissing(proxy, now, gaps.Add);
-                _proxies.Remove(key);
+                _proxies.Remove((proxy.Node, proxy.Id));
+                RemoveFromIndexes(proxy);
             }
             else if (proxy.DeregisteredMs == 0 && (proxy.UnreportedSinceMs > 0 || proxy.Runs is not [{ Ended: false }]))
             {
@@ -125,13 +159,15 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
     }
 
     /// <summary>Compares the reports with the catalog.</summary>
+    /// <param name="services">Those whose proxies to look at; null for all.</param>
     /// <param name="open">Receives each gap that is not final.</param>
     /// <returns>For each service, how many proxies are registered and how many of them do not report.</returns>
-    public Dictionary<string, (int Registered, int Silent)> Audit(CatalogView catalog, long now, Action<string, string, long, long> open)
+    public Dictionary<string, (int Registered, int Silent)> Audit(
+        CatalogView catalog, IReadOnlySet<string>? services, long now, Action<string, string, long, long> open)
     {
-        Maintain(catalog, now);
+        Maintain(catalog, services, now);
         var counts = new Dictionary<string, (int Registered, int Silent)>();
-        foreach (var proxy in _proxies.Values)
+        foreach (var proxy in ProxiesOf(services))
         {
             FindMissing(proxy, now, open);
             if (proxy.DeregisteredMs > 0)
@@ -192,8 +228,15 @@ internal sealed class ProxyLedger(TrafficSettings settings, GapSet gaps)
             FindMissing(proxy, now, gaps.Add);
         }
 
-        _unverified.Add((node, id));
-        return _proxies[(node, id)] = new TrackedProxy { Node = node, Id = id, Service = service, FirstSeenMs = now };
+        proxy = new TrackedProxy { Node = node, Id = id, Service = service, FirstSeenMs = now };
+        Put(proxy);
+        return proxy;
+    }
+
+    private void RemoveFromIndexes(TrackedProxy proxy)
+    {
+        _byService.RemoveAll(proxy.Service, other => ReferenceEquals(other, proxy));
+        _byNode.RemoveAll(proxy.Node, other => ReferenceEquals(other, proxy));
     }
 
     private TrackedRun RunOf(TrackedProxy proxy, TrafficInterval interval, long start)

@@ -23,6 +23,23 @@ internal sealed class ServiceAliases(StateView view)
     public IReadOnlyList<string> IdentitiesOf(string service) =>
         _identities.TryGetValue(service, out var known) ? known : _identities[service] = SidecarPolicy.Identities(view, service);
 
+    /// <summary>The services, the identities of their pods, and every other Service that selects a pod with one of those.</summary>
+    public HashSet<string> AllNamesOf(IEnumerable<string> services)
+    {
+        var identities = services.SelectMany(service => IdentitiesOf(service).Prepend(service)).ToHashSet();
+        var aliases = identities.SelectMany(AliasRecordsOf).Select(record => record.Proxy!.DestinationServiceName);
+        return [.. identities, .. aliases];
+    }
+
+    /// <summary>The further names of the sidecars with an identity. Each is on a pod that also has its sidecar's own record.</summary>
+    public IEnumerable<ServiceInstance> AliasRecordsOf(string identity) =>
+        from own in view.Catalog.ConnectInstances(identity).DistinctBy(instance => instance.Node)
+        where PodRecords.IsOnPod(view.Catalog, own)
+        from record in view.Catalog.InstancesOn(own.Node)
+        where IsAliasRecord(view.Catalog, record)
+        where PodRecords.IdentityOf(view.Catalog, record, record.Proxy!.DestinationServiceName) == identity
+        select record;
+
     /// <summary>Whether all of a service's pods have other identities.</summary>
     public bool IsAlias(string service) => !IdentitiesOf(service).Contains(service);
 

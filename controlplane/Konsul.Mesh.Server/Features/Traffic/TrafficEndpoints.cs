@@ -51,7 +51,7 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
         var scope = Scope(context);
         if (scope.Service is not null)
             context.Access.Require(AclResource.Service, AclAccess.Read, scope.Service);
-        var snapshot = Snapshot(context, defaultMinutes: 1);
+        var snapshot = Snapshot(context, scope, defaultMinutes: 1);
         var window = scope.Window(snapshot);
         var listsCallers = scope.To is not null;
 
@@ -79,7 +79,7 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
     private Task EdgesAsync(ApiContext context)
     {
         var scope = Scope(context);
-        var snapshot = Snapshot(context, defaultMinutes: 1);
+        var snapshot = Snapshot(context, scope, defaultMinutes: 1);
         var window = scope.Window(snapshot);
         var edges = snapshot.Edges(scope.Includes, scope.EdgeReporterOf)
             .OrderBy(edge => edge.Source, Ordinal)
@@ -106,7 +106,10 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
     private Task SeriesAsync(ApiContext context)
     {
         var scope = Scope(context);
-        var snapshot = Snapshot(context, defaultMinutes: 15);
+
+        // Read first, so that the snapshot has every report of this period.
+        var reported = store.ReportedPeriod;
+        var snapshot = Snapshot(context, scope, defaultMinutes: 15);
         var subset = TrafficQuery.Subset(context);
         if (subset is not null && scope.To is null)
             throw TrafficQuery.Invalid("subset", subset, "needs the parameter to, which names its service");
@@ -119,7 +122,7 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
             isWanted is null ? scope.ReporterOf(source, destination) : Reporter.Source;
 
         var window = scope.Window(snapshot);
-        var (stepMs, points) = snapshot.Points(Includes, ReporterOf, isWanted);
+        var (stepMs, points) = snapshot.Points(reported, Includes, ReporterOf, isWanted);
         var edges = snapshot.Edges(Includes, ReporterOf).Where(edge => isWanted is null || isWanted(edge.Subset));
         var series = new TrafficSeries
         {
@@ -141,7 +144,7 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
     {
         var limit = TrafficQuery.Number(context, "limit", 4, 5000) ?? 500;
         var scope = Scope(context, "focus");
-        var snapshot = Snapshot(context, defaultMinutes: 1);
+        var snapshot = Snapshot(context, scope, defaultMinutes: 1);
         var window = scope.Window(snapshot);
         var edges = snapshot.EdgesByEitherName(scope.Includes, scope.EdgeReporterOf);
         var map = new TrafficMap(scope, edges, context.Query.Value("group"), limit);
@@ -151,15 +154,16 @@ internal sealed class TrafficEndpoints(TrafficStore store, ReplicatedState state
 
     private Task BreakdownAsync(ApiContext context)
     {
-        var query = new BreakdownQuery(context, Scope(context), Snapshot(context, defaultMinutes: 1), state.View.Catalog);
+        var scope = Scope(context);
+        var query = new BreakdownQuery(context, scope, Snapshot(context, scope, defaultMinutes: 1), state.View.Catalog);
         return context.JsonAsync(query.Run(store), MeshJson.Default.TrafficBreakdown);
     }
 
     private TrafficScope Scope(ApiContext context, string either = "service") =>
-        new(context, Catalog(), state.View, either);
+        new(context, Catalog, state.View, either);
 
-    private TrafficSnapshot Snapshot(ApiContext context, int defaultMinutes) =>
-        store.Snapshot(TrafficQuery.Window(context) ?? TimeSpan.FromMinutes(defaultMinutes));
+    private TrafficSnapshot Snapshot(ApiContext context, TrafficScope scope, int defaultMinutes) =>
+        store.Snapshot(TrafficQuery.Window(context) ?? TimeSpan.FromMinutes(defaultMinutes), scope.Named);
 
     private Dictionary<string, CatalogService> Catalog()
     {

@@ -2,7 +2,6 @@ using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Peerings;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
@@ -10,21 +9,24 @@ namespace Konsul.Mesh.Server.Features.Traffic;
 internal sealed class TrafficScope
 {
     private readonly ApiContext _context;
-    private readonly Dictionary<string, CatalogService> _catalog;
-    private readonly PeeringView _peerings;
+    private readonly StateView _view;
+
+    /// <summary>Every service of the catalog; null if the request names some.</summary>
+    private readonly Dictionary<string, CatalogService>? _catalog;
     private readonly Dictionary<string, bool> _readable = new() { [""] = false };
     private readonly List<string> _named;
 
-    /// <param name="catalog">From <see cref="CatalogService.All"/>.</param>
+    /// <param name="catalog">Gives <see cref="CatalogService.All"/>.</param>
     /// <param name="view">For the imports, and for aliases: pods call under their identity, whichever Service selects them.</param>
     /// <param name="either">The parameter that names a service at either end.</param>
-    public TrafficScope(ApiContext context, Dictionary<string, CatalogService> catalog, StateView view, string either = "service")
+    public TrafficScope(ApiContext context, Func<Dictionary<string, CatalogService>> catalog, StateView view, string either = "service")
     {
-        (_context, _catalog, _peerings) = (context, catalog, view.Peerings);
+        (_context, _view) = (context, view);
         Service = TrafficQuery.Service(context, either);
         From = TrafficQuery.Service(context, "from") is { } from ? new ServiceAliases(view).Resolve(from, context.Sees) : null;
         To = TrafficQuery.Service(context, "to");
         _named = [.. new[] { Service, From, To }.OfType<string>()];
+        _catalog = _named.Count == 0 ? catalog() : null;
     }
 
     public string? Service { get; }
@@ -33,18 +35,24 @@ internal sealed class TrafficScope
 
     public string? To { get; }
 
+    /// <summary>The services that the request names; null if it is about whole namespaces.</summary>
+    public IReadOnlyList<string>? Named => _named.Count > 0 ? _named : null;
+
     /// <summary>The registered services to list even if they have no traffic.</summary>
-    public IEnumerable<string> Listed => _named.Count == 0 ? _catalog.Keys.Where(Lists) : Service is null ? [] : [Service];
+    public IEnumerable<string> Listed => _catalog?.Keys.Where(Lists) ?? (Service is null ? [] : [Service]);
 
     public bool Lists(string service) => _named.Count > 0 || (IsInNamespace(service) && CanRead(service));
 
     public CatalogService Describe(string service)
     {
         if (!PeeredName.IsPeered(service))
-            return _catalog.TryGetValue(service, out var known) && CanRead(service) ? known : CatalogService.Unknown;
+        {
+            var known = _catalog is null ? CatalogService.Find(_view.Catalog, service) : _catalog.GetValueOrDefault(service);
+            return known is not null && CanRead(service) ? known : CatalogService.Unknown;
+        }
 
         // As in the catalog, an import is read with the rules for its name.
-        var import = _context.Sees.Service(PeeredName.ServiceOf(service)) ? _peerings.Import(service) : null;
+        var import = _context.Sees.Service(PeeredName.ServiceOf(service)) ? _view.Peerings.Import(service) : null;
         return import is null ? CatalogService.Unknown : CatalogService.Of(import);
     }
 

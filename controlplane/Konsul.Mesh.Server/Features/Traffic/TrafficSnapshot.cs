@@ -5,7 +5,7 @@ using Konsul.Mesh.Wire.V1;
 namespace Konsul.Mesh.Server.Features.Traffic;
 
 /// <summary>The statistics of a window as the store held them, and the queries on them. It needs no lock.</summary>
-/// <param name="window">With all gaps.</param>
+/// <param name="window">With the gaps of all that it is about.</param>
 /// <param name="length">The requested length of the window, in milliseconds.</param>
 /// <param name="datacenter">This server's.</param>
 /// <param name="series">Those with records in the window.</param>
@@ -74,14 +74,15 @@ internal sealed class TrafficSnapshot(
 
     /// <summary>The selected edges' sum in each step of the requested window; null where nothing was reported.</summary>
     /// <remarks>Seconds is the part of the step that reports cover, which is less than a step at either end.</remarks>
+    /// <param name="reported">The part of the window that the mesh's proxies have reported.</param>
     /// <param name="hasSubset">Selects calls by their subset; null for all. Only a source's reports name a subset.</param>
     public (long StepMs, List<(DateTimeOffset Time, double Seconds, TrafficStats? Stats)> Points) Points(
-        Func<string, string, bool> include, Func<string, string, Reporter>? reporter = null, Func<string, bool>? hasSubset = null)
+        (long From, long To) reported, Func<string, string, bool> include, Func<string, string, Reporter>? reporter = null,
+        Func<string, bool>? hasSubset = null)
     {
         var step = EdgeSeries.StepMs(length);
         var first = (_now - length) / step * step;
-        var from = Math.Max(first, coverage.Values.Min(c => (long?)c.From) ?? _now);
-        var to = coverage.Values.Min(c => (long?)c.To) ?? _now;
+        var (from, to) = (Math.Max(first, reported.From), reported.To);
         var count = (int)((to - first + step - 1) / step);
         var sums = Enumerable.Range(0, Math.Max(count, 0)).Select(_ => new TrafficStats()).ToArray();
         foreach (var (_, part) in Resolve(include, reporter, bySubset: false).Where(one => hasSubset?.Invoke(one.Edge.Subset) ?? true))

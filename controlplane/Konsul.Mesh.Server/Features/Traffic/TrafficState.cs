@@ -11,6 +11,8 @@ internal sealed class TrafficState
     private readonly EdgeSeries.Scratch _scratch = new(new(), [], new(), new());
     private readonly TrafficStats _stats = new();
     private readonly TrafficSettings _settings;
+    private readonly Dictionary<EdgeKey, EdgeSeries> _series = [];
+    private readonly MultiMap<EdgeKey> _seriesByEnd = new(StringComparer.Ordinal);
 
     // Separate pools, so that statistics never displace the calls that rehearsal depends on.
     private readonly MemoryAccount.Pool _seriesPool;
@@ -28,8 +30,6 @@ internal sealed class TrafficState
     /// <summary>When the first server began to collect.</summary>
     public long Since { get; }
 
-    public Dictionary<EdgeKey, EdgeSeries> Series { get; } = [];
-
     public Dictionary<EdgeKey, CallSet> Calls { get; } = [];
 
     public BreakdownState Breakdowns { get; }
@@ -39,6 +39,11 @@ internal sealed class TrafficState
     public ProxyLedger Ledger { get; }
 
     public long UsedBytes => _seriesPool.Used + _callPool.Used;
+
+    /// <summary>The series that have one of some services at either end.</summary>
+    /// <param name="services">Null for all series.</param>
+    public IEnumerable<KeyValuePair<EdgeKey, EdgeSeries>> SeriesOf(IEnumerable<string>? services) =>
+        services?.SelectMany(service => _seriesByEnd[service]).Distinct().Select(key => KeyValuePair.Create(key, _series[key])) ?? _series;
 
     public void Apply(TrafficEntry entry, long now)
     {
@@ -69,8 +74,8 @@ internal sealed class TrafficState
 
         bool TryAppend(EdgeKey key)
         {
-            if (!Series.TryGetValue(key, out var series) && _seriesPool.Of(entry.Service) is var account && account.TryTake(key.Bytes))
-                series = Series[key] = new EdgeSeries(account, end, [], 0);
+            if (!_series.TryGetValue(key, out var series) && _seriesPool.Of(entry.Service) is var account && account.TryTake(key.Bytes))
+                TryAddSeries(key, series = new EdgeSeries(account, end, [], 0));
             return series?.TryAppend(start, end, _stats, now, _scratch) == true;
         }
     }
@@ -78,12 +83,7 @@ internal sealed class TrafficState
     public void RemoveExpired(long now)
     {
         var oldest = now - (long)_settings.Retention.TotalMilliseconds;
-        foreach (var (key, series) in Series)
-        {
-            if (now - series.End > EdgeSeries.RetentionMs && Series.Remove(key))
-                series.Account.Take(-key.Bytes - series.Capacity);
-        }
-
+        RemoveExpiredSeries(now);
         foreach (var (key, calls) in Calls)
         {
             calls.RemoveWhere(c => c.LastMs < oldest);
@@ -101,7 +101,7 @@ internal sealed class TrafficState
     public List<IMessage> Export()
     {
         List<IMessage> items = [.. Ledger.Proxies.Select(p => p.Clone()), .. Gaps.All.Select(g => g.Clone())];
-        foreach (var (key, series) in Series)
+        foreach (var (key, series) in _series)
         {
             var edge = key.ToStored(series.Account.Service);
             (edge.Records, edge.BaseMs) = (UnsafeByteOperations.UnsafeWrap(series.Records), series.BaseMs);
@@ -135,7 +135,7 @@ internal sealed class TrafficState
                 (run.StartMs, run.EndMs) = (Local(run.StartMs), Local(run.EndMs));
             foreach (var missing in p.Runs.SelectMany(r => r.Missing))
                 (missing.FromMs, missing.ToMs) = (Local(missing.FromMs), Local(missing.ToMs));
-            Ledger.Import(p);
+            Ledger.Put(p);
         }
 
         foreach (var edge in page.Edges)
@@ -147,6 +147,31 @@ internal sealed class TrafficState
         }
     }
 
+    private bool TryAddSeries(EdgeKey key, EdgeSeries series)
+    {
+        if (!_series.TryAdd(key, series))
+            return false;
+        _seriesByEnd.Add(key.Source, key);
+        _seriesByEnd.Add(key.Destination, key);
+        return true;
+    }
+
+    private void RemoveExpiredSeries(long now)
+    {
+        var ends = new HashSet<string>();
+        foreach (var (key, series) in _series)
+        {
+            if (now - series.End <= EdgeSeries.RetentionMs)
+                continue;
+            _series.Remove(key);
+            series.Account.Take(-key.Bytes - series.Capacity);
+            ends.UnionWith([key.Source, key.Destination]);
+        }
+
+        foreach (var end in ends)
+            _seriesByEnd.RemoveAll(end, key => !_series.ContainsKey(key));
+    }
+
     private bool TryImport(StoredEdge edge, long baseMs)
     {
         var key = EdgeKey.Of(edge);
@@ -154,7 +179,7 @@ internal sealed class TrafficState
         {
             var account = _seriesPool.Of(edge.Owner);
             return account.TryTake(key.Bytes + edge.Records.Length)
-                && Series.TryAdd(key, new EdgeSeries(account, baseMs, edge.Records.ToByteArray(), edge.Records.Length));
+                && TryAddSeries(key, new EdgeSeries(account, baseMs, edge.Records.ToByteArray(), edge.Records.Length));
         }
 
         if (CallsOf(key, edge.Owner) is not { } calls)

@@ -8,7 +8,7 @@ using Konsul.Mesh.Wire.V1;
 namespace Konsul.Mesh.Server.Features.Traffic;
 
 /// <summary>The traffic of the whole datacenter, in memory and outside the replicated log. Results are not filtered. Thread-safe.</summary>
-internal sealed class TrafficStore(TrafficSettings settings, string datacenter, Func<StateView> view, TimeProvider time)
+internal sealed class TrafficStore(TrafficSettings settings, string datacenter, Func<StateView> view, TimeProvider time) : IProxyReports
 {
     private readonly Lock _lock = new();
     private readonly TrafficOutbox _outbox = new(settings.MemoryBytes / 16);
@@ -30,12 +30,11 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
     public long BreakdownBytes => Locked(() => _state.Breakdowns.UsedBytes);
 
     /// <summary>Every proxy that has reported, until a few minutes after its deregistration.</summary>
-    public IReadOnlyList<ReportingProxy> Proxies => Locked<IReadOnlyList<ReportingProxy>>(() =>
-    [
-        .. _state.Ledger.Proxies.Where(p => p.LastReportMs > 0).Select(p => new ReportingProxy(
-            p.Id, p.Node, p.Service, p.Status ?? new ProxyStatus(), TimeSpan.FromMilliseconds(p.SkewMs), At(p.LastReportMs),
-            _state.Ledger.IsReporting(p, Now))),
-    ]);
+    public IReadOnlyList<ReportingProxy> Proxies => Locked(() => Reporting(_state.Ledger.Proxies));
+
+    public IReadOnlyList<ReportingProxy> ProxiesOn(string node) => Locked(() => Reporting(_state.Ledger.ProxiesOn(node)));
+
+    public IReadOnlyList<ReportingProxy> ProxiesOf(string service) => Locked(() => Reporting(_state.Ledger.ProxiesOf([service])));
 
     /// <summary>Validates and stores a report of an authorized proxy. It may change <paramref name="report"/>.</summary>
     /// <returns>The number of the newest entry that other servers can pull after it.</returns>
@@ -63,8 +62,15 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
     }
 
     /// <summary>The statistics of a window, which is limited to an hour.</summary>
-    public TrafficSnapshot Snapshot(TimeSpan window)
+    /// <param name="about">
+    /// Limits it to the calls from and to these services under any of their names, and to the gaps at both ends of those calls. Its cost
+    /// then does not depend on the rest of the mesh. Null for everything.
+    /// </param>
+    public TrafficSnapshot Snapshot(TimeSpan window, IEnumerable<string>? about = null)
     {
+        var aliases = new ServiceAliases(view());
+        var names = about is null ? null : aliases.AllNamesOf(about);
+
         // Where reports sum several intervals, a short window could fall between two of them.
         var period = Pace.UsualPeriod;
         if (period > settings.ReportInterval && window < period * 1.5)
@@ -75,16 +81,23 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
             // Rates and steps may begin a little before the window.
             var oldest = now - length - EdgeSeries.StepMs(length) - (long)TrafficSettings.SilenceAfter(period).TotalMilliseconds;
-            var isOnEdge = _state.Series.Where(s => s.Value.End > oldest)
-                .Select(s => new TrafficSnapshot.Series(s.Key, s.Value.Account.Service, s.Value.Records, s.Value.BaseMs))
-                .ToLookup(s => s.Key.Destination.Length > 0);
-            var described = Describe(window, TimeSpan.FromMilliseconds(EdgeSeries.RetentionMs), now);
-            return new(described, length, datacenter, [.. isOnEdge[true]], _state.Ledger.Coverage(now), new ServiceAliases(view()))
+            List<TrafficSnapshot.Series> series =
+            [
+                .. _state.SeriesOf(names).Where(s => s.Value.End > oldest)
+                    .Select(s => new TrafficSnapshot.Series(s.Key, s.Value.Account.Service, s.Value.Records, s.Value.BaseMs)),
+            ];
+            var audited = names is null ? null : WithNeighbors(names, series, aliases);
+            var described = Describe(window, TimeSpan.FromMilliseconds(EdgeSeries.RetentionMs), audited, now);
+            var isOnEdge = series.ToLookup(s => s.Key.Destination.Length > 0);
+            return new(described, length, datacenter, [.. isOnEdge[true]], _state.Ledger.Coverage(audited, now), aliases)
             {
                 Unrouted = [.. isOnEdge[false]],
             };
         }
     }
+
+    /// <inheritdoc cref="ProxyLedger.ReportedPeriod"/>
+    public (long From, long To) ReportedPeriod => Locked(() => _state.Ledger.ReportedPeriod(Now));
 
     public (TrafficWindow Window, IReadOnlyList<TrafficEdge> Edges) Edges(TimeSpan window)
     {
@@ -124,7 +137,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
                 }));
             }
 
-            return (Describe(asked, settings.Retention, now), calls);
+            return (Describe(asked, settings.Retention, services: null, now), calls);
         }
     }
 
@@ -140,7 +153,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         lock (_lock)
         {
             var now = Now;
-            _state.Ledger.Maintain(view().Catalog, now);
+            _state.Ledger.Maintain(view().Catalog, services: null, now);
             _outbox.RemoveExpired(now);
             if (Math.Abs(now - _sweptAt) < 60_000)
                 return;
@@ -194,6 +207,13 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
     private static DateTimeOffset At(long unixMs) => DateTimeOffset.FromUnixTimeMilliseconds(unixMs);
 
+    /// <summary>Adds the services whose reports make up some series, or are missing from them.</summary>
+    private static HashSet<string> WithNeighbors(HashSet<string> services, List<TrafficSnapshot.Series> series, ServiceAliases aliases)
+    {
+        HashSet<string> ends = [.. services, .. series.SelectMany(s => new[] { s.Key.Source, s.Key.Destination, s.Owner })];
+        return [.. ends, .. ends.SelectMany(aliases.IdentitiesOf)];
+    }
+
     private static string Explain(StoredGap gap, (int Registered, int Silent) proxies)
     {
         const string Causes = "(not running, disconnected, or reporting is off)";
@@ -213,7 +233,15 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         };
     }
 
-    private TrafficWindow Describe(TimeSpan asked, TimeSpan retention, long now)
+    private List<ReportingProxy> Reporting(IEnumerable<TrackedProxy> proxies) =>
+    [
+        .. proxies.Where(p => p.LastReportMs > 0).Select(p => new ReportingProxy(
+            p.Id, p.Node, p.Service, p.Status ?? new ProxyStatus(), TimeSpan.FromMilliseconds(p.SkewMs), At(p.LastReportMs),
+            _state.Ledger.IsReporting(p, Now))),
+    ];
+
+    /// <param name="services">Those whose gaps to list, besides the gaps that concern all. Null for every service.</param>
+    private TrafficWindow Describe(TimeSpan asked, TimeSpan retention, HashSet<string>? services, long now)
     {
         var askedFrom = Math.Max(0, now - (long)asked.TotalMilliseconds);
         var since = Math.Min(_state.Since, now);
@@ -221,11 +249,12 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         var found = new GapSet();
         void Add(string kind, string subject, long start, long end)
         {
-            if (end > from || end == now)
+            var isWanted = services is null || services.Contains(subject) || TrafficWindow.ConcernsAll(kind, subject);
+            if (isWanted && (end > from || end == now))
                 found.Add(kind, subject, Math.Clamp(start, from, now), Math.Min(end, now));
         }
 
-        var proxies = _state.Ledger.Audit(view().Catalog, now, Add);
+        var proxies = _state.Ledger.Audit(view().Catalog, services, now, Add);
         foreach (var gap in _state.Gaps.All)
             Add(gap.Kind, gap.Subject, gap.FromMs, gap.ToMs);
         foreach (var (server, start) in _unreachable)

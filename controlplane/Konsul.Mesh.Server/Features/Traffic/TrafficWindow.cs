@@ -9,9 +9,12 @@ internal sealed record TrafficWindow(DateTimeOffset From, DateTimeOffset To, IRe
     /// <summary>A response lists this many gaps of a kind, and counts the others.</summary>
     private const int ListedPerKind = 10;
 
+    /// <summary>Whether a gap can affect the traffic of any service.</summary>
+    public static bool ConcernsAll(string kind, string subject) => subject.Length == 0 || kind == GapKind.ServerUnreachable;
+
     /// <summary>Only the gaps of some services, and those that concern all.</summary>
     public TrafficWindow About(Func<string, bool> service) =>
-        this with { Gaps = [.. Gaps.Where(g => g.Subject.Length == 0 || g.Kind == GapKind.ServerUnreachable || service(g.Subject))] };
+        this with { Gaps = [.. Gaps.Where(g => ConcernsAll(g.Kind, g.Subject) || service(g.Subject))] };
 
     /// <summary>Replaces the gaps whose subjects a token may not read by one that names none.</summary>
     public TrafficWindow VisibleTo(AclFilter sees)

@@ -23,7 +23,7 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
     /// <param name="request">Null for a TCP connection.</param>
     public IEnumerable<string> Preceding(string source, IReadOnlyList<string> services, SimulatedRequest? request)
     {
-        var suspects = facts.View.History.All
+        var suspects = RelatedRevisions.Of(facts.View, facts.Aliases, source, services)
             .Where(r => r.Stamp.Time > traffic.Window.From && ConfigPermissions.Sees(access, r.Kind, r.Name))
             .OrderByDescending(r => r.Index)
             .Select(r => (Revision: r, Scopes: AffectedCalls.Of(facts.View, r).Where(Affects).ToList()))

@@ -13,22 +13,20 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
 {
     private const int MaxEvidence = 3;
 
-    /// <summary>The sidecars and libraries that ask for a guard, by their identity.</summary>
-    private ILookup<string, ServiceInstance> Guarded => field ??= facts.View.Catalog.AllInstances
-        .Where(instance => instance.IsGuarded() && instance is { Kind: ServiceKind.ConnectProxy } or { ConnectNative: true })
-        .Where(instance => facts.Sees.Service(IdentityOf(instance)))
-        .ToLookup(IdentityOf);
+    /// <summary>The identities that have a <see cref="GuardedProxiesOf">guarded proxy</see>.</summary>
+    private List<string> Guarded => field ??=
+        [.. facts.View.Catalog.AllInstances.Where(IsGuardedProxy).Select(IdentityOf).Distinct().Where(facts.Sees.Service)];
 
     public static string HowToEnd(HeldVersion version) =>
         $"Roll the deployment back. To release the version anyway, run {version.PromoteCommand}.";
 
-    public bool HasGuarded(Func<string, bool> includes) => Guarded.Any(service => includes(service.Key));
+    public bool HasGuarded(Func<string, bool> includes) => Guarded.Any(includes);
 
     public IEnumerable<Finding> All(Func<string, bool> includes) =>
         from service in Guarded
-        where includes(service.Key)
-        from finding in HeldVersionsOf(service.Key).Select(StateOf)
-        select finding.About(service.Key);
+        where includes(service)
+        from finding in HeldVersionsOf(service).Select(StateOf)
+        select finding.About(service);
 
     /// <summary>The versions whose instances callers reach under this name.</summary>
     public IEnumerable<HeldVersion> Behind(string service) =>
@@ -75,6 +73,9 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
         return [.. regressions.Prepend(report.Reason).Where(line => line.Length > 0).Select(line => line.Replace('`', '\''))];
     }
 
+    private static bool IsGuardedProxy(ServiceInstance instance) =>
+        instance.IsGuarded() && instance is { Kind: ServiceKind.ConnectProxy } or { ConnectNative: true };
+
     /// <summary>The servers do not record since when a version waits, so the cause decides whether that is a fault.</summary>
     private Finding Waiting(HeldVersion version)
     {
@@ -99,8 +100,15 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
 
     private string IdentityOf(ServiceInstance proxy) => PodRecords.IdentityOf(facts.View.Catalog, proxy, MeshFacts.ServiceOf(proxy));
 
+    /// <summary>The sidecars and libraries with an identity that ask for a guard, in the order of the catalog.</summary>
+    private IEnumerable<ServiceInstance> GuardedProxiesOf(string identity) => facts.View.Catalog.ConnectInstances(identity)
+        .Concat(facts.Aliases.AliasRecordsOf(identity))
+        .Where(proxy => IsGuardedProxy(proxy) && IdentityOf(proxy) == identity && facts.Sees.Service(identity))
+        .OrderBy(proxy => proxy.Node, StringComparer.Ordinal)
+        .ThenBy(proxy => proxy.Id, StringComparer.Ordinal);
+
     /// <summary>By version. A pod has a record for each port of a Service, and its healthiest one stands for it.</summary>
-    private ILookup<string, ServiceInstance> HeldProxies(string identity) => Guarded[identity]
+    private ILookup<string, ServiceInstance> HeldProxies(string identity) => GuardedProxiesOf(identity)
         .Where(facts.View.Catalog.HasHold)
         .OrderByDescending(facts.View.Catalog.IsHeld)
         .DistinctBy(proxy => (proxy.Node, PodRecords.IsOnPod(facts.View.Catalog, proxy) ? "" : proxy.Id))

@@ -15,7 +15,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>One request's view of the mesh, with its ACL filter. Not thread-safe.</summary>
 internal sealed class MeshFacts(
-    StateView view, UpstreamResolver resolver, IReadOnlyList<ServerReport> servers, IReadOnlyList<ReportingProxy> reports, AclFilter sees)
+    StateView view, UpstreamResolver resolver, IReadOnlyList<ServerReport> servers, IProxyReports reports, AclFilter sees)
 {
     /// <summary>Each suggestion scans the catalog.</summary>
     private const int MaxSuggestions = 200;
@@ -30,8 +30,7 @@ internal sealed class MeshFacts(
     private readonly ILookup<(string, string), StreamStatus> _streams =
         servers.SelectMany(s => s.Status?.Streams ?? []).ToLookup(s => KeyOf(view, s.Node, s.ProxyId));
 
-    private readonly ILookup<(string, string), ReportingProxy> _reports =
-        reports.Where(r => r.IsReporting).ToLookup(r => KeyOf(view, r.Node, r.Id));
+    private readonly Dictionary<string, ILookup<(string, string), ReportingProxy>> _reportsByNode = [];
 
     public StateView View => view;
 
@@ -100,11 +99,19 @@ internal sealed class MeshFacts(
     public StreamStatus? StreamOf(ServiceInstance proxy) => _streams[KeyOf(view, proxy.Node, proxy.Id)].LastOrDefault();
 
     /// <summary>Null unless it reports traffic.</summary>
-    public ReportingProxy? ReportOf(ServiceInstance proxy) => _reports[KeyOf(view, proxy.Node, proxy.Id)].FirstOrDefault();
+    public ReportingProxy? ReportOf(ServiceInstance proxy)
+    {
+        if (!_reportsByNode.TryGetValue(proxy.Node, out var onNode))
+        {
+            onNode = reports.ProxiesOn(proxy.Node).Where(r => r.IsReporting).ToLookup(r => KeyOf(view, r.Node, r.Id));
+            _reportsByNode[proxy.Node] = onNode;
+        }
+
+        return onNode[KeyOf(view, proxy.Node, proxy.Id)].FirstOrDefault();
+    }
 
     /// <summary>When any proxy of the service last reported; null if the servers remember none.</summary>
-    public DateTimeOffset? LastReportOf(string service) =>
-        reports.Where(proxy => proxy.Service == service).Max(proxy => (DateTimeOffset?)proxy.LastReport);
+    public DateTimeOffset? LastReportOf(string service) => reports.ProxiesOf(service).Max(proxy => (DateTimeOffset?)proxy.LastReport);
 
     public string Name(ServiceInstance instance) => sees.Instance(instance) ? $"{instance.Id} on {instance.Node}" : "an instance";
 
@@ -131,7 +138,7 @@ internal sealed class MeshFacts(
     public string? NoInstances(string name)
     {
         var sentence = $"{name} has no instances in {Datacenter}";
-        if (reports.Any(r => r.Service == name))
+        if (reports.ProxiesOf(name).Count > 0)
             return $"{sentence}.";
 
         var isConfigured = DescribingKinds.Any(kind => view.Config.Find(kind, name) is not null)

@@ -154,11 +154,19 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
         });
         return new MeshFacts(
             view, new UpstreamResolver(view, new DiscoveryOptions { Datacenter = "dc1", NodeName = node }), servers,
-            [new ReportingProxy(Sidecar, node, "api", status, skew, now, IsReporting: true)], new AclFilter(FixedAuthorizer.AllowAll))
+            new OneReport(new ReportingProxy(Sidecar, node, "api", status, skew, now, IsReporting: true)),
+            new AclFilter(FixedAuthorizer.AllowAll))
         {
             Datacenter = "dc1",
             Now = now,
             ReportOfRollout = _ => throw new InvalidOperationException("This mesh has no rollouts."),
         };
+    }
+
+    private sealed class OneReport(ReportingProxy proxy) : IProxyReports
+    {
+        public IReadOnlyList<ReportingProxy> ProxiesOn(string node) => proxy.Node == node ? [proxy] : [];
+
+        public IReadOnlyList<ReportingProxy> ProxiesOf(string service) => proxy.Service == service ? [proxy] : [];
     }
 }

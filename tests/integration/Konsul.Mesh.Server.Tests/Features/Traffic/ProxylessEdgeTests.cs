@@ -31,7 +31,7 @@ public sealed class ProxylessEdgeTests
         _store.Report("api", 1, new EdgeReport(Timed(100)) { Errors = 5, Denied = 15, ClientErrors = 20 });
 
         Assert.Equal([": 100 calls, 5 failed, 15 denied, 100 timed"], Edges());
-        var points = _store.Snapshot(TimeSpan.FromMinutes(1)).Points((_, _) => true).Points;
+        var points = _store.Snapshot(TimeSpan.FromMinutes(1)).Points(_store.ReportedPeriod, (_, _) => true).Points;
         Assert.Equal(100, points.Sum(point => point.Stats?.Values[TrafficStats.RequestsIndex] ?? 0), precision: 3);
     }
 

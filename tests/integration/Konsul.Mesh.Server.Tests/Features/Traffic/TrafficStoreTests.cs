@@ -34,7 +34,8 @@ public sealed class TrafficStoreTests
             _store.Report("web", sequence, new EdgeReport(Sent("web", "api", 30)) { Errors = 5, Denied = 10, Connections = 15 });
         }
 
-        var points = _store.Snapshot(TimeSpan.FromMinutes(1)).Points((_, _) => true).Points.FindAll(p => p.Stats is not null);
+        var points = _store.Snapshot(TimeSpan.FromMinutes(1)).Points(_store.ReportedPeriod, (_, _) => true).Points
+            .FindAll(p => p.Stats is not null);
 
         Assert.InRange(points[^1].Seconds, 0.1, 5.1);
         var expected = new CallRates { Requests = 6, Connections = 3, Errors = 1, Denied = 2 };
