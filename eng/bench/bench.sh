@@ -5,7 +5,7 @@
 #   figures: CHANGES=10; all: pairs and figures
 #   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="footprint comparison failover followers transfer state"
 #   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=500 SIDECARS=10000 MINUTES=20
-#     PARTS="catalog watchers dns traffic agents registration edge secrets audit directory services subscribe sidecars"
+#     PARTS="catalog watchers dns traffic one-service apply agents registration edge secrets audit directory services subscribe sidecars"
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream ..." (bench/README.md lists them)
 #   wan: ROUNDS=3 PARTS="gateways failover replication trust peering"
 #   proxyless: ROUNDS=15 DURATION=1 WARMUP=4 PARTS="python node"

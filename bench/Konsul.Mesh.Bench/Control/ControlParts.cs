@@ -13,6 +13,8 @@ internal static class ControlParts
         new("watchers", [], (run, cancel) => WatcherFigures.RunAsync(run.Server, run.Options, run.Time, cancel)),
         new("dns", ["dnsperf", "taskset"], (run, cancel) => new DnsFigures(run.Options, run.Server, run.Folder, run.Time, run.Output).RunAsync(cancel)),
         new("traffic", [], TrafficFigures.RunAsync),
+        new("one-service", [], OneServiceFigures.RunAsync),
+        new("apply", [], ApplyFigures.RunAsync),
         new("agents", [], AgentFigures.RunAsync),
         new("registration", [], RegistrationFigures.RunAsync),
         new("edge", ["mosquitto", "dd"], EdgeFigures.RunAsync),
