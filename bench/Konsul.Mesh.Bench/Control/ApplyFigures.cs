@@ -39,7 +39,7 @@ internal static class ApplyFigures
         var file = Path.Combine(run.Folder, "entries.yaml");
         await File.WriteAllTextAsync(file, string.Join("---\n", documents), cancel);
 
-        string[] arguments = ["--address", server.Api.GetLeftPart(UriPartial.Authority), "config", "apply", file];
+        string[] arguments = ["--address", server.Api.GetLeftPart(UriPartial.Authority), "--timeout", "5m", "config", "apply", file];
         var result = await Tool.RunAsync(Path.Combine(run.Options.KonsulBin, "konsulctl"), arguments, TimeSpan.FromMinutes(5), cancel);
         if (result.ExitCode != 0 || !result.Error.Contains($"Changed {2 * services} of", StringComparison.Ordinal))
             throw new BenchException($"config apply did not change every entry: {result.Error}");

@@ -17,7 +17,7 @@ internal static class OneServiceFigures
     private static readonly Question[] Questions =
     [
         new("explain", "explain?source=svc-0001&destination=svc-0003", Expected: "svc-0003"),
-        new("explain of failing calls", "explain?source=svc-0002&destination=svc-0005", Expected: "got an error from the app"),
+        new("explain of failing calls", "explain?source=svc-0002&destination=svc-0005", Expected: "errors came from the app,"),
         new("one service's traffic", "traffic/services?service=svc-0003", Expected: "svc-0003"),
         new("one service's series", "traffic/series?service=svc-0003", Expected: "PerSecond"),
     ];

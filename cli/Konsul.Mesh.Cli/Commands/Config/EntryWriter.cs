@@ -143,7 +143,7 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
             run.Progress();
             return response;
         }
-        catch (CliException e) when (e.Status is >= 400 and < 500)
+        catch (CliException e) when (e.Status is >= 400 and < 500 || e.Code == CliExit.PermissionDenied)
         {
             _inDoubt = 0;
             throw;

@@ -11,6 +11,7 @@ namespace Konsul.Mesh.Server.Tests.Functional;
 public sealed class LargeApplyTests
 {
     private const string Warning = "several sets, not atomically";
+    private const int LogLimit = 100_000;
 
     [Fact]
     public async Task Apply_MoreEntriesThanASetHolds_WritesWhatOthersDependOnFirst()
@@ -30,30 +31,31 @@ public sealed class LargeApplyTests
     [Fact]
     public async Task Apply_FitsARequestButNotARaftEntry_IsHalved()
     {
-        await using var server = await TestServer.StartAsync(change: s => s with { TuneLog = o => o with { MaxProposalBytes = 1 << 20 } });
+        await using var server = await TestServer.StartAsync(
+            change: s => s with { TuneLog = o => o with { MaxProposalBytes = LogLimit } });
         await AssertIsHalvedAsync(server);
     }
 
     [Fact]
     public async Task Apply_FitsARequestButNotAnEtcdEntry_IsHalved()
     {
-        await using var etcd = await LocalEtcd.StartAsync();
+        await using var etcd = await LocalEtcd.StartAsync("--max-request-bytes", $"{LogLimit}");
         var log = new EtcdSettings(new EtcdConnectionOptions { Endpoints = [etcd.Address] }, "/konsul/dc1/");
         await using var server = await TestServer.StartAsync(change: s => s with { Etcd = log });
         await AssertIsHalvedAsync(server);
     }
 
-    /// <summary>In the log each intention has an ID, which makes these 500 KB more than 1 MiB.</summary>
+    /// <summary>The entries have about one and a half times the log's limit.</summary>
     private static async Task AssertIsHalvedAsync(TestServer server)
     {
-        var sources = string.Join(",", Enumerable.Range(0, 100).Select(i => $$"""{"Name":"c{{i}}","Action":"deny"}"""));
-        var entries = Enumerable.Range(0, 160).Select(i => $$"""{"Kind":"service-intentions","Name":"s{{i}}","Sources":[{{sources}}]}""");
+        var note = new string('x', 400);
+        var entries = Enumerable.Range(0, 256).Select(i => $"Kind: service-defaults\nName: s{i}\nMeta:\n  note: {note}");
 
         var run = await ApplyAsync(server, entries);
 
         Assert.True(run.Code == 0, run.Error);
         Assert.Contains(Warning, run.Error, StringComparison.Ordinal);
-        Assert.Equal([80, 80], await EntriesPerWriteAsync(server, "service-intentions"));
+        Assert.Equal([128, 128], await EntriesPerWriteAsync(server, "service-defaults"));
     }
 
     private static async Task<CliRun> ApplyAsync(TestServer server, IEnumerable<string> entries)
