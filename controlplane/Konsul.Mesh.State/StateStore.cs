@@ -4,6 +4,7 @@ using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Snapshots;
 using Konsul.Mesh.State.Tables;
 using Konsul.Mesh.State.Transactions;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State;
 
@@ -11,7 +12,8 @@ namespace Konsul.Mesh.State;
 /// The replicated state machine. One thread at a time may call <see cref="Apply"/> and <see cref="Restore"/>; any number of threads read
 /// <see cref="View"/> and arm watches, without locks on the state. Pure: the same commands give the same state and results everywhere.
 /// </summary>
-public sealed class StateStore
+/// <param name="memory">By default the heap, without a limit.</param>
+public sealed class StateStore(StateMemory? memory = null)
 {
     private readonly WatchRegistry _watches = new();
     private readonly RowSum _sum = new();
@@ -20,6 +22,8 @@ public sealed class StateStore
 
     /// <summary>Called on the applying thread after the new view is published and before watches fire; must return at once and not throw.</summary>
     public event Action<StateChange>? Changed;
+
+    public StateMemory Memory { get; } = memory ?? StateMemory.Heap;
 
     public StateView View => Volatile.Read(ref _view);
 
@@ -55,6 +59,7 @@ public sealed class StateStore
     /// Applies one command. Total: whatever the command holds, it succeeds or yields a failed result and leaves the content as it was.
     /// </summary>
     /// <exception cref="UnknownCommandException">Written by a newer program: this node must stop.</exception>
+    /// <exception cref="StateTooLargeException">The state has outgrown <see cref="Memory"/>: this node must stop.</exception>
     public ApplyResult Apply(ulong index, ReadOnlyMemory<byte> command) =>
         Apply(index, command, static bytes => CommandCodec.Decode(bytes.Span));
 
@@ -64,7 +69,7 @@ public sealed class StateStore
     private ApplyResult Apply<T>(ulong index, T command, Func<T, Command> decode)
     {
         var before = View;
-        var draft = new StateDraft(before.Tables, index);
+        var draft = new StateDraft(before.Tables, index, Memory);
         ApplyResult result;
         try
         {
@@ -84,21 +89,29 @@ public sealed class StateStore
             draft = new StateDraft(before.Tables, index);
         }
 
-        draft.Tables.RowDigest = StateView.Schema.DigestRows(draft.Restored ? StateView.Schema.Empty : before.Tables, draft.Tables, _sum);
+        StateView.Schema.Summarize(draft.Basis, draft.Tables, _sum);
+        var size = draft.Tables.Usage.Total;
+        if (size > before.Usage.Total && !Memory.Fits(size))
+        {
+            throw new StateTooLargeException(size);
+        }
+
         Publish(before, new(draft.Tables), draft.Topics, draft.Restored);
         return result with { Index = draft.Index, Changed = draft.Changed };
     }
 
     /// <summary>Replaces everything by the content of a snapshot and wakes every watch. On an exception nothing has changed.</summary>
     /// <exception cref="SnapshotDamagedException">Names the offset.</exception>
-    public void Restore(Stream snapshot) => Restore(ReadSnapshot(snapshot));
+    public void Restore(Stream snapshot) => Restore(ReadSnapshot(snapshot, Memory));
 
     /// <summary>Replaces everything by a view from <see cref="ReadSnapshot"/>, and wakes every watch.</summary>
     public void Restore(StateView view) => Publish(View, view, [], restored: true);
 
     /// <summary>May run on any thread while commands are applied.</summary>
     /// <exception cref="SnapshotDamagedException">Names the offset.</exception>
-    public static StateView ReadSnapshot(Stream snapshot) => new(SnapshotReader.Read(StateView.Schema, snapshot));
+    /// <exception cref="StateTooLargeException">The state does not fit into <paramref name="memory"/>.</exception>
+    public static StateView ReadSnapshot(Stream snapshot, StateMemory? memory = null) =>
+        new(SnapshotReader.Read(StateView.Schema, snapshot, memory ?? StateMemory.Heap));
 
     /// <summary>Writes a view; may run on any thread while commands are applied.</summary>
     public static void WriteSnapshot(StateView view, Stream destination) => StateView.Schema.WriteSnapshot(view.Tables, destination);
@@ -125,19 +138,32 @@ public sealed class StateStore
         return (result.Success ? new StateView(draft.Tables) : null, result);
     }
 
-    /// <summary>The result of a command that would fail or change nothing in this view; null if it would have an effect.</summary>
-    public static ApplyResult? ResultIfNoEffect(StateView view, Command command)
+    /// <summary>What a command would do in this view. A deletion is taken to add nothing.</summary>
+    /// <returns>The result only if the command would fail or change nothing.</returns>
+    public static (ApplyResult? Result, Growth Growth) Evaluate(StateView view, Command command)
     {
         var draft = new StateDraft(view.Tables, view.Index - view.IndexOffset + 1);
         try
         {
             var result = Apply(draft, command);
-            return result.Success && !draft.IsSameAs(view.Tables) ? null : result with { Index = view.Index };
+            if (!result.Success || draft.IsSameAs(view.Tables))
+            {
+                return (result with { Index = view.Index }, default);
+            }
         }
         catch (Exception e) when (IsIncomplete(e))
         {
-            return Incomplete(e);
+            return (Incomplete(e), default);
         }
+
+        if (command.Priority() == WritePriority.Deletion)
+        {
+            return default;
+        }
+
+        var sum = new RowSum(isHashing: false);
+        StateView.Schema.SumChanges(draft.Basis, draft.Tables, sum);
+        return (null, Growth.Of(sum.Changes));
     }
 
     /// <summary>A command with absent members throws the same on every node.</summary>

@@ -14,6 +14,7 @@ using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Tables;
 using Konsul.Mesh.State.Transactions;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State;
 
@@ -37,6 +38,18 @@ public sealed class StateView
 
     /// <summary>How far <see cref="Index"/> is ahead of the log's own.</summary>
     public ulong IndexOffset => Tables.IndexOffset;
+
+    public StateUsage Usage => Tables.Usage;
+
+    /// <summary>The bytes of a snapshot that is staged for a restore, which are not in <see cref="Usage"/>.</summary>
+    public long StagedBytes => Cluster.Tables.Staged.Values.Sum(piece => (long)piece.Bytes.Length);
+
+    /// <summary>The values that are kept outside the heap. One that several rows share is repeated.</summary>
+    public IEnumerable<PagedValue> PagedValues => Kv.Tables.Entries.Values.Select(row => row.Value)
+        .Concat(Kv.Tables.History.Rows.Values.SelectMany(kept => kept, (_, past) => past.Value))
+        .Concat(Cluster.Tables.Staged.Values.Select(piece => piece.Bytes))
+        .Select(PagedValue.Behind)
+        .OfType<PagedValue>();
 
     /// <summary>Null until the CA was initialised.</summary>
     public CaTable? Ca => Tables.Get<CaTable?>();
@@ -85,7 +98,8 @@ public sealed class StateView
         new PeeringDescriptor(),
         new HistoryDescriptor(),
         new RolloutDescriptor(),
-        new ConfigSetDescriptor());
+        new ConfigSetDescriptor(),
+        new CompactionDescriptor());
 
     /// <summary>A node agent writes only its own registrations and queued keys.</summary>
     private static StateSchema AgentSchema() => new(

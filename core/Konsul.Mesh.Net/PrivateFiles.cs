@@ -1,3 +1,5 @@
+using Microsoft.Win32.SafeHandles;
+
 namespace Konsul.Mesh.Net;
 
 /// <summary>Creates files (0600) and directories (0700) for a server's data, which holds KV values and ACL tokens.</summary>
@@ -24,6 +26,21 @@ public static class PrivateFiles
     /// <summary>Holds an exclusive advisory lock until disposed.</summary>
     /// <exception cref="IOException">Another process holds it.</exception>
     public static FileStream Lock(string path) => Open(path, FileMode.OpenOrCreate, FileShare.None, bufferSize: 0);
+
+    /// <summary>Creates a file that only the handle can reach, and that a crash does not leave behind.</summary>
+    public static SafeFileHandle CreateUnnamed(string directory)
+    {
+        var path = Path.Combine(directory, Path.GetRandomFileName());
+        Open(path, FileMode.CreateNew, FileShare.None, bufferSize: 0).Dispose();
+        try
+        {
+            return File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete);
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
 
     /// <summary>Replaces a file atomically and durably.</summary>
     public static void Replace(string path, Action<Stream> write)

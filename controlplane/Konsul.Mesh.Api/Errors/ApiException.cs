@@ -39,6 +39,8 @@ public sealed class ApiException(int status, string text) : Exception(text)
     public static ApiException FeatureUnavailable(string feature, string text) =>
         new(503, text) { Code = ApiErrorCode.FeatureUnavailable, Feature = feature };
 
+    public static ApiException QuotaExceeded(string text) => new(507, text) { Code = ApiErrorCode.QuotaExceeded };
+
     /// <summary>The same error in other words.</summary>
     public ApiException WithText(string other) => new(Status, other) { Code = Code, Feature = Feature };
 

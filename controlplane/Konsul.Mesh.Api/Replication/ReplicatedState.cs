@@ -3,10 +3,12 @@ using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Usage;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Api.Replication;
@@ -30,6 +32,9 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
     public bool IsServer { get; init; } = true;
 
     public FeatureGate Features => field ??= new FeatureGate(this);
+
+    /// <summary>Null for a node agent's local store.</summary>
+    public StateQuota? Quota { get; set; }
 
     /// <summary>A placeholder that rejects everything until the real log is attached.</summary>
     public IReplicatedLog Log => _log;
@@ -92,22 +97,61 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
             command = change with { Stamp = stamp, UsesBudgets = true };
         }
 
-        var result = await ResultIfNoEffectAsync(command, authorizedIn, cancellationToken)
-            ?? await AppendAsync(command, cancellationToken);
+        // An agent also records the token of an unchanged registration. A restore is too costly to evaluate twice.
+        var result = !IsServer || command is StagePiece or RestoreStaged
+            ? await AppendAsync(command, cancellationToken)
+            : await AppendIfEffectiveAsync(command, authorizedIn, cancellationToken);
         if (result.Success)
             Committed?.Invoke(command);
         return result;
     }
 
-    private async ValueTask<ApplyResult?> ResultIfNoEffectAsync(Command command, StateView? current, CancellationToken cancellationToken)
+    private async Task<ApplyResult> AppendIfEffectiveAsync(Command command, StateView? current, CancellationToken cancellationToken)
     {
-        // An agent also records the token of an unchanged registration. A restore is too costly to evaluate twice.
-        if (!IsServer || command is StagePiece or RestoreStaged || StateStore.ResultIfNoEffect(current ?? View, command) is not { } result)
-            return null;
-        if (current is not null)
-            return result;
-        await BarrierAsync(cancellationToken);
-        return StateStore.ResultIfNoEffect(View, command);
+        var (result, growth) = StateStore.Evaluate(current ?? View, command);
+        if (result is not null && current is null)
+        {
+            await BarrierAsync(cancellationToken);
+            (result, growth) = StateStore.Evaluate(View, command);
+        }
+
+        return result ?? await (Quota is { } quota && growth.Bytes > 0
+            ? AppendWithinAsync(quota, command, growth, cancellationToken)
+            : AppendAsync(command, cancellationToken));
+    }
+
+    private async Task<ApplyResult> AppendWithinAsync(StateQuota quota, Command command, Growth growth, CancellationToken cancellation)
+    {
+        var hasRoom = await quota.TryReserveAsync(command.Priority(), growth, cancellation);
+        if (!hasRoom)
+        {
+            // The client may just have made room through another server.
+            await BarrierAsync(cancellation);
+            hasRoom = await quota.TryReserveAsync(command.Priority(), growth, cancellation);
+        }
+
+        if (!hasRoom && command is UpdateChecks health)
+            return await AppendAsync(health.WithoutOutputs(), cancellation);
+        if (!hasRoom)
+        {
+            metrics.Refused("quota").Inc();
+            throw quota.Refusal();
+        }
+
+        // The room stays taken when the client leaves, because its command is applied all the same.
+        return await AppendAndReleaseAsync().WaitAsync(cancellation);
+
+        async Task<ApplyResult> AppendAndReleaseAsync()
+        {
+            try
+            {
+                return await AppendAsync(command, CancellationToken.None);
+            }
+            finally
+            {
+                quota.Release(growth);
+            }
+        }
     }
 
     /// <summary>Writes a log entry even if it changes nothing, and passes no gate. Prefer <see cref="ProposeAsync"/>.</summary>

@@ -90,7 +90,7 @@ internal sealed class Replica(IReplicatedStateMachine machine, CheckpointLog che
             machine.Restore(snapshot);
             checkpoints.Clear();
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e) when (e is not (OutOfMemoryException or LogStoppedException))
         {
             throw new InvalidDataException($"the state machine rejected it: {e.Message}", e);
         }

@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 namespace Konsul.Mesh.Raft.Host.Format;
 
 /// <summary>CRC-32C (Castagnoli) by the processor's own instruction, without the final inversion.</summary>
-internal static class Checksum
+public static class Checksum
 {
     // Skip tiered compilation: at startup most of the log is checksummed before the method would be optimized.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -24,6 +24,7 @@ internal sealed class ServerContext
         (Settings, Parts, Clients, _owned) = (settings, parts, clients, owned);
         Identity = ServerIdentity.Of(settings);
         State = new ReplicatedState(store, Identity.NodeName, parts.Mesh.Log, Time);
+        State.Quota = Quota = new StateQuota(State, settings.Quota);
         Own(new StateMetrics(State, parts.Mesh.Log));
         Staleness = new StalenessMonitor(State, parts.Readiness, Logger<StalenessMonitor>());
         Security = new ClusterSecurity(State, settings, Logger<ClusterSecurity>());
@@ -45,6 +46,8 @@ internal sealed class ServerContext
     public ServerIdentity Identity { get; }
 
     public ReplicatedState State { get; }
+
+    public StateQuota Quota { get; }
 
     public StalenessMonitor Staleness { get; }
 

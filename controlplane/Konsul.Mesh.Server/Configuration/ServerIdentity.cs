@@ -23,6 +23,9 @@ internal sealed record ServerIdentity(
     /// <summary>Operator-supplied node metadata.</summary>
     public ImmutableSortedDictionary<string, string> Meta { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <summary>The size of the state that this server can hold.</summary>
+    public long Quota { get; init; } = MemoryLimit.MaxQuota;
+
     /// <summary>Set once the listener is bound.</summary>
     public int RaftPort
     {
@@ -55,7 +58,11 @@ internal sealed record ServerIdentity(
         return new ServerIdentity(
             settings.NodeName, NodeIdOf(settings.Datacenter, settings.NodeName), settings.Datacenter, settings.PrimaryDatacenter,
             settings.Advertise ?? AdvertisedAddress.Of(settings.Http), settings.Version)
-        { RaftPort = settings.Raft.Port, Meta = settings.NodeMeta.ContainsKey(VersionKey) ? settings.NodeMeta : settings.NodeMeta.Add(VersionKey, ConsulRelease.Version) };
+        {
+            RaftPort = settings.Raft.Port,
+            Quota = settings.Quota,
+            Meta = settings.NodeMeta.ContainsKey(VersionKey) ? settings.NodeMeta : settings.NodeMeta.Add(VersionKey, ConsulRelease.Version),
+        };
     }
 
     private static Guid NodeIdOf(string datacenter, string name) =>

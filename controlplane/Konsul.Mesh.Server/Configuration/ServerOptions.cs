@@ -28,6 +28,9 @@ internal static class ServerOptions
             {
                 EnvironmentAliases = ["KONSUL_PERSISTENCE_DATA_DIR"],
             },
+            OptionSpec.Integer(
+                "state-quota-mib", "Size of the state, in MiB, beyond which writes are refused; 0: half of the memory limit. "
+                + "The smallest voter's quota applies", 0, 0, (int)(MemoryLimit.MaxQuota / SizeText.MiB)),
             OptionSpec.Flag("persistence-enabled", "If false, a single server needs no --data-dir and discards its data on exit", true),
             OptionSpec.Choice("persistence-type",
                 "Where data is kept: memory disables persistence; badger means disk, and reads no BadgerDB files",

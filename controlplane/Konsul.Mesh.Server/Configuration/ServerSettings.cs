@@ -57,6 +57,13 @@ internal sealed record ServerSettings
 
     public ValueLimits ValueLimits { get; init; } = new();
 
+    public MemoryLimit Memory { get; init; } = MemoryLimit.OfProcess();
+
+    /// <summary>In bytes; null leaves it to <see cref="Memory"/>.</summary>
+    public long? ChosenQuota { get; init; }
+
+    public long Quota => ChosenQuota ?? Memory.Quota;
+
     /// <summary>The etcd gRPC listener; null if disabled.</summary>
     public HostPort? EtcdAddress { get; init; }
 
@@ -228,6 +235,7 @@ internal sealed record ServerSettings
             Grpc = values.HostPortOrNull("grpc-addr") ?? new HostPort(host, 8503),
             Protection = ProtectionSettings.From(values),
             ValueLimits = new(values.Integer("kv-max-value-size"), values.Integer("txn-max-req-len")),
+            ChosenQuota = values.Integer("state-quota-mib") is > 0 and var mebibytes ? mebibytes * SizeText.MiB : null,
             EtcdAddress = values.HostPortOrNull("etcd-addr"),
             Dns = dns,
             Traffic = traffic,

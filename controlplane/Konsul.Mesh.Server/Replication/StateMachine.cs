@@ -1,18 +1,28 @@
 using Konsul.Mesh.Log;
+using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Usage;
 using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Server.Replication;
 
-/// <summary>Applies committed log entries to the state store.</summary>
-internal sealed class StateMachine(StateStore store, LogMetrics metrics, TimeProvider time) : IReplicatedStateMachine, ISnapshotDecoder
+/// <summary>Applies committed log entries to the state store. A state that does not fit into the memory stops the log.</summary>
+internal sealed class StateMachine(StateStore store, MemoryLimit limit, LogMetrics metrics, TimeProvider time)
+    : IReplicatedStateMachine, ISnapshotDecoder
 {
     public object? Apply(ulong index, ReadOnlyMemory<byte> command)
     {
         var started = time.GetTimestamp();
-        var result = store.Apply(index, command);
-        metrics.ApplyDuration(CommandCodec.NameOf(command.Span)).Observe(time.GetElapsedTime(started).TotalSeconds);
-        return result;
+        try
+        {
+            var result = store.Apply(index, command);
+            metrics.ApplyDuration(CommandCodec.NameOf(command.Span)).Observe(time.GetElapsedTime(started).TotalSeconds);
+            return result;
+        }
+        catch (StateTooLargeException e)
+        {
+            throw DoesNotFit(e);
+        }
     }
 
     public UInt128? Digest() => StateDigest.Of(store.View);
@@ -22,13 +32,24 @@ internal sealed class StateMachine(StateStore store, LogMetrics metrics, TimePro
 
     public ICapturedSnapshot Capture() => new Captured(store.View);
 
-    public void Restore(Stream snapshot) => store.Restore(snapshot);
+    public void Restore(Stream snapshot) => Decode(snapshot)();
 
     public Action Decode(Stream snapshot)
     {
-        var view = StateStore.ReadSnapshot(snapshot);
-        return () => store.Restore(view);
+        try
+        {
+            var view = StateStore.ReadSnapshot(snapshot, store.Memory);
+            return () => store.Restore(view);
+        }
+        catch (StateTooLargeException e)
+        {
+            throw DoesNotFit(e);
+        }
     }
+
+    private LogStoppedException DoesNotFit(StateTooLargeException e) => new(
+        $"The state of {SizeText.Of(e.Size)} does not fit into this server's memory limit of {limit}. "
+        + $"Start it with a limit of {MemoryLimit.For(e.Size)}; its data is intact.");
 
     private sealed class Captured(StateView view) : ICapturedSnapshot
     {

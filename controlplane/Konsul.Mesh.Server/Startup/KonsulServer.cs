@@ -7,6 +7,7 @@ using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Ca;
 using Konsul.Mesh.Server.Features.Keys;
+using Konsul.Mesh.Server.Features.Quota;
 using Konsul.Mesh.Server.Features.Rollouts;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.Server.Http;
@@ -23,15 +24,20 @@ namespace Konsul.Mesh.Server.Startup;
 internal sealed class KonsulServer : IAsyncDisposable
 {
     private readonly DisposalStack _owned = new();
-    private readonly StateStore _store = new();
+    private readonly ServerMemory _memory;
+    private readonly StateStore _store;
     private readonly ServerSettings _settings;
     private readonly ConnectionDrain _clients;
     private readonly CancellationToken _forced;
     private ServerModules _modules = null!;
     private IReplicatedLog? _log;
 
-    private KonsulServer(ServerSettings settings, ServerParts parts) =>
+    private KonsulServer(ServerSettings settings, ServerParts parts)
+    {
         (_settings, _forced, _clients) = (settings, parts.Drain.Forced, _owned.Own(new ConnectionDrain(parts.Time)));
+        _memory = new ServerMemory(settings.Memory, new ValueLog(settings.DataDirectory));
+        _store = new StateStore(_memory);
+    }
 
     public int HttpPort => _modules.Listeners!.HttpPort;
 
@@ -157,12 +163,12 @@ internal sealed class KonsulServer : IAsyncDisposable
             ? _owned.Own(new HttpsCredentials(files, parts.Time, loggers.CreateLogger<HttpsCredentials>()))
             : null;
         var server = new ServerContext(_settings, parts, _store, _clients, _owned);
-        _modules = new ServerModules(server, https);
+        _modules = new ServerModules(server, https, _memory.Values);
         await _modules.ListenAsync(cancellationToken);
         bound(this);
 
         var listening = parts.Time.GetTimestamp();
-        _log = await _modules.Log.OpenAsync(new StateMachine(_store, parts.Mesh.Log, parts.Time), cancellationToken);
+        _log = await _modules.Log.OpenAsync(new StateMachine(_store, _settings.Memory, parts.Mesh.Log, parts.Time), cancellationToken);
         var opened = parts.Time.GetTimestamp();
         server.State.Attach(_log, _modules.Log.Node);
         await _modules.StartAsync(ready, cancellationToken);

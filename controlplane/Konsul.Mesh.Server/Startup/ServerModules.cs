@@ -35,6 +35,7 @@ using Konsul.Mesh.Server.Features.NodeAgents;
 using Konsul.Mesh.Server.Features.Peerings;
 using Konsul.Mesh.Server.Features.Proxies;
 using Konsul.Mesh.Server.Features.Queries;
+using Konsul.Mesh.Server.Features.Quota;
 using Konsul.Mesh.Server.Features.Rehearsal;
 using Konsul.Mesh.Server.Features.Rollouts;
 using Konsul.Mesh.Server.Features.Secrets;
@@ -65,13 +66,14 @@ internal sealed class ServerModules
     private readonly DiscoveryService _discovery;
     private readonly DiagnosticsModule _diagnostics;
     private readonly StorageModule _storage;
+    private readonly QuotaModule _quota;
     private readonly LivenessModule _liveness;
     private readonly DatabaseModule _database;
     private readonly AuditLog? _audit;
     private readonly EtcdApi _etcd;
     private readonly PeeringModule _peering;
 
-    public ServerModules(ServerContext server, HttpsCredentials? https)
+    public ServerModules(ServerContext server, HttpsCredentials? https, ValueLog values)
     {
         _server = server;
         _https = https;
@@ -113,6 +115,7 @@ internal sealed class ServerModules
         Cluster = new ClusterModule(server, _links);
         Queries = new QueriesModule(server, api, _links);
         _storage = new StorageModule(server, Log.SlowSyncs, _audit?.Writer);
+        _quota = new QuotaModule(server, values);
         var identityProviders = new ProviderHealth(state, server.Time, server.Logger<ProviderHealth>());
         _database = new DatabaseModule(server, Keys.Cipher);
         _diagnostics = new DiagnosticsModule(server, _discovery, _ca.Certificate, _storage, identityProviders, _database.Probe);
@@ -245,6 +248,7 @@ internal sealed class ServerModules
         _ = Checks.Local.ResumeAsync();
         Cluster.Start();
         _storage.Start();
+        _quota.Start();
         orphans.Start();
         liveness.Start();
         rotation.Start();

@@ -2,13 +2,14 @@ using System.Text.Json.Serialization;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Acl;
 
 internal sealed class AclDescriptor : Table<AclTables>, ITrigger<DeadlineExpired>
 {
     public AclDescriptor()
-        : base(AclTables.Empty, AclJson.Default)
+        : base(AclTables.Empty, AclJson.Default, RecordKind.Acl)
     {
         Command<BootstrapAcl>(70, "bootstrap_acl", AclCommands.Apply);
         Command<SetAcl<AclToken>>(71, "set_acl_token", AclCommands.Apply);
@@ -19,7 +20,8 @@ internal sealed class AclDescriptor : Table<AclTables>, ITrigger<DeadlineExpired
         Command<DeleteAcl>(76, "delete_acl", AclCommands.Apply);
 
         JsonMap(70, "AclTokens", t => t.Tokens, r => r.Id, (t, map) =>
-            t with { Tokens = map, Secrets = t.Secrets.Rebuild(map.Values, r => AclTables.SecretKey(r.SecretId), r => r.Id) });
+            t with { Tokens = map, Secrets = t.Secrets.Rebuild(map.Values, r => AclTables.SecretKey(r.SecretId), r => r.Id) },
+            ConsumerOf);
         JsonMap(71, "AclPolicies", t => t.Policies, r => r.Id, (t, map) => t with { Policies = map });
         JsonMap(72, "AclRoles", t => t.Roles, r => r.Id, (t, map) => t with { Roles = map });
         JsonMap(73, "AclAuthMethods", t => t.AuthMethods, r => r.Id, (t, map) => t with { AuthMethods = map });
@@ -33,6 +35,13 @@ internal sealed class AclDescriptor : Table<AclTables>, ITrigger<DeadlineExpired
         {
             AclCommands.RemoveToken(draft, change.Key);
         }
+    }
+
+    /// <summary>The token of a login is charged to the service or node that logged in.</summary>
+    private static Consumer ConsumerOf(AclToken token)
+    {
+        var identity = token.Grants.ServiceIdentities.FirstOrDefault()?.ServiceName ?? token.Grants.NodeIdentities.FirstOrDefault()?.NodeName;
+        return new(RecordKind.Acl, token.AuthMethod.Length == 0 ? "" : identity ?? token.AuthMethod);
     }
 }
 

@@ -8,5 +8,8 @@ public sealed record UpdateChecks : Command
 {
     public required ImmutableArray<CheckUpdate> Updates { get; init; }
 
+    /// <summary>The statuses alone, which take no room.</summary>
+    public UpdateChecks WithoutOutputs() => new() { Updates = [.. Updates.Select(update => update with { Output = "" })] };
+
     public override WritePriority Priority() => WritePriority.Essential;
 }

@@ -89,7 +89,7 @@ internal static class ClusterCommands
             return ApplyResult.Fail(ApplyFailure.Invalid, "The snapshot chunk has no upload ID, or the snapshot is too large.");
         }
 
-        var piece = new StagedPiece(command.Upload, command.Number, command.Bytes);
+        var piece = new StagedPiece(command.Upload, command.Number, command.Bytes).PagedOut(draft.Memory);
         draft.Cluster = draft.Cluster with { Staged = staged.Set(piece.Key, piece), Index = draft.Index };
         draft.Topics.Add(Topic.Servers);
         return new ApplyResult();
@@ -115,7 +115,7 @@ internal static class ClusterCommands
         try
         {
             using var stream = new PieceStream(pieces);
-            restored = SnapshotReader.Read(draft.Tables.Schema, stream);
+            restored = SnapshotReader.Read(draft.Tables.Schema, stream, draft.Memory);
         }
         catch (SnapshotDamagedException e)
         {

@@ -1,11 +1,14 @@
 using System.Text.Json.Serialization;
 using Konsul.Mesh.State.Snapshots;
 using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Cluster;
 
 internal sealed class ClusterDescriptor : Table<ClusterTables>
 {
+    private const byte StagedSection = 13;
+
     public ClusterDescriptor()
         : base(ClusterTables.Empty, ClusterJson.Default)
     {
@@ -16,7 +19,10 @@ internal sealed class ClusterDescriptor : Table<ClusterTables>
         Command<SetAutopilot>(15, "set_autopilot", ClusterCommands.Apply);
 
         JsonMap(12, "Servers", t => t.Servers, s => s.Id, (t, map) => t with { Servers = map });
-        JsonMap(13, "Staged", t => t.Staged, p => p.Key, (t, map) => t with { Staged = map });
+
+        // Pieces are never on the heap, and are gone after their restore, so they have no size.
+        Stored(StagedSection, "Staged", t => t.Staged, WritePiece, ReadPiece, (t, map) => t with { Staged = map }).Measure = _ => 0;
+        Digest(t => t.Staged, (sum, key, piece) => new(sum.Hash(StagedSection, WritePiece, key, piece), 0), (_, _) => new(RecordKind.System));
         JsonRecords<AutopilotConfig>(
             14, "Autopilot", t => t.Autopilot.ModifyIndex > 0 ? [t.Autopilot] : [], (t, records) => t with { Autopilot = records[^1] });
         Map(15, "RemovedServers", t => t.Removed, (e, id, _) => e.Text(id), d => new(d.Text(), true), (t, map) => t with { Removed = map });
@@ -24,6 +30,14 @@ internal sealed class ClusterDescriptor : Table<ClusterTables>
 
     public override void DigestValues(TableSet tables, RowEncoder digest) =>
         digest.Json(tables.Get<ClusterTables>().Autopilot, ClusterJson.Default.AutopilotConfig);
+
+    private static void WritePiece(RowEncoder record, string _, StagedPiece piece) => record.Json(piece, ClusterJson.Default.StagedPiece);
+
+    private static KeyValuePair<string, StagedPiece> ReadPiece(RowDecoder record)
+    {
+        var piece = record.Json(ClusterJson.Default.StagedPiece);
+        return new(piece.Key, piece.PagedOut(record.Memory));
+    }
 }
 
 internal static class ClusterDraft

@@ -10,6 +10,8 @@ public sealed class ClusterView
     /// <summary>In the order of their ids.</summary>
     public IEnumerable<ServerMember> Servers => Tables.Servers.Select(e => e.Value);
 
+    public int ServerCount => Tables.Servers.Count;
+
     public AutopilotConfig Autopilot => Tables.Autopilot;
 
     /// <summary>The table's index, at least 1.</summary>

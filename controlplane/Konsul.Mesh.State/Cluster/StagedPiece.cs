@@ -1,4 +1,5 @@
 using System.Globalization;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Cluster;
 
@@ -11,4 +12,7 @@ internal sealed record StagedPiece(string Upload, int Number, ReadOnlyMemory<byt
     public string Key => KeyOf(Number);
 
     public static string KeyOf(int number) => number.ToString("x8", CultureInfo.InvariantCulture);
+
+    /// <summary>However small the state is, the snapshot may be large.</summary>
+    public StagedPiece PagedOut(StateMemory memory) => this with { Bytes = memory.PageOut(Bytes.Span, long.MaxValue)?.Memory ?? Bytes };
 }

@@ -4,13 +4,14 @@ using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.ConfigEntries;
 
 internal sealed class ConfigDescriptor : Table<ConfigTables>, ITrigger<SessionEnded>, ITrigger<TerminatingGatewayChanged>
 {
     public ConfigDescriptor()
-        : base(ConfigTables.Empty, ConfigJson.Default)
+        : base(ConfigTables.Empty, ConfigJson.Default, RecordKind.Config)
     {
         Recorded<UpsertIntention>(7, "upsert_intention", IntentionCommands.Apply);
         Recorded<DeleteIntention>(8, "delete_intention", IntentionCommands.Apply);
@@ -20,9 +21,10 @@ internal sealed class ConfigDescriptor : Table<ConfigTables>, ITrigger<SessionEn
         Command<DeletePreparedQuery>(63, "delete_prepared_query", QueryCommands.Apply);
 
         JsonMap(60, "ConfigEntries", t => t.Entries, e => new(e.Kind, e.Name), (t, map) =>
-            t with { Entries = map, Links = t.Links.Rebuild(map.Values.SelectMany(ConfigTables.LinksOf), key => key, _ => true) });
+            t with { Entries = map, Links = t.Links.Rebuild(map.Values.SelectMany(ConfigTables.LinksOf), key => key, _ => true) },
+            e => new(e is ServiceIntentions ? RecordKind.Intentions : RecordKind.Config, e.Name));
         IndexMap(61, "ConfigIndexes", t => t.Indexes, (t, map) => t with { Indexes = map });
-        JsonMap(62, "PreparedQueries", t => t.Queries, q => q.Id, (t, map) => t with { Queries = map });
+        JsonMap(62, "PreparedQueries", t => t.Queries, q => q.Id, (t, map) => t with { Queries = map }, _ => new(RecordKind.Queries));
     }
 
     public void On(StateDraft draft, SessionEnded change) => QueryCommands.SessionEnded(draft, change.Key);

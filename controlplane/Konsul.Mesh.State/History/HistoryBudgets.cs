@@ -30,6 +30,19 @@ internal sealed class HistoryBudgets
         return budgets._history;
     }
 
+    /// <summary>Drops an eighth of the bytes, from the largest namespace and in it from the largest account.</summary>
+    public static ConfigHistory Compact(ConfigHistory history)
+    {
+        var budgets = new HistoryBudgets(history);
+        var order = EvictionOrder.LargestFirst(history.ByEntry.GroupBy(NamespaceOf).Select(LargestAccountFirst));
+        budgets.Drop(EvictionOrder.Excess(order, history.Bytes, (int)history.Bytes));
+        budgets.MarkIncompleteReleases();
+        return budgets._history;
+    }
+
+    private static IEnumerable<Revision> LargestAccountFirst(IEnumerable<List<Revision>> entries) =>
+        EvictionOrder.LargestFirst(entries.GroupBy(Account.Of).Select(EvictionOrder.OldestFirst));
+
     private static string NamespaceOf(List<Revision> entry) => QualifiedName.NamespaceOf(entry[0].Name);
 
     /// <returns>The account that the entry is now charged to.</returns>
@@ -66,11 +79,8 @@ internal sealed class HistoryBudgets
             return;
 
         var namespaces = _history.ByEntry.Where(entry => !Account.Of(entry).IsMeshWide).GroupBy(NamespaceOf);
-        var order = EvictionOrder.LargestFirst(namespaces.Select(LargestTokenFirst));
+        var order = EvictionOrder.LargestFirst(namespaces.Select(LargestAccountFirst));
         Drop(EvictionOrder.Excess(order, used, AllTokensBytes));
-
-        static IEnumerable<Revision> LargestTokenFirst(IEnumerable<List<Revision>> entries) =>
-            EvictionOrder.LargestFirst(entries.GroupBy(Account.Of).Select(EvictionOrder.OldestFirst));
     }
 
     private void Drop(List<Revision> revisions)

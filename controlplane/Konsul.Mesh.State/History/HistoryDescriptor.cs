@@ -1,15 +1,16 @@
 using System.Text.Json.Serialization;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.History;
 
 internal sealed class HistoryDescriptor : Table<ConfigHistory>, ITrigger<EntriesChanged>
 {
     public HistoryDescriptor()
-        : base(new(), HistoryJson.Default)
+        : base(new(), HistoryJson.Default, RecordKind.Config)
     {
-        JsonMap(63, "ConfigRevisions", t => t.Rows, r => r.Key, (t, map) => t.Load(map));
+        JsonMap(63, "ConfigRevisions", t => t.Rows, r => r.Key, (t, map) => t.Load(map), _ => Consumer.Revisions);
         IndexMap(65, "RevisionFloors", t => t.Floors.Buckets, (t, map) => t with { Floors = new(map) });
     }
 

@@ -3,6 +3,7 @@ using Konsul.Mesh.State.Collections;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Snapshots;
 using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Kv;
 
@@ -12,7 +13,7 @@ internal sealed class KvDescriptor : Table<KvTables>, ITrigger<DeadlineExpired>
     private const byte HistorySection = 31;
 
     public KvDescriptor()
-        : base(KvTables.Empty, KvJson.Default)
+        : base(KvTables.Empty, KvJson.Default, RecordKind.Keys)
     {
         Command<KvSet>(5, "kv_set", KvCommands.Apply);
         Command<KvDelete>(6, "kv_delete", KvCommands.Apply);
@@ -23,18 +24,21 @@ internal sealed class KvDescriptor : Table<KvTables>, ITrigger<DeadlineExpired>
         Command<KvSet>(37, "kv_set_timed", KvCommands.Apply, when: c => c is KvSet { Ttl.Ticks: > 0 });
 
         // Entries are stored in two sections and digested as one.
-        Sections.Add(new(EntriesSection, "Kv", WritePlain, LoadPlain));
+        Sections.Add(new(EntriesSection, "Kv", WritePlain, LoadPlain) { Measure = RowSize.OfEncodedKey });
         Records(
             30, "HeldKv", t => t.Entries.Where(e => !e.Value.IsPlain), (e, row) => WriteEntry(e, row.Key, row.Value), ReadHeld,
-            (t, rows) => rows.Aggregate(t, AddHeld));
-        Digest(t => t.Entries, (sum, key, row) => sum.Hash(EntriesSection, WriteEntry, key, row));
-        IndexMap(8, "Tombstones", t => t.Tombstones, (t, map) =>
-            t with { Tombstones = map, TombstonesByAge = t.TombstonesByAge.Rebuild(map, e => (e.Value, e.Key), _ => true) });
+            (t, rows) => rows.Aggregate(t, AddHeld)).Measure = RowSize.OfEncodedKey;
+        Digest(t => t.Entries, SummarizeEntry, (key, _) => Consumer.OfKey(key));
+        IndexMap(
+            8, "Tombstones", t => t.Tombstones,
+            (t, map) => t with { Tombstones = map, TombstonesByAge = t.TombstonesByAge.Rebuild(map, e => (e.Value, e.Key), _ => true) },
+            Consumer.Tombstones);
 
         Records(
             HistorySection, "KvHistoryEntry", t => t.History.Rows.SelectMany(e => e.Value, (e, past) => KeyValuePair.Create(e.Key, past)),
-            (e, row) => WritePast(e, row.Key, row.Value), ReadPast, (t, rows) => t with { History = KvHistory.From(rows) });
-        Digest(t => t.History.Rows, HashHistory);
+            (e, row) => WritePast(e, row.Key, row.Value), ReadPast, (t, rows) => t with { History = KvHistory.From(rows) })
+            .Measure = RowSize.OfEncodedKey;
+        Digest(t => t.History.Rows, SummarizeHistory, (_, _) => Consumer.PastValues);
         Records(
             35, "KvHistoryHand", t => [t.History.Hand], (e, hand) => e.Text(hand), d => d.Text(),
             (t, all) => t with { History = t.History with { Hand = all[^1] } });
@@ -49,6 +53,9 @@ internal sealed class KvDescriptor : Table<KvTables>, ITrigger<DeadlineExpired>
             new KvWriter(draft).Remove(change.Key);
         }
     }
+
+    private static RowSummary SummarizeEntry(RowSum sum, string key, KvRow row) =>
+        new(sum.Hash(EntriesSection, WriteEntry, key, row), RowSize.OfKey(key.Length + row.Session.Length, row.Value.Length));
 
     private static void WriteEntry(RowEncoder record, string key, KvRow row)
     {
@@ -78,15 +85,14 @@ internal sealed class KvDescriptor : Table<KvTables>, ITrigger<DeadlineExpired>
     /// <summary>The only section that can be large, so its map and digest are built from the bytes as they are read.</summary>
     private static Section.Loader LoadPlain()
     {
-        var (entries, digest) = (new MapBuilder<string, KvRow>(StringComparer.Ordinal), UInt128.Zero);
+        var (entries, sum) = (new MapBuilder<string, KvRow>(StringComparer.Ordinal), new RowSum());
         return new(Read, Finish);
 
-        void Read(Span<byte> bytes)
+        void Read(Span<byte> bytes, RowDecoder record)
         {
-            var record = new RowDecoder(bytes[SnapshotFormat.RecordHeaderSize..]);
             var (key, flags, create, modify) = (record.Text(), record.Number(), record.Number(), record.Number());
-            entries.Add(key, new KvRow(record.Rest.ToArray(), flags, create, modify));
-            digest += RowSum.HashRecord(EntriesSection, bytes);
+            entries.Add(key, new KvRow(record.Value(), flags, create, modify));
+            sum.Add(Consumer.OfKey(key), new(RowSum.HashRecord(EntriesSection, bytes), RowSize.OfKey(key.Length, record.Rest.Length)));
         }
 
         void Finish(TableSet tables, TableSet hashed)
@@ -94,7 +100,8 @@ internal sealed class KvDescriptor : Table<KvTables>, ITrigger<DeadlineExpired>
             var map = entries.Build();
             tables.Set(tables.Get<KvTables>() with { Entries = map });
             hashed.Set(KvTables.Empty with { Entries = map });
-            hashed.RowDigest += digest;
+            hashed.RowDigest += sum.Digest;
+            hashed.Usage = hashed.Usage.With(sum.Changes);
         }
     }
 
@@ -103,7 +110,7 @@ internal sealed class KvDescriptor : Table<KvTables>, ITrigger<DeadlineExpired>
         var (key, session) = (record.Text(), record.Text());
         var (flags, create, modify, version) = (record.Number(), record.Number(), record.Number(), record.Number());
         var hold = KvLockAndTtl.Of(record.Number(), session, TimeSpan.FromTicks((long)record.Number()));
-        return new(key, new KvRow(record.Rest.ToArray(), flags, create, modify, version, hold));
+        return new(key, new KvRow(record.Value(), flags, create, modify, version, hold));
     }
 
     private static KvTables AddHeld(KvTables kv, KeyValuePair<string, KvRow> row) => kv.Entries.ContainsKey(row.Key)
@@ -120,18 +127,19 @@ internal sealed class KvDescriptor : Table<KvTables>, ITrigger<DeadlineExpired>
     private static KeyValuePair<string, KvHistoryEntry> ReadPast(RowDecoder record)
     {
         var (key, version, flags, modify, replaced) = (record.Text(), record.Number(), record.Number(), record.Number(), record.Number());
-        return new(key, new KvHistoryEntry(version, record.Rest.ToArray(), flags, modify, replaced));
+        return new(key, new KvHistoryEntry(version, record.Value(), flags, modify, replaced));
     }
 
-    private static UInt128 HashHistory(RowSum sum, string key, KvHistoryEntry[] kept)
+    private static RowSummary SummarizeHistory(RowSum sum, string key, KvHistoryEntry[] kept)
     {
-        UInt128 total = 0;
+        var (hash, size) = (UInt128.Zero, 0L);
         foreach (var past in kept)
         {
-            total += past.Digest ??= sum.Hash(HistorySection, WritePast, key, past);
+            hash += sum.IsHashing ? past.Digest ??= sum.Hash(HistorySection, WritePast, key, past) : 0;
+            size += RowSize.OfKey(key.Length, past.Value.Length);
         }
 
-        return total;
+        return new(hash, size);
     }
 }
 

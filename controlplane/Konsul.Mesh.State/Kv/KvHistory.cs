@@ -72,7 +72,13 @@ internal sealed record KvHistory
         }
 
         var history = this with { Rows = Rows.Set(key, first == 0 ? kept : kept[first..]), Bytes = Bytes - before + bytes };
-        while (history.Bytes > MaxBytes)
+        return history.Within(MaxBytes);
+    }
+
+    public KvHistory Within(long bytes)
+    {
+        var history = this;
+        while (history.Bytes > bytes)
         {
             history = history.DropNext();
         }

@@ -6,13 +6,18 @@ internal static class KvTombstones
     public static KvTables AddTombstone(KvTables kv, string key, ulong index)
     {
         kv = kv with { Tombstones = kv.Tombstones.Set(key, index), TombstonesByAge = kv.TombstonesByAge.Set((index, key), true) };
-        if (kv.Tombstones.Count <= KvTables.MaxTombstones)
+        return Within(kv, KvTables.MaxTombstones);
+    }
+
+    public static KvTables Within(KvTables kv, long count)
+    {
+        while (kv.Tombstones.Count > count)
         {
-            return kv;
+            var oldest = kv.TombstonesByAge.First().Key;
+            kv = RemoveTombstone(kv, oldest.Key) with { ReapedIndex = Math.Max(kv.ReapedIndex, oldest.Index) };
         }
 
-        var oldest = kv.TombstonesByAge.First().Key;
-        return RemoveTombstone(kv, oldest.Key) with { ReapedIndex = Math.Max(kv.ReapedIndex, oldest.Index) };
+        return kv;
     }
 
     public static KvTables RemoveTombstone(KvTables kv, string key) => kv.Tombstones.TryGetValue(key, out var index)

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Kv;
 
@@ -20,7 +21,7 @@ internal sealed class KvWriter(StateDraft draft)
     public KvRow Put(string key, ReadOnlyMemory<byte> value, ulong flags, KvLockAndTtl? hold)
     {
         var old = Find(key);
-        var sameValue = old is not null && old.Flags == flags && value.Span.SequenceEqual(old.Value);
+        var sameValue = old is not null && old.Flags == flags && IsSame(value, old.Value);
         if (sameValue && old!.Hold == hold && hold is not { Ttl.Ticks: > 0 })
         {
             return old;
@@ -74,9 +75,20 @@ internal sealed class KvWriter(StateDraft draft)
         Follow(key, row.Hold, null);
     }
 
-    /// <summary>Avoids a copy when a decoded command already owns its array.</summary>
-    private static byte[] Own(ReadOnlyMemory<byte> value) =>
-        MemoryMarshal.TryGetArray(value, out var own) && own.Array!.Length == own.Count ? own.Array : value.ToArray();
+    /// <summary>Reads a paged value only if it must.</summary>
+    private static bool IsSame(ReadOnlyMemory<byte> a, ReadOnlyMemory<byte> b) =>
+        a.Length == b.Length && (a.Equals(b) || a.Span.SequenceEqual(b.Span));
+
+    /// <summary>Avoids a copy when the value is paged out already, or a decoded command owns its array.</summary>
+    private ReadOnlyMemory<byte> Own(ReadOnlyMemory<byte> value)
+    {
+        if ((PagedValue.Behind(value) ?? draft.Memory.PageOut(value.Span, draft.Basis.Usage.Total)) is { } paged)
+        {
+            return paged.Memory;
+        }
+
+        return MemoryMarshal.TryGetArray(value, out var own) && own.Array!.Length == own.Count ? value : value.ToArray();
+    }
 
     /// <summary>Skips values written and replaced within one transaction, which were never visible.</summary>
     private void Remember(string key, KvRow row)

@@ -2,13 +2,14 @@ using System.Text.Json.Serialization;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Rollouts;
 
 internal sealed class RolloutDescriptor : Table<RolloutTable>
 {
     public RolloutDescriptor()
-        : base(new(), RolloutJson.Default)
+        : base(new(), RolloutJson.Default, RecordKind.Config)
     {
         Command(64, "set_rollout", ConfigCommands.Recorded<SetRollout>(Apply));
         Command<SetDeployment>(66, "set_deployment", DeploymentCommands.Apply);

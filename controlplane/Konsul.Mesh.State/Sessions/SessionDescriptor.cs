@@ -3,13 +3,14 @@ using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Deadlines;
 using Konsul.Mesh.State.Snapshots;
 using Konsul.Mesh.State.Tables;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Sessions;
 
 internal sealed class SessionDescriptor : Table<SessionTables>, ITrigger<NodeRemoved>, ITrigger<CheckLost>, ITrigger<DeadlineExpired>
 {
     public SessionDescriptor()
-        : base(SessionTables.Empty, SessionJson.Default)
+        : base(SessionTables.Empty, SessionJson.Default, RecordKind.Sessions)
     {
         Command<CreateSession>(32, "create_session", SessionCommands.Apply);
         Command<DestroySession>(33, "destroy_session", SessionCommands.Apply);
@@ -19,7 +20,9 @@ internal sealed class SessionDescriptor : Table<SessionTables>, ITrigger<NodeRem
 
         JsonRecords(33, "Sessions", t => t.Sessions.Values, (t, sessions) =>
             sessions.GroupBy(SessionTables.KeyOf, (_, same) => same.Last()).Aggregate(t, (all, session) => all.With(session)));
-        Digest(t => t.Sessions, (sum, key, session) => sum.Hash(33, (e, _, s) => e.Json(s, SessionJson.Default.Session), key, session));
+        Digest(
+            t => t.Sessions, (sum, key, session) => sum.Summarize(33, (e, _, s) => e.Json(s, SessionJson.Default.Session), key, session),
+            (_, session) => new(RecordKind.Sessions, session.Name));
         Records(34, "SessionsIndex", t => [t.Index], (e, i) => e.Numbers(i), d => d.Number(), (t, all) => t with { Index = all[^1] });
     }
 

@@ -2,15 +2,22 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Snapshots;
 
 /// <summary>Reads the fields that <see cref="RowEncoder"/> wrote, in the same order.</summary>
-internal ref struct RowDecoder(ReadOnlySpan<byte> payload)
+/// <param name="stateSize">The size of the rows that were read so far.</param>
+internal ref struct RowDecoder(ReadOnlySpan<byte> payload, StateMemory memory, long stateSize)
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public ReadOnlySpan<byte> Rest { get; private set; } = payload;
+
+    public readonly StateMemory Memory => memory;
+
+    /// <summary>The rest of the row, as a value that may be paged out.</summary>
+    public readonly ReadOnlyMemory<byte> Value() => memory.PageOut(Rest, stateSize)?.Memory ?? Rest.ToArray();
 
     public readonly T Json<T>(JsonTypeInfo<T> type) => JsonSerializer.Deserialize(Rest, type) ?? throw new FormatException("null");
 

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Snapshots;
 
@@ -21,7 +22,15 @@ internal sealed class RowEncoder
         JsonSerializer.Serialize(json, value, type);
     }
 
-    public void Bytes(ReadOnlySpan<byte> bytes) => _bytes.Write(bytes);
+    public void Bytes(ReadOnlyMemory<byte> bytes)
+    {
+        var destination = _bytes.GetSpan(bytes.Length)[..bytes.Length];
+        if (PagedValue.Behind(bytes) is { } paged)
+            paged.CopyTo(destination);
+        else
+            bytes.Span.CopyTo(destination);
+        _bytes.Advance(bytes.Length);
+    }
 
     public RowEncoder Text(string text)
     {

@@ -1,4 +1,5 @@
 using Konsul.Mesh.State.Snapshots;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Tables;
 
@@ -9,6 +10,9 @@ internal sealed record Section(byte Id, string Name, Action<TableSet, SnapshotWr
 {
     /// <summary>Sections are written and loaded in this order.</summary>
     public int Position { get; set; } = Id;
+
+    /// <summary>Estimates a row's size without decoding it.</summary>
+    public Func<ReadOnlySpan<byte>, long> Measure { get; set; } = RowSize.OfRecord;
 
     public static Section Of<TRow>(
         byte id, string name, Func<TableSet, IEnumerable<TRow>> rows, Action<RowEncoder, TRow> write, Func<RowDecoder, TRow> read,
@@ -28,11 +32,11 @@ internal sealed record Section(byte Id, string Name, Action<TableSet, SnapshotWr
         Loader Open()
         {
             List<TRow> all = [];
-            return new(record => all.Add(read(new(record[SnapshotFormat.RecordHeaderSize..]))), (tables, _) => load(tables, all));
+            return new((_, row) => all.Add(read(row)), (tables, _) => load(tables, all));
         }
     }
 
-    /// <param name="Read">Takes one record, including its header.</param>
+    /// <param name="Read">Takes one record, including its header, and a decoder of its row.</param>
     /// <param name="Finish">Stores the rows in the first set. Rows that it hashed itself also go, with their sum, into the second.</param>
-    internal sealed record Loader(Action<Span<byte>> Read, Action<TableSet, TableSet> Finish);
+    internal sealed record Loader(Action<Span<byte>, RowDecoder> Read, Action<TableSet, TableSet> Finish);
 }

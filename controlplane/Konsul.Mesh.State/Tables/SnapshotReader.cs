@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Konsul.Mesh.State.Snapshots;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Tables;
 
@@ -10,16 +11,26 @@ namespace Konsul.Mesh.State.Tables;
 internal sealed class SnapshotReader
 {
     private readonly StateSchema _schema;
-    private readonly Dictionary<int, Section.Loader> _loaders;
+    private readonly StateMemory _memory;
+    private readonly Dictionary<int, Section> _sections;
 
-    private SnapshotReader(StateSchema schema) =>
-        (_schema, _loaders) = (schema, schema.Sections.ToDictionary(s => (int)s.Id, s => s.Open()));
+    /// <summary>Null once the rows have not fitted. The rest is then only measured, so that the error can give the whole size.</summary>
+    private Dictionary<int, Section.Loader>? _loaders;
+    private long _size;
 
-    /// <returns>With its row digest.</returns>
-    /// <exception cref="SnapshotDamagedException">Names the offset.</exception>
-    public static TableSet Read(StateSchema schema, Stream source)
+    private SnapshotReader(StateSchema schema, StateMemory memory)
     {
-        var (reader, blocks) = (new SnapshotReader(schema), new SnapshotBlocks(source, schema.SectionNames));
+        (_schema, _memory) = (schema, memory);
+        _sections = schema.Sections.ToDictionary(s => (int)s.Id);
+        _loaders = schema.Sections.ToDictionary(s => (int)s.Id, s => s.Open());
+    }
+
+    /// <returns>With its row digest and usage.</returns>
+    /// <exception cref="SnapshotDamagedException">Names the offset.</exception>
+    /// <exception cref="StateTooLargeException">The rows do not fit.</exception>
+    public static TableSet Read(StateSchema schema, Stream source, StateMemory memory)
+    {
+        var (reader, blocks) = (new SnapshotReader(schema, memory), new SnapshotBlocks(source, schema.SectionNames));
         var (next, current) = (new SnapshotBlock(), new SnapshotBlock());
         var index = blocks.ReadHeader(current);
         blocks.Read(current, next);
@@ -49,9 +60,12 @@ internal sealed class SnapshotReader
         for (var at = 0; at < block.End;)
         {
             var (table, length) = (block.TableAt(at), block.LengthAt(at));
+            var record = block.Bytes.AsSpan(at, SnapshotFormat.RecordHeaderSize + length);
+            var row = record[SnapshotFormat.RecordHeaderSize..];
+            _size += _sections[table].Measure(row);
             try
             {
-                _loaders[table].Read(block.Bytes.AsSpan(at, SnapshotFormat.RecordHeaderSize + length));
+                _loaders?[table].Read(record, new RowDecoder(row, _memory, _size));
             }
             catch (Exception e) when (e is JsonException or ArgumentException or InvalidOperationException or FormatException)
             {
@@ -61,20 +75,32 @@ internal sealed class SnapshotReader
 
             at += SnapshotFormat.RecordHeaderSize + length;
         }
+
+        if (_loaders is not null && !_memory.Fits(_size))
+        {
+            _loaders = null;
+        }
     }
 
     private TableSet Build(ulong index, long end)
     {
+        var loaders = _loaders ?? throw new StateTooLargeException(_size);
         try
         {
             var (tables, hashed) = (_schema.Empty.Copy(index, 0), _schema.Empty.Copy(0, 0));
             foreach (var section in _schema.Sections)
             {
-                _loaders[section.Id].Finish(tables, hashed);
+                loaders[section.Id].Finish(tables, hashed);
+                loaders.Remove(section.Id);
             }
 
-            tables.RowDigest = _schema.DigestRows(hashed, tables, new RowSum());
+            _schema.Summarize(hashed, tables, new RowSum());
             return tables;
+        }
+        catch (OutOfMemoryException)
+        {
+            // The rows have fitted, but not the maps that are derived from them.
+            throw new StateTooLargeException(_size);
         }
         catch (ArgumentException e)
         {

@@ -1,14 +1,21 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.State.Tables;
 
 /// <summary>
 /// A mutable copy of the current view that is published or discarded as a whole, which makes commands and batches atomic.
 /// </summary>
-internal sealed class StateDraft(TableSet from, ulong logIndex)
+/// <param name="memory">Null for a draft that will be discarded.</param>
+internal sealed class StateDraft(TableSet from, ulong logIndex, StateMemory? memory = null)
 {
+    /// <summary>The tables that the edits started from, with their digest and usage.</summary>
+    public TableSet Basis { get; private set; } = from;
+
+    public StateMemory Memory { get; } = memory ?? StateMemory.Heap;
+
     /// <summary>Each table's folder adds an extension property for its value.</summary>
     public TableSet Tables { get; private set; } = from.Copy(logIndex + from.IndexOffset, from.IndexOffset);
 
@@ -37,10 +44,12 @@ internal sealed class StateDraft(TableSet from, ulong logIndex)
     }
 
     /// <summary>Copies every table from another state. Future indexes will exceed all of that state's.</summary>
+    /// <param name="other">As it was read, so that its digest and usage are those of its rows.</param>
     public void Replace(TableSet other)
     {
         var index = Math.Max(Index, other.Index + 1);
         Tables = other.Copy(index, index - logIndex);
+        Basis = other;
         Restored = true;
     }
 

@@ -42,10 +42,17 @@ internal sealed class StateSchema
         throw new UnknownCommandException($"There is no encoding for {command.GetType().Name}.");
     }
 
-    /// <summary>The sum over the rows of <paramref name="after"/>, from that of <paramref name="before"/>.</summary>
-    public UInt128 DigestRows(TableSet before, TableSet after, RowSum sum)
+    /// <summary>Sets the row digest and the usage of <paramref name="after"/>, from those of <paramref name="before"/>.</summary>
+    public void Summarize(TableSet before, TableSet after, RowSum sum)
     {
-        sum.Value = before.RowDigest;
+        SumChanges(before, after, sum);
+        after.RowDigest = sum.Digest;
+        after.Usage = before.Usage.With(sum.Changes);
+    }
+
+    public void SumChanges(TableSet before, TableSet after, RowSum sum)
+    {
+        sum.Restart(before.RowDigest);
         for (var slot = 0; slot < Descriptors.Length; slot++)
         {
             if (before.Slots[slot] != after.Slots[slot])
@@ -53,8 +60,6 @@ internal sealed class StateSchema
                 Descriptors[slot].DigestRows(before, after, sum);
             }
         }
-
-        return sum.Value;
     }
 
     /// <summary>Rows are written in the order of their keys, so equal content gives equal bytes.</summary>

@@ -1,3 +1,5 @@
+using Konsul.Mesh.State.Usage;
+
 namespace Konsul.Mesh.State.Tables;
 
 /// <summary>One immutable value per table. Never modified once a view holds it.</summary>
@@ -12,6 +14,8 @@ internal sealed class TableSet(StateSchema schema, object?[] tables)
 
     /// <summary>The sum of all row hashes.</summary>
     public UInt128 RowDigest { get; set; }
+
+    public StateUsage Usage { get; set; } = StateUsage.Empty;
 
     public ReadOnlySpan<object?> Slots => tables;
 

@@ -60,6 +60,9 @@ public static class ApiErrorCode
     /// </summary>
     public const string FeatureUnavailable = "feature-unavailable";
 
+    /// <summary>The write does not fit into the quota of the servers' state. Deletions still work. The status is 507.</summary>
+    public const string QuotaExceeded = "quota-exceeded";
+
     /// <summary>The servers have no leader. The status is 500 or 503.</summary>
     public const string NoLeader = "no-leader";
 

@@ -8,6 +8,9 @@ public static class ServerFeatures
     /// <summary>Forgetting the past values of a key.</summary>
     public const string KvPurge = "kv_purge";
 
+    /// <summary>Dropping past values, tombstones and config revisions to keep the state within its quota.</summary>
+    public const string HistoryCompaction = "history_compaction";
+
     /// <summary>
     /// The features that every <see cref="SupportedVersions">supported</see> server has. Nothing here waits for them, but they are still
     /// announced, because a 0.5.0 server holds back each one until all servers do.
@@ -21,5 +24,5 @@ public static class ServerFeatures
     ];
 
     /// <summary>The features of this build.</summary>
-    public static ImmutableArray<string> Current { get; } = [.. Baseline.Add(KvPurge).Order(StringComparer.Ordinal)];
+    public static ImmutableArray<string> Current { get; } = [.. Baseline.AddRange(KvPurge, HistoryCompaction).Order(StringComparer.Ordinal)];
 }

@@ -15,6 +15,8 @@ using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Snapshots;
 using Konsul.Mesh.State.Tests.Commands;
+using Konsul.Mesh.State.Transactions;
+
 using static Konsul.Mesh.State.Tests.StoreFixture;
 
 namespace Konsul.Mesh.State.Tests;
@@ -91,7 +93,11 @@ public sealed class StoredBytesTests
     ];
 
     private static readonly Command[] PurgeLog =
-        [new KvSet { Key = "plain", Value = new byte[] { 3 } }, new KvPurge { Key = "pla", Recurse = true }];
+    [
+        new KvSet { Key = "plain", Value = new byte[] { 3 } },
+        new KvPurge { Key = "pla", Recurse = true },
+        new CompactHistory { Part = HistoryPart.Revisions },
+    ];
 
     [Fact]
     public void Apply_EveryKindOfCommand_GivesThePinnedBytesDigestsAndSnapshot()

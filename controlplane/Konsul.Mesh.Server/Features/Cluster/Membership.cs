@@ -268,7 +268,9 @@ internal sealed class Membership : IAsyncDisposable
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var view = _state.View;
             var listed = view.Cluster.Server(Self(identity).Id);
-            var isDue = listed is null ? _node is null : !AnnouncedFeatures.IsCurrent(view, listed);
+            var isDue = listed is null
+                ? _node is null
+                : !AnnouncedFeatures.IsCurrent(view, listed) || AnnouncedQuotas.Of(view, listed.Name) != identity.Quota;
             if (!isDue)
             {
                 continue;

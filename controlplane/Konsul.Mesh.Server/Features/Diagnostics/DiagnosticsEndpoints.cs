@@ -44,6 +44,12 @@ internal sealed class DiagnosticsEndpoints(
         new ApiRoute(DiagnosisRoutes.Explain.Path) { Namespaced = true }.Get(RouteRule.Handler, ExplainAsync),
     ];
 
+    private IEnumerable<Finding> StateSize(MeshFacts facts)
+    {
+        var (quota, server) = state.Quota!.Smallest();
+        return new QuotaFindings(facts.View.Usage, facts.Sees).All(quota, server).Select(finding => finding.About(facts.Datacenter));
+    }
+
     private async Task CheckAsync(ApiContext context)
     {
         var hasLeader = await HasLeaderAsync(context);
@@ -69,6 +75,7 @@ internal sealed class DiagnosticsEndpoints(
         [
             new("cluster", "quorum", "There is a leader, and every server is healthy", Operator(() => cluster.Quorum(servers))),
             new("cluster", "server-storage", "The servers' disks respond and have room", Operator(cluster.Storage)),
+            new("cluster", "state-size", "The state is well below its quota", Operator(() => StateSize(facts))),
             new("cluster", "server-load", "No server sheds load", Operator(cluster.Load)),
             new("cluster", "server-versions", "The servers run one version", Operator(cluster.Versions)),
             new("cluster", "server-clocks", "The servers' clocks agree", Operator(cluster.Clocks)),

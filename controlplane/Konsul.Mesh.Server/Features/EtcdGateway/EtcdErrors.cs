@@ -29,6 +29,7 @@ internal static class EtcdErrors
         : refused is { Status: 403, Message: AclCaller.NotFound } ? Of(StatusCode.Unauthenticated, "etcdserver: invalid auth token")
         : refused.Status == 403 ? Of(StatusCode.PermissionDenied, PermissionDenied)
         : refused.Status == 503 ? Of(StatusCode.ResourceExhausted, "etcdserver: too many requests")
+        : refused.Status == 507 ? Of(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded")
         : refused.Status < 500 ? Invalid(refused.Message)
         : Of(StatusCode.Unavailable, refused.Message);
 }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Server.Authorization;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State;
@@ -62,11 +63,18 @@ internal sealed class PrimaryReplicator(
         LastSuccess = time.GetUtcNow();
         lag.Applied();
 
-        // The gate would throw and so hold back the remaining changes too, such as the deletion of a token.
-        async Task<(Command Change, string? Reason)> ApplyAsync(Command change) =>
-            change.RequiredFeature() is { } feature && !state.Features.IsEnabled(feature)
-            ? (change, $"not every server of this datacenter supports {feature} yet")
-            : (change, await state.TryProposeAsync(Stamped(change), cancellation) is { Success: false } r ? r.Reason : null);
+        // An exception would hold back the remaining changes too, such as the deletion of a token.
+        async Task<(Command Change, string? Reason)> ApplyAsync(Command change)
+        {
+            try
+            {
+                return (change, await state.TryProposeAsync(Stamped(change), cancellation) is { Success: false } r ? r.Reason : null);
+            }
+            catch (ApiException e) when (e.Code is ApiErrorCode.FeatureUnavailable or ApiErrorCode.QuotaExceeded)
+            {
+                return (change, e.Message);
+            }
+        }
 
         Command Stamped(Command change) => change is ConfigCommand config ? config with { Stamp = StampOf(primary) } : change;
     }
@@ -99,7 +107,7 @@ internal sealed class PrimaryReplicator(
             var result = await state.TryProposeAsync(new ApplyConfigSet { Changes = set, Stamp = stamp }, cancellation);
             return result.Success ? [.. changes.Except<Command>(entries, ReferenceEqualityComparer.Instance)] : null;
         }
-        catch (ApiException e) when (e.Status == 413)
+        catch (ApiException e) when (e.Code is ApiErrorCode.TooLarge or ApiErrorCode.QuotaExceeded)
         {
             // Once the independent entries are written singly, those that remain may fit.
             return null;

@@ -7,6 +7,7 @@ using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
@@ -48,13 +49,27 @@ internal sealed class AgentRegistry(ReplicatedState state, Heartbeats heartbeats
             commands.AddRange(Changes(request, ManifestOf(catalog, node.Name)));
         }
 
-        // A check that was removed meanwhile fails the batch; the manifest tells the agent.
         if (commands.Count > 0)
-            await state.TryProposeAsync(new Batch { Commands = [.. commands] }, cancellation);
+            await WriteAsync(commands, cancellation);
         var view = state.View;
         var manifest = ManifestOf(view.Catalog, node.Name);
         var version = CheckDigest.Hash(JsonSerializer.SerializeToUtf8Bytes(manifest, AgentProtocol.Default.NodeManifest));
         return new SyncResponse(view.Index, version, version == request.Version ? null : manifest);
+    }
+
+    /// <summary>A check that was removed meanwhile fails the batch. The manifest tells the agent what was not written.</summary>
+    private async Task WriteAsync(List<Command> commands, CancellationToken cancellation)
+    {
+        try
+        {
+            await state.TryProposeAsync(commands is [var only] ? only : new Batch { Commands = [.. commands] }, cancellation);
+        }
+        catch (ApiException e) when (e.Code == ApiErrorCode.QuotaExceeded)
+        {
+            // One record that does not fit must not hold back the node's health or its deregistrations.
+            foreach (var command in commands.Count > 1 ? commands : [])
+                await WriteAsync([command], cancellation);
+        }
     }
 
     /// <summary>Sidecars that register themselves may share the node. Their entries and the leader's checks are not the agent's.</summary>

@@ -27,7 +27,8 @@ internal static class OwnRegistration
     public static async Task EnsureAsync(
         ReplicatedState state, ServerIdentity identity, ServerMember member, CancellationToken cancellationToken)
     {
-        await state.ProposeAsync(new Batch { Commands = [new RegisterServer { Server = member }, Of(identity)] }, cancellationToken);
+        Command[] records = [new RegisterServer { Server = member }, Of(identity), AnnouncedQuotas.Announce(member.Name, identity.Quota)];
+        await state.ProposeAsync(new Batch { Commands = [.. records] }, cancellationToken);
         if (!state.View.Catalog.AssignsVirtualAddresses)
             await state.ProposeAsync(new AssignVirtualAddresses(), cancellationToken);
     }

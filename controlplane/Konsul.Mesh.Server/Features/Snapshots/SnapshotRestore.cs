@@ -7,6 +7,7 @@ using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Snapshots;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
 
@@ -67,7 +68,8 @@ internal sealed class SnapshotRestore(ReplicatedState state, Func<StateView, Can
     /// <summary>Overwrites the stream, a scratch file, if the state to restore differs from the snapshot's.</summary>
     private async Task PrepareAsync(Stream snapshot, CancellationToken cancellation)
     {
-        var store = new StateStore();
+        var memory = new RestoreMemory(state);
+        var store = new StateStore(memory);
         try
         {
             store.Restore(snapshot);
@@ -75,6 +77,10 @@ internal sealed class SnapshotRestore(ReplicatedState state, Func<StateView, Can
         catch (SnapshotDamagedException e)
         {
             throw new SnapshotRefusedException(e.Message);
+        }
+        catch (StateTooLargeException e)
+        {
+            throw memory.Refusal(e.Size);
         }
 
         var prepared = await prepare(store.View, cancellation);

@@ -213,6 +213,20 @@ groups:
         annotations:
           summary: The {{ $labels.disk }} disk of server {{ $labels.instance }} is nearly full.
           fix: '`konsulctl check` shows the path. Free space on that volume or enlarge it.'
+      - alert: KonsulStateFilling
+        expr: sum without (kind) (konsul_server_state_size_bytes{kind!="history"}) / konsul_server_state_quota_bytes > 0.7
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The state on server {{ $labels.instance }} takes {{ $value | humanizePercentage }} of its quota.
+          fix: '`konsulctl check` names the largest consumers. Delete what is not needed, or give the servers more memory.'
+      - alert: KonsulStateFull
+        expr: sum without (kind) (konsul_server_state_size_bytes{kind!="history"}) / konsul_server_state_quota_bytes > 0.97
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The state on server {{ $labels.instance }} has reached its quota, so most writes are refused.
+          fix: '`konsulctl check` names the largest consumers. Delete what is not needed, or give the servers more memory.'
       - alert: KonsulServerStalled
         expr: konsul_server_stalled == 1
         for: 1m

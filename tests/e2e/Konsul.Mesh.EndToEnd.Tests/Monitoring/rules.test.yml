@@ -78,6 +78,10 @@ tests:
       - {series: 'konsul_raft_fsync_duration_seconds_bucket{instance="s1", le="+Inf"}', values: 0+100x60}
       - {series: 'konsul_raft_disk_full{instance="s1"}', values: 0x30 1x29}
       - {series: 'konsul_server_disk_low{instance="s1", disk="audit"}', values: 0x30 1x29}
+      - {series: 'konsul_server_state_quota_bytes{instance="s1"}', values: 100x60}
+      - {series: 'konsul_server_state_size_bytes{instance="s1", kind="keys"}', values: 50x30 90x29}
+      - {series: 'konsul_server_state_size_bytes{instance="s1", kind="services"}', values: 10x60}
+      - {series: 'konsul_server_state_size_bytes{instance="s1", kind="history"}', values: 40x60}
       - {series: 'konsul_server_stalled{instance="s1"}', values: 0x30 1x29}
       - {series: 'konsul_server_audit_failing{instance="s1"}', values: 0x30 1x29}
       - {series: 'konsul_http_requests_total{route="/v1/kv/", status="200"}', values: 0+100x60}
@@ -136,6 +140,8 @@ tests:
           - {labels: '{alertname="KonsulSlowDisk"}', value: 1}
           - {labels: '{alertname="KonsulDiskFull"}', value: 1}
           - {labels: '{alertname="KonsulDiskFilling"}', value: 1}
+          - {labels: '{alertname="KonsulStateFilling"}', value: 1}
+          - {labels: '{alertname="KonsulStateFull"}', value: 1}
           - {labels: '{alertname="KonsulServerStalled"}', value: 1}
           - {labels: '{alertname="KonsulAuditLogFailing"}', value: 1}
           - {labels: '{alertname="KonsulApiErrors"}', value: 1}

@@ -25,10 +25,12 @@ public sealed class LargeSnapshotTests
             var store = Filled(list);
             var restored = new StateStore();
             restored.Restore(new MemoryStream(Written(store.View)));
+            var recounted = new RowSum();
+            StateView.Schema.SumChanges(StateView.Schema.Empty, restored.View.Tables, recounted);
 
             return StateHash.Compute(restored.View) == StateHash.Compute(store.View)
                 && restored.View.Tables.RowDigest == store.View.Tables.RowDigest
-                && restored.View.Tables.RowDigest == StateView.Schema.DigestRows(StateView.Schema.Empty, restored.View.Tables, new())
+                && restored.View.Tables.RowDigest == recounted.Digest
                 && restored.View.Kv.Count == list.Count;
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(20).WithEndSize(30));
     }

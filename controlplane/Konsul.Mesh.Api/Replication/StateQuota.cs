@@ -1,0 +1,103 @@
+using System.Globalization;
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.Usage;
+
+namespace Konsul.Mesh.Api.Replication;
+
+/// <summary>
+/// Admits this server's writes by the <see cref="QuotaRules"/>, before they enter the log. The state machine knows no quota, so servers
+/// with different limits still agree on every entry.
+/// </summary>
+public sealed class StateQuota
+{
+    private readonly ReplicatedState _state;
+    private readonly Lock _gate = new();
+    private volatile StateUsage _baseline = StateUsage.Empty;
+    private long _lastLimit;
+    private long _inFlight;
+    private TaskCompletionSource? _released;
+
+    /// <param name="own">What this server can hold.</param>
+    public StateQuota(ReplicatedState state, long own)
+    {
+        (_state, Own, _lastLimit) = (state, own, own);
+        state.Changed += FollowBaseline;
+    }
+
+    public long Own { get; }
+
+    /// <summary>The smallest quota of the voters, and whose it is. A stopped voter counts, because it will have to catch up.</summary>
+    public (long Bytes, string Server) Smallest()
+    {
+        var view = _state.View;
+        var smallest = (Bytes: Own, Server: _state.NodeName);
+        foreach (var server in view.Cluster.Servers)
+        {
+            var announced = server.Name == _state.NodeName ? null : AnnouncedQuotas.Of(view, server.Name);
+            if (announced is { } quota && quota < smallest.Bytes && IsVoter(server))
+                smallest = (quota, server.Name);
+        }
+
+        Volatile.Write(ref _lastLimit, smallest.Bytes);
+        return smallest;
+    }
+
+    /// <summary>Holds room for a write until <see cref="Release"/>. It waits if the writes in flight decide whether there is any.</summary>
+    /// <returns>False if there is no room.</returns>
+    public async ValueTask<bool> TryReserveAsync(WritePriority priority, Growth growth, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var quota = Smallest().Bytes;
+            Task released;
+            lock (_gate)
+            {
+                var view = _state.View;
+                var rules = new QuotaRules(quota, view.Usage, _baseline);
+
+                // Each of the other servers may have as much in flight as this one.
+                if (rules.Admits(priority, growth, _inFlight * Math.Max(view.Cluster.ServerCount, 1)))
+                {
+                    _inFlight += growth.Bytes;
+                    return true;
+                }
+
+                if (!rules.Admits(priority, growth, inFlight: 0))
+                    return false;
+                released = (_released ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+
+            await released.WaitAsync(cancellation);
+        }
+    }
+
+    public void Release(Growth growth)
+    {
+        lock (_gate)
+        {
+            _inFlight -= growth.Bytes;
+            _released?.SetResult();
+            _released = null;
+        }
+    }
+
+    /// <summary>Names no consumer, because the writer may not be allowed to see them.</summary>
+    public ApiException Refusal() => ApiException.QuotaExceeded(
+        $"The servers' state has reached its quota of {SizeText.Of(Smallest().Bytes)}, so this write was refused. "
+        + "Delete data, or give the servers more memory. \"konsulctl check\" names the largest consumers");
+
+    private bool IsVoter(ServerMember server) =>
+        _state.Consensus is not { } raft
+        || raft.Consensus.Members.Any(member => member.IsVoter && member.Id.ToString("x16", CultureInfo.InvariantCulture) == server.Id);
+
+    private void FollowBaseline(StateChange change)
+    {
+        var usage = change.After.Usage;
+        if (change.Restored || usage.Live <= Volatile.Read(ref _lastLimit))
+            _baseline = usage;
+    }
+}

@@ -1,0 +1,24 @@
+using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.State.Usage;
+
+namespace Konsul.Mesh.Server.Features.Snapshots;
+
+/// <summary>Holds a snapshot that is being checked, and takes only one that every voter can hold beside its state.</summary>
+internal sealed class RestoreMemory(ReplicatedState state) : StateMemory
+{
+    private readonly (long Bytes, string Server) _quota = state.Quota!.Smallest();
+
+    /// <summary>A state that is beyond the quota, perhaps because that was lowered, can still be saved and restored.</summary>
+    private readonly long _currentSize = state.View.Usage.Total;
+
+    public override bool Fits(long stateSize) => stateSize <= Math.Max(QuotaRules.Ceiling(_quota.Bytes), _currentSize + SizeText.MiB);
+
+    public override PagedValue? PageOut(ReadOnlySpan<byte> value, long stateSize) => state.Store.Memory.PageOut(value, stateSize);
+
+    public ApiException Refusal(long snapshotSize) => ApiException.QuotaExceeded(
+        $"The snapshot was rejected and nothing was restored: its state takes {SizeText.Of(snapshotSize)}, and the quota of "
+        + $"{_quota.Server} is {SizeText.Of(_quota.Bytes)}. Give every server a memory limit of {MemoryLimit.For(snapshotSize)}, "
+        + "and raise --state-quota-mib if it is set");
+}
