@@ -146,6 +146,9 @@ suite replacements 'mesh gateways, servers, disks and addresses that are replace
   runs=alone namespaces=Replacements -- \
   "${harness[@]}" "$e2e"/{Deployments,Replacements,Soak} "${server[@]}" "${engine[@]}" project:Proxy.NodeAgent \
   "$features"/{Autopilot,Cluster,Federation,Peerings}
+suite capacity 'servers that are filled, restored, crashed, replaced and emptied at 512 MiB (root; SEED=1 RECORDS=all ENGINE=raft)' \
+  runs=alone namespaces=Capacity -- \
+  "${harness[@]}" "$e2e/Capacity" "${storage[@]}" "$plane".{Api,Server}/Replication "$features"/{Quota,Snapshots}
 suite neighbors 'steady clients beside others that cancel, reconnect, stall, idle or flood' \
   runs=alone namespaces=Neighbors -- \
   "${harness[@]}" "$e2e/Neighbors" "${engine[@]}"

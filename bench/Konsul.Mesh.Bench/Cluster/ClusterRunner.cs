@@ -64,6 +64,8 @@ internal sealed class ClusterRunner(BenchOptions options, TimeProvider time, Tex
                 figures.AddRange(TransferFigures.Compare(own, before));
             }
         });
+        await PartAsync("capacity", async part =>
+            figures.AddRange(await new CapacityFigures(options, part, time, output).RunAsync(requests, cancel)));
         await PartAsync("state", part => AloneAsync(part, async konsul =>
             figures.AddRange(await new StateFigures(options, konsul, part, time, output).RunAsync(cancel))));
         return new ClusterReport(time.GetUtcNow(), Machine.Describe(), options.Rounds, options.Duration.TotalSeconds, settings, failed, rows, figures);

@@ -10,9 +10,19 @@ internal sealed class KeyFiller(KonsulCluster cluster, int keys, int valueBytes,
 {
     private const int Clients = 8;
 
-    /// <summary>The server's limits for a transaction are 128 operations and 512 KiB of JSON.</summary>
-    private readonly int _batch = Math.Clamp(256 * 1024 / valueBytes, 1, 128);
+    private readonly int _batch = BatchSize(valueBytes);
     private int _next;
+
+    /// <summary>The server's limits for a transaction are 128 operations and 512 KiB of JSON.</summary>
+    public static int BatchSize(int valueBytes) => Math.Clamp(256 * 1024 / valueBytes, 1, 128);
+
+    /// <summary>Values are distinct and incompressible.</summary>
+    public static (string Key, byte[] Value) Pair(int key, int valueBytes)
+    {
+        var value = new byte[valueBytes];
+        new Random(key).NextBytes(value);
+        return (string.Create(CultureInfo.InvariantCulture, $"fill/{key:d9}"), value);
+    }
 
     public async Task<TimeSpan> RunAsync(int server, CancellationToken cancel)
     {
@@ -35,12 +45,9 @@ internal sealed class KeyFiller(KonsulCluster cluster, int keys, int valueBytes,
         }
     }
 
-    /// <summary>Values are distinct and incompressible.</summary>
     private JsonObject Operation(int key)
     {
-        var value = new byte[valueBytes];
-        new Random(key).NextBytes(value);
-        var name = string.Create(CultureInfo.InvariantCulture, $"fill/{key:d9}");
+        var (name, value) = Pair(key, valueBytes);
         return new() { ["KV"] = new JsonObject { ["Verb"] = "set", ["Key"] = name, ["Value"] = Convert.ToBase64String(value) } };
     }
 }

@@ -42,9 +42,13 @@ public sealed class StateQuota
                 smallest = (quota, server.Name);
         }
 
-        Volatile.Write(ref _lastLimit, smallest.Bytes);
+        if (Interlocked.Exchange(ref _lastLimit, smallest.Bytes) != smallest.Bytes)
+            RenewReserve();
         return smallest;
     }
+
+    /// <summary>Counts the reserve from the present state, which may have grown under a larger quota.</summary>
+    public void RenewReserve() => _baseline = _state.View.Usage;
 
     /// <summary>Holds room for a write until <see cref="Release"/>. It waits if the writes in flight decide whether there is any.</summary>
     /// <returns>False if there is no room.</returns>

@@ -33,6 +33,7 @@ internal sealed class QuotaModule
                 SizeText.Of(settings.Memory.Quota), settings.Memory, MemoryLimit.For(settings.Quota - 1));
         }
 
+        _server.Quota.RenewReserve();
         Repeat("Cannot compact the history", new HistoryCompactor(_server.State, _server.Quota).RunAsync);
         Repeat("Cannot take a snapshot of the smaller state", _snapshots.RunAsync);
         Repeat("Cannot compact the value log", CompactValuesAsync);

@@ -142,9 +142,9 @@ public sealed class QuotaTests
         }
 
         // The heap of the tests is beyond this limit already.
-        static ServerSettings Tiny(ServerSettings settings) => settings with { Memory = new(1 << 20) };
+        static ServerSettings Tiny(ServerSettings settings) => settings with { Memory = new(2 << 20) };
         var error = await Assert.ThrowsAsync<StartupException>(() => TestServer.StartAsync(directory: directory, change: Tiny));
-        Assert.Contains("memory limit of 1 MiB. Start it with a limit of 64 MiB", error.Message, StringComparison.Ordinal);
+        Assert.Contains("memory limit of 2 MiB. Start it with a limit of 64 MiB", error.Message, StringComparison.Ordinal);
 
         await using (var large = await TestServer.StartAsync(directory: directory))
         {
@@ -155,6 +155,25 @@ public sealed class QuotaTests
 
         await using (var small = await TestServer.StartAsync(directory: directory, change: Tiny))
             await small.MustPutAsync("/v1/kv/app/0", "fits");
+        Directory.Delete(Path.GetDirectoryName(directory)!, recursive: true);
+    }
+
+    [Fact]
+    public async Task Restart_WithAQuotaFarBelowTheState_StillTakesNewInstances()
+    {
+        var directory = TestServer.NewDirectory();
+        await using (var large = await TestServer.StartAsync(directory: directory))
+        {
+            for (var i = 0; i < 20; i++)
+                await large.MustPutAsync("/v1/agent/service/register", $$"""{"ID":"web-{{i}}","Name":"web","Tags":["{{Large}}"]}""");
+        }
+
+        await using (var small = await TestServer.StartAsync(directory: directory, change: Limited))
+        {
+            await small.MustPutAsync("/v1/agent/service/register", """{"ID":"web-new","Name":"web"}""");
+            Assert.Equal(HttpStatusCode.InsufficientStorage, (await small.PutAsync("/v1/kv/a", "b")).Status);
+        }
+
         Directory.Delete(Path.GetDirectoryName(directory)!, recursive: true);
     }
 
