@@ -8,6 +8,9 @@ public static class ServerFeatures
     /// <summary>Forgetting the past values of a key.</summary>
     public const string KvPurge = "kv_purge";
 
+    /// <summary>Dropping past values, tombstones and config revisions to keep the state within its quota.</summary>
+    public const string HistoryCompaction = "history_compaction";
+
     /// <summary>A restore that keeps what is running and lowers no fencing token.</summary>
     public const string LiveRestore = "live_restore";
 
@@ -24,5 +27,6 @@ public static class ServerFeatures
     ];
 
     /// <summary>The features of this build.</summary>
-    public static ImmutableArray<string> Current { get; } = [.. Baseline.Add(KvPurge).Add(LiveRestore).Order(StringComparer.Ordinal)];
+    public static ImmutableArray<string> Current { get; } =
+        [.. Baseline.AddRange(KvPurge, HistoryCompaction, LiveRestore).Order(StringComparer.Ordinal)];
 }

@@ -10,6 +10,7 @@ using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Restores;
 using Konsul.Mesh.State.Snapshots;
+using Konsul.Mesh.State.Usage;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
 
@@ -124,7 +125,8 @@ internal sealed class SnapshotRestore(
     /// <summary>Overwrites the stream, a scratch file, if the state to restore differs from the snapshot's.</summary>
     private async Task PrepareAsync(Stream snapshot, CancellationToken cancellation)
     {
-        var store = new StateStore();
+        var memory = new RestoreMemory(state);
+        var store = new StateStore(memory);
         try
         {
             store.Restore(snapshot);
@@ -132,6 +134,10 @@ internal sealed class SnapshotRestore(
         catch (SnapshotDamagedException e)
         {
             throw new SnapshotRefusedException(e.Message);
+        }
+        catch (StateTooLargeException e)
+        {
+            throw memory.Refusal(e.Size);
         }
 
         var prepared = await prepare(store.View, cancellation);
