@@ -18,7 +18,8 @@ public interface IAclResolver
     /// <param name="secret">As presented; null or empty for the anonymous token.</param>
     AclCaller? Find(string? secret);
 
-    /// <summary>If the token is unknown here, waits briefly for the writes that other servers have acknowledged.</summary>
+    /// <summary>If the token is unknown here, waits briefly until it has arrived or is known not to exist.</summary>
+    /// <exception cref="Errors.ApiException">500: that cannot be known now.</exception>
     ValueTask CatchUpAsync(string secret, CancellationToken cancellation) => default;
 
     /// <summary>The catalog's node, which tells whether a name is a pod's.</summary>

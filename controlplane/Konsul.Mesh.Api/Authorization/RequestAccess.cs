@@ -49,6 +49,7 @@ public sealed class RequestAccess
         acl.Enabled ? new(acl, secret, AuditScope.Current) : AuditScope.Current is { } audit ? new(null, null, audit) : Unchecked;
 
     /// <summary>Like <see cref="Of"/>, but also finds a token that another server has only just issued.</summary>
+    /// <exception cref="ApiException">403: no token has that secret. 500: this server cannot know whether one has.</exception>
     public static async ValueTask<RequestAccess> OfAsync(IAclResolver acl, string? secret, CancellationToken cancellation)
     {
         if (acl.Enabled && !string.IsNullOrEmpty(secret))

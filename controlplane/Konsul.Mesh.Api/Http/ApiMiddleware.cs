@@ -58,6 +58,9 @@ public sealed class ApiMiddleware
     /// <summary>The server restarted without a leader and has its tokens, so a stale read need not wait for one.</summary>
     public bool HasSavedState { get; set; }
 
+    /// <summary>Waits until a starting server has a state to answer from, or throws. Null for a node agent.</summary>
+    public Func<CancellationToken, ValueTask>? WaitUntilLoaded { get; init; }
+
     public async Task InvokeAsync(HttpContext http)
     {
         var started = _time.GetTimestamp();
@@ -135,6 +138,9 @@ public sealed class ApiMiddleware
         if (!_entered.IsCompleted
             && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null && !(HasSavedState && context.Query.Has("stale")))))
             await HoldAsync(context.Aborted);
+        var readsState = !context.Route.ServesWhileStarting || (isChecked && _acl.Enabled);
+        if (readsState && WaitUntilLoaded is { } waitUntilLoaded)
+            await waitUntilLoaded(context.Aborted);
 
         // While a write was held, a returning primary may have learned that it has been replaced.
         if (_settings.Remote is { } remote && (context.Route.IsShared || context.IsGlobal) && remote.PrimaryName is { } primary)
@@ -175,7 +181,7 @@ public sealed class ApiMiddleware
         }
         catch (TimeoutException)
         {
-            // Let the handler report the error.
+            // The state may still be good for a stale read. If not, the steps that follow report the error.
         }
     }
 

@@ -48,6 +48,9 @@ public sealed record ApiRoute(string Pattern, string? Missing = null)
     /// <summary>Reads are audited too, and every request is refused while the audit log cannot be written.</summary>
     public bool Sensitive { get; init; }
 
+    /// <summary>Is about this process and not the state, so a server answers before it has loaded that.</summary>
+    public bool ServesWhileStarting { get; init; }
+
     public bool IsPrefix => Pattern.EndsWith('/');
 
     /// <summary>The value of the Allow header.</summary>

@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Konsul.Mesh.Api.Authorization;
-using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
-using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Server.Authorization;
@@ -16,13 +15,14 @@ namespace Konsul.Mesh.Server.Authorization;
 /// change. The caches are weak, so entries are collected with their records.
 /// </summary>
 internal sealed class AclResolver(
-    ReplicatedState state, ClusterSecurity security, string datacenter, TimeProvider time, ILogger<AclResolver> log) : IAclResolver
+    ReplicatedState state, StateGate gate, ClusterSecurity security, string datacenter, TimeProvider time, ILogger<AclResolver> log)
+    : IAclResolver
 {
-    /// <summary>Bounds the wait of a request with a wrong token while the leader is silent.</summary>
-    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
-
     private readonly ConditionalWeakTable<AclToken, Compiled> _callers = [];
     private readonly ConditionalWeakTable<AclPolicy, Parsed> _rules = [];
+
+    /// <summary>Set by federation, which is created later.</summary>
+    public IPrimaryTokens? Primary { get; set; }
 
     public bool Enabled => security.HasAcls;
 
@@ -55,17 +55,13 @@ internal sealed class AclResolver(
 
     public async ValueTask CatchUpAsync(string secret, CancellationToken cancellation)
     {
-        if (state.View.Acl.TokenBySecret(secret) is not null || state.Log.Status.Leader.Length == 0)
+        if (IsKnown())
             return;
-        using var deadline = new Deadline(CatchUpTimeout, time, cancellation);
-        try
-        {
-            await state.BarrierAsync(deadline.Token);
-        }
-        catch (Exception e) when (e is ApiException or OperationCanceledException && !cancellation.IsCancellationRequested)
-        {
-            // Without a leader, this server's own state decides.
-        }
+        await gate.CatchUpAsync("the ACL token", cancellation);
+        if (!IsKnown() && Primary is { } primary)
+            await primary.WaitForAsync(secret, cancellation);
+
+        bool IsKnown() => state.View.Acl.TokenBySecret(secret) is not null;
     }
 
     private IAclAuthorizer Compile(AclPolicy[] policies, AclMode mode)

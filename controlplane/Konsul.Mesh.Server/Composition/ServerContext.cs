@@ -1,4 +1,3 @@
-using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Features.Workloads;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
@@ -27,7 +26,8 @@ internal sealed class ServerContext
         Own(new StateMetrics(State, parts.Mesh.Log));
         Staleness = new StalenessMonitor(State, parts.Readiness, Logger<StalenessMonitor>());
         Security = new ClusterSecurity(State, settings, Logger<ClusterSecurity>());
-        Acl = new AclResolver(State, Security, Datacenter, Time, Logger<AclResolver>());
+        Gate = new StateGate(State, Time);
+        Acl = new AclResolver(State, Gate, Security, Datacenter, Time, Logger<AclResolver>());
         (ApiMetrics, Timers, Presence) = (new(parts.Metrics), new(Time), new(Time));
         Pace = new FleetPace(() => State.View.Catalog, Time);
         Heartbeats = new Heartbeats(Presence, Pace);
@@ -50,7 +50,9 @@ internal sealed class ServerContext
 
     public ClusterSecurity Security { get; }
 
-    public IAclResolver Acl { get; }
+    public StateGate Gate { get; }
+
+    public AclResolver Acl { get; }
 
     public HttpApiMetrics ApiMetrics { get; }
 

@@ -55,7 +55,6 @@ namespace Konsul.Mesh.Server.Startup;
 /// </summary>
 internal sealed class ServerModules
 {
-    private readonly TaskCompletionSource _entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ServerContext _server;
     private readonly HttpsCredentials? _https;
     private readonly CallerIdentity _callers;
@@ -75,7 +74,7 @@ internal sealed class ServerModules
     {
         _server = server;
         _https = https;
-        _callers = new CallerIdentity(server.State, server.Acl);
+        _callers = new CallerIdentity(server.State, server.Gate, server.Acl);
         var (settings, parts, state, queries, time) = (server.Settings, server.Parts, server.State, server.Queries, server.Time);
         var tokens = new AgentTokens();
         foreach (var (name, token) in settings.OwnTokens)
@@ -157,7 +156,11 @@ internal sealed class ServerModules
             new DiscoveryChainEndpoints(queries, api),
             new SecurityEndpoints(server.Security, queries),
             new WebUiEndpoints(settings.UiEnabled, settings.UiDirectory));
-        Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>());
+        var router = new ApiRouter(server.Routes);
+        Api = new(router, api, server.Acl, server.ApiMetrics, server.Gate.Entered, time, server.Logger<ApiMiddleware>())
+        {
+            WaitUntilLoaded = server.Gate.WaitUntilLoadedAsync,
+        };
         _diagnostics.WatchRefusals(Api, _callers);
     }
 
@@ -196,7 +199,7 @@ internal sealed class ServerModules
         var protection = new ProtectionMetrics(parts.Metrics);
         bool IsLeader() => _server.State.Log.Status.Role == LogRole.Leader;
         var gate = new RequestGate(settings.Protection, IsLeader, _server.Shedder, protection, parts.Time, _server.Logger<RequestGate>());
-        var transition = new AclTransitionGuard(_server.Security, _entered.Task, parts.Time);
+        var transition = new AclTransitionGuard(_server.Security, _server.Gate.Entered, parts.Time);
         Listeners = _server.Own(await ServerListeners.StartAsync(
             settings, parts, _ca.Certificate, _https, protection, gate, transition, _server.Shedder, Api,
             new CertificatesService(_ca.Issuer, _callers, _ca.Certificate),
@@ -205,8 +208,9 @@ internal sealed class ServerModules
             _diagnostics.Misdirected, _audit, cancellation));
         if (settings.EtcdAddress is { } address)
         {
+            var caller = new EtcdCaller(_server.Gate, _server.Acl);
             EtcdListener = _server.Own(await EtcdListener.StartAsync(
-                address, parts, _etcd, new EtcdCaller(_server.Acl), transition, settings.Protection, protection, _audit, cancellation));
+                address, parts, _etcd, caller, transition, settings.Protection, protection, _audit, cancellation));
         }
 
         Queries.Listen();
@@ -267,10 +271,14 @@ internal sealed class ServerModules
         // A server that restarts without a leader opens the CA from its saved state, so that it can serve stale reads while it waits.
         Api.HasSavedState = await bootstrap.TryOpenWithoutLeaderAsync(_ca.Authority, joining, cancellation);
         if (Api.HasSavedState)
+        {
+            _server.Gate.OnLoaded();
             _ca.Certificate.Start(isProvisional: true);
+        }
+
         await joining;
         await _links.RecallAsync(cancellation);
-        _entered.TrySetResult();
+        _server.Gate.OnEntered();
         await bootstrap.OpenAsync(_ca.Authority, cancellation);
     }
 

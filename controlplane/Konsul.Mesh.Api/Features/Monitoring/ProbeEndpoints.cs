@@ -14,13 +14,14 @@ public sealed class ProbeEndpoints(MetricRegistry registry, Readiness readiness,
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/metrics").Get(RouteRule.Anonymous, c => _metrics.HandleAsync(c.Http)),
-        new ApiRoute("/health").Get(RouteRule.Anonymous, ReadyAsync),
-        new ApiRoute("/health/ready").Get(RouteRule.Anonymous, ReadyAsync),
-        new ApiRoute("/health/live").Get(RouteRule.Anonymous, static c => c.TextAsync(200, "alive\n")),
+        new ApiRoute("/metrics") { ServesWhileStarting = true }.Get(RouteRule.Anonymous, c => _metrics.HandleAsync(c.Http)),
+        new ApiRoute("/health") { ServesWhileStarting = true }.Get(RouteRule.Anonymous, ReadyAsync),
+        new ApiRoute("/health/ready") { ServesWhileStarting = true }.Get(RouteRule.Anonymous, ReadyAsync),
+        new ApiRoute("/health/live") { ServesWhileStarting = true }.Get(RouteRule.Anonymous, static c => c.TextAsync(200, "alive\n")),
 
         // Only this probe needs a leader. If the kubelet's did, quorum loss would empty the Service and end DNS and stale reads too.
-        new ApiRoute("/ready").Get(RouteRule.Anonymous, c => hasLeader() ? ReadyAsync(c) : _leaderless.HandleAsync(c.Http)),
+        new ApiRoute("/ready") { ServesWhileStarting = true }
+            .Get(RouteRule.Anonymous, c => hasLeader() ? ReadyAsync(c) : _leaderless.HandleAsync(c.Http)),
     ];
 
     private static ReadinessHandler Leaderless()

@@ -20,9 +20,10 @@ public sealed class TelemetryEndpoints(MetricRegistry registry, LoggingSetup log
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/agent/metrics").Get(RouteRule.Read(AclResource.Agent, ownNode), MetricsAsync),
-        new ApiRoute("/v1/agent/metrics/stream").Get(RouteRule.Read(AclResource.Agent, ownNode), StreamAsync),
-        new ApiRoute("/v1/agent/monitor").Get(RouteRule.Read(AclResource.Agent, ownNode), MonitorAsync),
+        new ApiRoute("/v1/agent/metrics") { ServesWhileStarting = true }.Get(RouteRule.Read(AclResource.Agent, ownNode), MetricsAsync),
+        new ApiRoute("/v1/agent/metrics/stream") { ServesWhileStarting = true }
+            .Get(RouteRule.Read(AclResource.Agent, ownNode), StreamAsync),
+        new ApiRoute("/v1/agent/monitor") { ServesWhileStarting = true }.Get(RouteRule.Read(AclResource.Agent, ownNode), MonitorAsync),
     ];
 
     private Task MetricsAsync(ApiContext context) => WantsPrometheus(context)

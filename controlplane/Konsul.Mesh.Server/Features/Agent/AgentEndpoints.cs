@@ -23,11 +23,13 @@ internal sealed class AgentEndpoints(
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/agent/self").Get(RouteRule.Read(AclResource.Agent, identity.NodeName), SelfAsync),
-        new ApiRoute("/v1/agent/version").Get(RouteRule.Read(AclResource.Agent, identity.NodeName), ConsulRelease.RespondAsync),
-        new ApiRoute("/v1/agent/host").Get(RouteRule.Read(AclResource.Operator), HostAsync),
+        new ApiRoute("/v1/agent/self") { ServesWhileStarting = true }.Get(RouteRule.Read(AclResource.Agent, identity.NodeName), SelfAsync),
+        new ApiRoute("/v1/agent/version") { ServesWhileStarting = true }
+            .Get(RouteRule.Read(AclResource.Agent, identity.NodeName), ConsulRelease.RespondAsync),
+        new ApiRoute("/v1/agent/host") { ServesWhileStarting = true }.Get(RouteRule.Read(AclResource.Operator), HostAsync),
         new ApiRoute("/v1/agent/members").Get(RouteRule.Filtered, MembersAsync),
-        new ApiRoute("/v1/agent/reload").Put(RouteRule.Write(AclResource.Agent, identity.NodeName), ReloadAsync),
+        new ApiRoute("/v1/agent/reload") { ServesWhileStarting = true }
+            .Put(RouteRule.Write(AclResource.Agent, identity.NodeName), ReloadAsync),
     ];
 
     private Task SelfAsync(ApiContext context) => context.JsonAsync(w =>

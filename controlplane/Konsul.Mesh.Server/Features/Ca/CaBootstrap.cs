@@ -58,6 +58,10 @@ internal sealed class CaBootstrap(
             if (state.Log.Status is not { Leader.Length: 0 } status || status.AppliedIndex < status.CommitIndex
                 || state.View.Ca is not { } ca)
                 continue;
+
+            // A server that lost the leader while it joined has only the start of the log, which ends before its own registration.
+            if (state.View.Cluster.Server(status.NodeId) is null)
+                continue;
             try
             {
                 if ((keys.Find(ca) ?? await keys.AcquireAsync(k => k.Opens(ca), cancellationToken)) is not { } kek)

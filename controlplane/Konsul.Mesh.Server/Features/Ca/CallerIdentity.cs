@@ -7,6 +7,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Queries;
 
@@ -17,12 +18,33 @@ namespace Konsul.Mesh.Server.Features.Ca;
 /// ACLs it needs a token that may write the service. A client certificate is no credential here: it would outlive a deleted token and
 /// could renew itself forever.
 /// </summary>
-internal sealed class CallerIdentity(ReplicatedState state, IAclResolver acl)
+internal sealed class CallerIdentity(ReplicatedState state, StateGate gate, IAclResolver acl)
 {
     private const string TokenKey = "x-consul-token";
 
     /// <summary>Raised by <see cref="Authorize"/> while ACLs are on.</summary>
     public event Action<RefusedProxy>? Refused;
+
+    /// <summary>
+    /// Like <see cref="NodeOf"/>, for a call that goes on to <see cref="Authorize"/>. A proxy that has just logged in and registered
+    /// through another server must not hear from this one that its token or its instance does not exist.
+    /// </summary>
+    /// <exception cref="RpcException">UNAVAILABLE: this server lacks one of them, and cannot catch up.</exception>
+    public async ValueTask<string> CatchUpAsync(ServerCallContext context, string proxyId, string named, string host)
+    {
+        try
+        {
+            if (state.View.Catalog.Instance(NodeOf(proxyId, named, host), proxyId) is null)
+                await gate.CatchUpAsync("the service instance", context.CancellationToken);
+            if (acl.Enabled && context.RequestHeaders.GetValue(TokenKey) is { Length: > 0 } secret)
+                await acl.CatchUpAsync(secret, context.CancellationToken);
+            return NodeOf(proxyId, named, host);
+        }
+        catch (ApiException e)
+        {
+            throw Refusal(StatusCode.Unavailable, e.Message);
+        }
+    }
 
     /// <param name="outside">The external service that a terminating gateway acts for.</param>
     /// <exception cref="RpcException">INVALID_ARGUMENT, NOT_FOUND or PERMISSION_DENIED.</exception>

@@ -10,10 +10,10 @@ namespace Konsul.Mesh.Server.Features.Ca;
 internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity callers, ServerCertificate own)
     : Wire.V1.Certificates.CertificatesBase
 {
-    public override Task<SignResponse> Sign(SignRequest request, ServerCallContext context)
+    public override async Task<SignResponse> Sign(SignRequest request, ServerCallContext context)
     {
         var requester = $"{JsonValues.Shown(request.ProxyId)} at {context.Peer}";
-        var node = callers.NodeOf(request.ProxyId, request.Node, request.Host);
+        var node = await callers.CatchUpAsync(context, request.ProxyId, request.Node, request.Host);
         string service;
         try
         {
@@ -33,7 +33,7 @@ internal sealed class CertificatesService(LeafIssuer issuer, CallerIdentity call
         var response = new SignResponse { TrustDomain = issuer.Authority.TrustDomain.Name };
         response.Chain.AddRange(issued.Chain.Select(der => ByteString.CopyFrom(der.Span)));
         response.Roots.AddRange(Roots());
-        return Task.FromResult(response);
+        return response;
     }
 
     public override Task<TrustBundleResponse> GetTrustBundle(TrustBundleRequest request, ServerCallContext context)

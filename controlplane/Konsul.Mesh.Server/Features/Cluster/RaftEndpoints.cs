@@ -18,7 +18,8 @@ internal sealed class RaftEndpoints(ReplicatedState state, Func<string, Cancella
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/operator/raft/configuration").Get(RouteRule.Read(AclResource.Operator), ConfigurationAsync),
+        new ApiRoute("/v1/operator/raft/configuration") { ServesWhileStarting = true }
+            .Get(RouteRule.Read(AclResource.Operator), ConfigurationAsync),
         new ApiRoute("/v1/operator/raft/peer").Delete(Operates, RemoveAsync),
         new ApiRoute("/v1/operator/raft/replace-peer").Put(Operates, ReplaceAsync).Post(Operates, ReplaceAsync),
         new ApiRoute("/v1/operator/raft/transfer-leader").Post(Operates, TransferAsync).Put(Operates, TransferAsync),

@@ -16,7 +16,7 @@ internal sealed class StatusEndpoints(
 {
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/v1/status/leader").Get(RouteRule.Anonymous, LeaderAsync),
+        new ApiRoute("/v1/status/leader") { ServesWhileStarting = true }.Get(RouteRule.Anonymous, LeaderAsync),
         new ApiRoute("/v1/status/peers").Get(RouteRule.Anonymous, PeersAsync),
     ];
 

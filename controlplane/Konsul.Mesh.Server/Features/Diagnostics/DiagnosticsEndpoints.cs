@@ -40,7 +40,7 @@ internal sealed class DiagnosticsEndpoints(
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute(DiagnosisRoutes.Check.Path) { AllNamespaces = true }.Get(RouteRule.Filtered, CheckAsync),
+        new ApiRoute(DiagnosisRoutes.Check.Path) { ServesWhileStarting = true, AllNamespaces = true }.Get(RouteRule.Filtered, CheckAsync),
         new ApiRoute(DiagnosisRoutes.Explain.Path) { Namespaced = true }.Get(RouteRule.Handler, ExplainAsync),
     ];
 

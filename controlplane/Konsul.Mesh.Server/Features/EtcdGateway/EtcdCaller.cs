@@ -2,6 +2,7 @@ using Grpc.Core;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
+using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 
@@ -9,7 +10,7 @@ namespace Konsul.Mesh.Server.Features.EtcdGateway;
 /// Authenticates a gRPC caller. The token is in <c>x-consul-token</c> or, for etcd clients, <c>token</c>; <c>x-consul-namespace</c> names a
 /// namespace.
 /// </summary>
-internal sealed class EtcdCaller(IAclResolver acl)
+internal sealed class EtcdCaller(StateGate gate, IAclResolver acl)
 {
     public async Task<TResponse> RunAsync<TRequest, TResponse>(
         Func<TRequest, EtcdPrincipal, CancellationToken, Task<TResponse>> work, TRequest request, ServerCallContext call)
@@ -24,9 +25,12 @@ internal sealed class EtcdCaller(IAclResolver acl)
         }
     }
 
-    /// <exception cref="ApiException">403: no token has that secret. 400: the namespace is invalid or reserved.</exception>
+    /// <exception cref="ApiException">
+    /// 403: no token has that secret. 400: the namespace is invalid or reserved. 500: this server lacks the state to answer from.
+    /// </exception>
     public async ValueTask<EtcdPrincipal> AdmitAsync(ServerCallContext call)
     {
+        await gate.WaitUntilLoadedAsync(call.CancellationToken);
         var token = call.RequestHeaders.GetValue("x-consul-token") ?? call.RequestHeaders.GetValue("token");
         var access = await RequestAccess.OfAsync(acl, token, call.CancellationToken);
         return new EtcdPrincipal(NamespaceField.Resolve(call.RequestHeaders.GetValue("x-consul-namespace"), ""), access);

@@ -8,6 +8,7 @@ using Konsul.Mesh.Discovery.Remote;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Federation;
@@ -16,7 +17,7 @@ namespace Konsul.Mesh.Server.Features.Federation;
 
 /// <summary><c>/v1/internal/federation/*</c>: calls between datacenters, authenticated by server certificates.</summary>
 internal sealed class FederationEndpoints(
-    ReplicatedState state, BlockingQueries queries, DatacenterProber prober, StatusClient statuses, Func<DnsServer?> names,
+    ReplicatedState state, StateGate gate, BlockingQueries queries, DatacenterProber prober, StatusClient statuses, Func<DnsServer?> names,
     string datacenter) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
@@ -25,6 +26,7 @@ internal sealed class FederationEndpoints(
         new ApiRoute(KeyReplicator.Path) { LocalOnly = true }.Get(RouteRule.Server, KeysAsync),
         new ApiRoute(DatacenterLinks.NamesPath) { LocalOnly = true }.Post(RouteRule.Server, NamesAsync),
         new ApiRoute(PrimaryReplicator.Path) { LocalOnly = true }.Get(RouteRule.Server, RecordsAsync),
+        new ApiRoute(PrimaryTokens.Path) { LocalOnly = true, MaxBody = PrimaryTokens.MaxBody }.Post(RouteRule.Server, TokensAsync),
         new ApiRoute(RemoteServices.Path) { LocalOnly = true }.Get(RouteRule.Server, EndpointsAsync),
     ];
 
@@ -59,6 +61,25 @@ internal sealed class FederationEndpoints(
         // An outdated server would store a record without the fields that it does not know, such as a restriction of access.
         await statuses.RequireSupportedAsync(context.Peer, context.Aborted);
         await context.JsonAsync(w => PrimaryReplicator.Write(w, view));
+    }
+
+    private async Task TokensAsync(ApiContext context)
+    {
+        var body = await context.BodyAsync();
+        string?[] secrets;
+        try
+        {
+            secrets = JsonSerializer.Deserialize(body.Span, FederationJson.Default.StringArray) ?? [];
+        }
+        catch (JsonException e)
+        {
+            throw new DecodeException(e.Message);
+        }
+
+        await gate.CatchUpAsync("the ACL token", context.Aborted);
+        var acl = state.View.Acl;
+        string[] replicated = [.. secrets.OfType<string>().Where(secret => acl.TokenBySecret(secret) is { Local: false, AuthMethod: "" })];
+        await context.JsonAsync(JsonSerializer.SerializeToUtf8Bytes(replicated, FederationJson.Default.StringArray));
     }
 
     private async Task KeysAsync(ApiContext context)

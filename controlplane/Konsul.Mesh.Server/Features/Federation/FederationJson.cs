@@ -10,6 +10,7 @@ namespace Konsul.Mesh.Server.Features.Federation;
 [JsonSerializable(typeof(ReplicationConfig))]
 [JsonSerializable(typeof(DatacenterStatus))]
 [JsonSerializable(typeof(KeyChanges))]
+[JsonSerializable(typeof(string[]))]
 [JsonSourceGenerationOptions(RespectNullableAnnotations = true)]
 internal sealed partial class FederationJson : JsonSerializerContext
 {

@@ -15,8 +15,9 @@ internal sealed class FederationModule(ServerContext server, CaModule ca, AgentT
     public void Map(BundlePropagation propagation, Func<IEnumerable<WanMember>> members, Func<DnsServer?> dns)
     {
         var (state, log) = (server.State, server.Logger<FederationEndpoints>());
+        server.Acl.Primary = new PrimaryTokens(state, Links, server.Time);
         server.Map(
-            new FederationEndpoints(state, server.Queries, Links.Prober, Links.Statuses, dns, server.Datacenter),
+            new FederationEndpoints(state, server.Gate, server.Queries, Links.Prober, Links.Statuses, dns, server.Datacenter),
             new TrustEndpoints(state, Links, ca.Authority, propagation, members, server.Time, log),
             new OperatorEndpoints(state, Links, new Promotion(state, Links, server.Security, server.Time), log),
             new FeatureEndpoints(state, Links.Features));

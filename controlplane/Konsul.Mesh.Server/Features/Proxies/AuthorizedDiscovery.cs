@@ -24,14 +24,14 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
         var first = requestStream.Current;
         first.Node ??= new ProxyNode();
         var proxy = first.Node.ProxyId;
-        var node = callers.NodeOf(proxy, first.Node.Node, first.Node.Host);
         if (!acl.Enabled)
         {
-            outdated.RequireSupported(first.Node, node, context.GetHttpContext());
+            outdated.RequireSupported(first.Node, callers.NodeOf(proxy, first.Node.Node, first.Node.Host), context.GetHttpContext());
             await inner.StreamDeltas(new Replayed(first, requestStream), responseStream, context);
             return;
         }
 
+        var node = await callers.CatchUpAsync(context, proxy, first.Node.Node, first.Node.Host);
         first.Node.Node = node;
         var caller = callers.Authorize(context, proxy, node);
         outdated.RequireSupported(first.Node, node, context.GetHttpContext());

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Dns;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.Federation;
 
@@ -14,6 +15,12 @@ internal sealed class QueriesModule(ServerContext server, ApiSettings api, Datac
     /// <summary>Null while DNS is off.</summary>
     public DnsServer? Dns { get; private set; }
 
+    private bool CanAnswer => _caughtUp && !AwaitsFirstAcls;
+
+    /// <summary>A new secondary that denies by default would hide every name, until the primary's tokens and policies are here.</summary>
+    private bool AwaitsFirstAcls =>
+        !server.Acl.AllowsByDefault && links.PrimaryName is not null && server.State.View.Acl.Tokens.All(t => t.Id == AclToken.AnonymousId);
+
     public void Map() => server.Map(new PreparedQueryEndpoints(
         server.State, server.Queries, server.Acl, api, new RemoteQueries(links, server), server.Parts.Random));
 
@@ -26,7 +33,7 @@ internal sealed class QueriesModule(ServerContext server, ApiSettings api, Datac
         try
         {
             Dns = server.Own(DnsServer.Start(
-                options, () => _caughtUp ? store.View : null, sources, server.Parts.Mesh.Dns, random, time, server.Logger<DnsServer>()));
+                options, () => CanAnswer ? store.View : null, sources, server.Parts.Mesh.Dns, random, time, server.Logger<DnsServer>()));
         }
         catch (System.Net.Sockets.SocketException e)
         {

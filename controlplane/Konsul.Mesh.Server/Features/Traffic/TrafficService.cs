@@ -79,7 +79,7 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
         CancellationTokenSource ended)
     {
         var id = reports.Current.Node?.ProxyId ?? "";
-        var node = _callers.NodeOf(id, reports.Current.Node?.Node ?? "", reports.Current.Node?.Host ?? "");
+        var node = await _callers.CatchUpAsync(context, id, reports.Current.Node?.Node ?? "", reports.Current.Node?.Host ?? "");
         var caller = _callers.Authorize(context, id, node);
         var stream = new ReportStream(node, id, caller.Service, () => _callers.Renew(caller, id, node))
         {

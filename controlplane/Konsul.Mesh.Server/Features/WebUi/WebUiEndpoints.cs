@@ -24,8 +24,8 @@ internal sealed class WebUiEndpoints(bool isEnabled, string? directory) : IEndpo
 
     public IEnumerable<ApiRoute> Routes =>
     [
-        new ApiRoute("/").Get(RouteRule.Anonymous, RootAsync),
-        new ApiRoute(Prefix) { AllNamespaces = true, LocalOnly = true }.Get(RouteRule.Anonymous, FileAsync),
+        new ApiRoute("/") { ServesWhileStarting = true }.Get(RouteRule.Anonymous, RootAsync),
+        new ApiRoute(Prefix) { ServesWhileStarting = true, AllNamespaces = true, LocalOnly = true }.Get(RouteRule.Anonymous, FileAsync),
     ];
 
     private static FrozenDictionary<string, byte[]> ReadEmbedded()
