@@ -248,9 +248,13 @@ public sealed class EtcdLog : IReplicatedLog, IAuditedLog
                 await ProbeQuotaAsync(stop);
                 await _reader.PassBarrierAsync(_time.GetTimestamp(), stop);
                 await _cleaner.RefreshAsync(_store, stop);
-                if (_session.View.Mine)
+                if (Status.DiskFull)
                 {
-                    await _cleaner.CompactAsync(Status.DiskFull, stop);
+                    await _snapshots.FreeSpaceAsync(stop);
+                }
+                else if (_session.View.Mine)
+                {
+                    await _cleaner.CompactAsync(now: false, stop);
                 }
             }
             catch (TimeoutException)

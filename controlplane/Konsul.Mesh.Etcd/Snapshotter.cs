@@ -98,6 +98,28 @@ internal sealed class Snapshotter(
         }
     }
 
+    /// <summary>
+    /// At its NOSPACE alarm etcd still deletes and compacts, but stores no new snapshot. So this drops all that the stored one covers, for
+    /// the operator's defragmentation to give back. Any server may do so, since the alarm also prevents an election. Thread-safe.
+    /// </summary>
+    public async Task FreeSpaceAsync(CancellationToken stop)
+    {
+        try
+        {
+            if (await exchange.FindAsync(stop) is var (stored, _))
+            {
+                // The owner loop may be ahead of this value, which only keeps more.
+                await cleaner.RemoveAllCoveredAsync(stored.Index, replica.LastBatch, stop);
+            }
+
+            await cleaner.CompactAsync(now: true, stop);
+        }
+        catch (RpcException e) when (!stop.IsCancellationRequested)
+        {
+            logger.LogWarning("Failed to remove old entries from the full etcd: {Reason}", CallFaults.Text(e));
+        }
+    }
+
     public void StartSnapshot()
     {
         var due = options.Snapshots.IsDue(_entriesSinceSnapshot, _bytesSinceSnapshot, _snapshot?.Bytes ?? 0);

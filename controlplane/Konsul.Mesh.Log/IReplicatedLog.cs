@@ -16,6 +16,13 @@ public interface IReplicatedLog : IAsyncDisposable
     /// </summary>
     Task Completion { get; }
 
+    /// <summary>Call before a proposal, so that a full disk's reserve is left for the writes that matter more.</summary>
+    /// <param name="write">The least room in which this write may still be made.</param>
+    /// <exception cref="ProposalRefusedException">The disks have less.</exception>
+    void RequireRoom(DiskRoom write)
+    {
+    }
+
     /// <summary>Completes when the command is durable and applied. A canceled command may still be applied.</summary>
     /// <exception cref="ProposalRefusedException">It was not appended: too large, overloaded, disk full. Safe to try again later.</exception>
     /// <exception cref="TimeoutException">

@@ -52,6 +52,9 @@ public sealed record LogStatus
     /// <summary>True while proposals are refused because the disk is full.</summary>
     public bool DiskFull { get; init; }
 
+    /// <summary>What this server's own disk has room for, counting its reserve.</summary>
+    public DiskRoom Room { get; init; }
+
     public LogFault Fault { get; init; }
 
     /// <summary>True while committed entries have been waiting for several seconds, so that the state is out of date.</summary>

@@ -18,12 +18,19 @@ internal sealed record LogDirectory(ILogFileSystem Files, string Path, LogIdenti
     /// <summary>Generates segment salts; null uses the system's random number generator.</summary>
     public Func<ulong>? Salts { get; init; }
 
+    /// <summary>Pays for small segments on a full disk; null without one.</summary>
+    public DiskReserve? Reserve { get; init; }
+
     /// <summary>Whether recovery may read on two threads. Test file systems need a deterministic order.</summary>
     public bool IsConcurrent => Files is DiskFileSystem;
 
     public HostRules Rules { get; init; } = HostRules.All;
 
     public string FileOf(string name) => System.IO.Path.Combine(Path, name);
+
+    /// <summary>The same directory, with writes that may use up the reserve.</summary>
+    public LogDirectory BackedByReserve() =>
+        Reserve is { } reserve ? this with { Files = new ReserveBackedFileSystem(Files, bytes => reserve.Release(bytes) > 0) } : this;
 
     public void Sync()
     {

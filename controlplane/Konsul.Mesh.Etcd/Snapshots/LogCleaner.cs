@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Konsul.Mesh.Etcd.Snapshots;
 
 /// <summary>
-/// Runs on the leader. Deletes entries that the stored snapshot covers and no live server needs, except for a trailing window, and later
-/// compacts etcd's history. Always keeps the newest batch, whose key the next append requires.
+/// Runs on the leader, or on any server while etcd is full. Deletes entries that the stored snapshot covers and no live server needs,
+/// except for a trailing window, and later compacts etcd's history. Always keeps the newest batch, whose key the next append requires.
 /// </summary>
 internal sealed class LogCleaner(EtcdClient client, LogKeys keys, EtcdLogOptions options, TimeProvider time, ILogger logger)
 {
@@ -33,21 +33,13 @@ internal sealed class LogCleaner(EtcdClient client, LogKeys keys, EtcdLogOptions
         var servers = await client.RangeAsync(new RangeRequest { Key = keys.Servers, RangeEnd = LogKeys.After(keys.Servers) }, stop);
         var oldest = servers.Kvs.Select(s => SnapshotOf(s.Value)).Append(snapshot).Min();
         var trailing = (ulong)options.TrailingEntries;
-        var keep = Math.Min(oldest > trailing ? oldest - trailing + 1 : 0, lastBatch);
-        if (keep <= First)
-        {
-            return;
-        }
-
-        var remove = new DeleteRangeRequest { Key = keys.Log, RangeEnd = keys.Batch(keep) };
-        var answer = await client.DeleteAsync(remove, stop);
-        lock (_lock)
-        {
-            _removed.Enqueue((answer.Header.Revision, time.GetTimestamp()));
-        }
-
-        logger.LogInformation("Removed {Count} batches before entry {Index} from etcd", answer.Deleted, keep);
+        await RemoveBeforeAsync(Math.Min(oldest > trailing ? oldest - trailing + 1 : 0, lastBatch), stop);
     }
+
+    /// <summary>For a full etcd. A server that lacks these entries reads the stored snapshot instead.</summary>
+    /// <inheritdoc cref="RemoveAsync"/>
+    public Task RemoveAllCoveredAsync(ulong snapshot, ulong lastBatch, CancellationToken stop) =>
+        RemoveBeforeAsync(Math.Min(snapshot + 1, lastBatch), stop);
 
     /// <summary>Compacts up to what was removed long enough ago, at once when etcd is full.</summary>
     public async Task CompactAsync(bool now, CancellationToken stop)
@@ -72,6 +64,23 @@ internal sealed class LogCleaner(EtcdClient client, LogKeys keys, EtcdLogOptions
                     "Failed to compact etcd; consider enabling its auto-compaction: {Reason}", CallFaults.Text(e));
             _warned = true;
         }
+    }
+
+    private async Task RemoveBeforeAsync(ulong keep, CancellationToken stop)
+    {
+        if (keep <= First)
+        {
+            return;
+        }
+
+        var remove = new DeleteRangeRequest { Key = keys.Log, RangeEnd = keys.Batch(keep) };
+        var answer = await client.DeleteAsync(remove, stop);
+        lock (_lock)
+        {
+            _removed.Enqueue((answer.Header.Revision, time.GetTimestamp()));
+        }
+
+        logger.LogInformation("Removed {Count} batches before entry {Index} from etcd", answer.Deleted, keep);
     }
 
     private long? TakeDue(bool now)

@@ -74,6 +74,8 @@ internal sealed class PeerHandler(ClusterNode self, IClusterHost host, PeerDisco
                 return JsonSerializer.SerializeToUtf8Bytes(log.Consensus, BootstrapJson.Default.ConsensusStatus);
             case CallKind.Forward when self.OpenLog is { } log:
                 return await log.Forwarder.OnForwardAsync(call.Body, cancellationToken);
+            case CallKind.Room when self.OpenLog is { } log:
+                return log.Room.OnCall(call.From.NodeId, call.Body);
             case CallKind.Checkpoints when self.OpenLog is { } log:
                 return (await ReportOfAsync(log, cancellationToken)).Encode();
             case CallKind.Join when self.OpenLog is not null:

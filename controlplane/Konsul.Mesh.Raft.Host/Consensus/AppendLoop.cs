@@ -31,6 +31,9 @@ internal sealed class AppendLoop
     public AppendLoop(RaftStorage storage, IAppendHost host, ILogger logger, HostRules rules) =>
         (_storage, _host, _logger, _rules) = (storage, host, logger, rules);
 
+    /// <summary>Null if the storage keeps no reserve.</summary>
+    public SpaceReclaimer? Reclaimer { get; init; }
+
     /// <summary>The queue length.</summary>
     public int Waiting => _mailbox.Count;
 
@@ -54,7 +57,9 @@ internal sealed class AppendLoop
     /// <returns>False when it is closed.</returns>
     public bool TakeTurn(bool mayWait)
     {
-        if (!_mailbox.Take(ref _batch, mayWait ? Idle : TimeSpan.Zero))
+        Reclaimer?.Review();
+        var idle = Reclaimer is { IsShort: true } ? DiskFullPause : Idle;
+        if (!_mailbox.Take(ref _batch, mayWait ? idle : TimeSpan.Zero))
         {
             return false;
         }
@@ -182,6 +187,7 @@ internal sealed class AppendLoop
         }
         catch (DiskFullException e)
         {
+            _storage.Discard(commit.Staged!);
             commit.Done.TrySetException(e);
         }
     }
@@ -216,6 +222,7 @@ internal sealed class AppendLoop
                     _diskFull = true;
                     _logger.LogError("The disk is full; rejecting writes until space is freed: {Message}", e.Message);
                     _host.DiskFull(true);
+                    Reclaimer?.PublishRoom();
                 }
 
                 if (!_host.Pause(DiskFullPause))

@@ -29,4 +29,7 @@ internal enum CallKind : ushort
 
     /// <summary>Replaces a voter. Body: the old ID, then the new ID.</summary>
     Replace = 9,
+
+    /// <summary>Exchanges how much room the disks have: see <see cref="ClusterRoom"/>.</summary>
+    Room = 10,
 }

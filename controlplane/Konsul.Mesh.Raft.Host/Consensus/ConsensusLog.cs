@@ -61,7 +61,11 @@ public sealed class ConsensusLog : IReplicatedLog
         Installer = new SnapshotInstaller(this, options, storage, machine, time);
         Forwarder = new ProposalForwarder(this, options, storage, peers, time);
         Membership = new MembershipChanger(this, time);
-        AppendLoop = new AppendLoop(storage, new AppendHost(this, options, peers), logger, options.Rules);
+        Room = new ClusterRoom(this, peers, time);
+        AppendLoop = new AppendLoop(storage, new AppendHost(this, options, peers), logger, options.Rules)
+        {
+            Reclaimer = storage.HasReserve ? new SpaceReclaimer(storage, _snapshots.SnapshotAt, Room.SetOwn, time, logger) : null,
+        };
         ApplyLoop = new ApplyLoop(
             machine, _proposals, _waiters, new ApplyHost(this, _tracker, _snapshots, options), storage.Snapshot, options.Rules);
         _owner = new OwnerLoop(_driver, _tracker, options, time);
@@ -89,6 +93,7 @@ public sealed class ConsensusLog : IReplicatedLog
                 Queued = _proposals.Count,
                 Queues = new() { Owner = _owner.Waiting, Append = AppendLoop.Waiting, Apply = ApplyLoop.Waiting, Reads = _waiters.Count },
                 DiskFull = _diskFull,
+                Room = Room.Own,
                 SinceLeaderContact = _tracker.SinceLeaderContact(status),
             };
         }
@@ -117,6 +122,8 @@ public sealed class ConsensusLog : IReplicatedLog
     internal SnapshotInstaller Installer { get; }
 
     internal ProposalForwarder Forwarder { get; }
+
+    internal ClusterRoom Room { get; }
 
     internal MembershipChanger Membership { get; }
 
@@ -151,6 +158,15 @@ public sealed class ConsensusLog : IReplicatedLog
         {
             storage.Dispose();
             throw;
+        }
+    }
+
+    public void RequireRoom(DiskRoom write)
+    {
+        if (!Room.HasRoomFor(write))
+        {
+            throw new ProposalRefusedException(
+                ProposalRefusal.DiskFull, "The disk that holds the Raft log is full. Deletions still work: delete data, or free space.");
         }
     }
 

@@ -16,15 +16,25 @@ internal sealed class SnapshotTaker(
     private int _entriesSince;
     private long _bytesSince;
     private bool _writing;
+    private (ulong Index, Action Ended)? _wanted;
 
     public void SnapshotIfDue(int entries, long bytes)
     {
         (_entriesSince, _bytesSince) = (_entriesSince + entries, _bytesSince + bytes);
+        SnapshotIfWanted(log.ApplyLoop);
         if (!_writing && options.Snapshots.IsDue(_entriesSince, _bytesSince, storage.SnapshotBytes))
         {
             BeginSnapshot(log.ApplyLoop);
         }
     }
+
+    /// <summary>Takes a snapshot once the entry is applied. Any thread may call it, but only again after the callback.</summary>
+    /// <param name="ended">Runs on the append loop, whether or not the snapshot succeeded.</param>
+    public void SnapshotAt(ulong index, Action ended) => log.ApplyLoop.Post(loop =>
+    {
+        _wanted = (index, ended);
+        SnapshotIfWanted(loop);
+    });
 
     public void RequestSnapshot(ApplyLoop loop, TaskCompletionSource done)
     {
@@ -39,6 +49,26 @@ internal sealed class SnapshotTaker(
         {
             BeginSnapshot(loop);
         }
+    }
+
+    private void SnapshotIfWanted(ApplyLoop loop)
+    {
+        // A new leader may have replaced the log's end by fewer entries.
+        if (_wanted is not var (index, ended) || loop.Index < Math.Min(index, storage.LastIndex))
+        {
+            return;
+        }
+
+        _wanted = null;
+        var done = new TaskCompletionSource();
+        done.Task.ContinueWith(
+            snapshot =>
+            {
+                _ = snapshot.Exception;
+                log.AppendLoop.Persist(ended);
+            },
+            CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        RequestSnapshot(loop, done);
     }
 
     private void BeginSnapshot(ApplyLoop loop)

@@ -137,19 +137,31 @@ internal sealed class SegmentReplay
             torn.Offset,
             torn.What);
         using var file = _directory.Files.Open(torn.File);
-        using (var copy = _directory.Files.Create(torn.File + LogDirectory.BrokenSuffix))
-        {
-            var bytes = new byte[Math.Min(file.Length, torn.Offset + torn.Bytes)];
-            var length = file.ReadAll(0, bytes);
-            copy.WriteAll(0, bytes.AsSpan(0, length));
-            copy.Sync();
-        }
-
+        KeepCopy(file, torn, logger);
         var size = file.Length;
         file.Truncate(torn.Offset);
         file.Preallocate(Math.Max(size, torn.Offset));
         file.Sync();
         _directory.Sync();
+    }
+
+    /// <summary>The copy is only for inspection, so a full disk does not keep the server from starting.</summary>
+    private void KeepCopy(ILogFile file, TornTail torn, ILogger logger)
+    {
+        var path = torn.File + LogDirectory.BrokenSuffix;
+        try
+        {
+            using var copy = _directory.Files.Create(path);
+            var bytes = new byte[Math.Min(file.Length, torn.Offset + torn.Bytes)];
+            var length = file.ReadAll(0, bytes);
+            copy.WriteAll(0, bytes.AsSpan(0, length));
+            copy.Sync();
+        }
+        catch (IOException e) when (e.IsDiskFull())
+        {
+            logger.LogWarning("The disk is full, so {File} is not kept", path);
+            _directory.Files.Delete(path);
+        }
     }
 
     private void CheckContinues(SegmentImage image)

@@ -41,17 +41,20 @@ internal sealed class SegmentedLog : IDisposable
     /// <summary>Nothing was written to the newest segment since it was opened: the next batch carries the preamble.</summary>
     public bool PreambleDue { get; private set; } = true;
 
+    private long SmallestSegment => Math.Min(_directory.SegmentBytes, _directory.Reserve?.Unit ?? long.MaxValue);
+
     /// <summary>A log with its first segment.</summary>
     public static SegmentedLog CreateNew(LogDirectory directory)
     {
         var position = new LogPosition(0, 0, 1, 0);
-        var (segment, open) = CreateSegment(directory, 1, position, directory.SegmentBytes);
+        var (segment, open) = CreateSegment(directory, 1, position, directory.SegmentBytes, directory.SegmentBytes);
         return new(directory, [segment], open, position);
     }
 
     /// <summary>A log whose last segment was scanned to <paramref name="end"/>.</summary>
     public static SegmentedLog Continue(LogDirectory directory, List<SegmentFile> segments, long end, LogPosition position)
     {
+        directory = directory.BackedByReserve();
         var last = segments[^1];
         var file = directory.Files.Open(last.Path);
         segments[^1] = last with { Bytes = 0 };
@@ -68,7 +71,9 @@ internal sealed class SegmentedLog : IDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(size, MaxBatch, nameof(records));
         if (_open.Offset + size + SealSize > _open.Size)
         {
-            Roll(size);
+            // After a shortage segments grow back by doubling, so that one does not take all the space that was just won.
+            var wanted = _directory.Reserve is null ? _directory.SegmentBytes : Math.Min(_directory.SegmentBytes, 2 * _open.Size);
+            Roll(wanted, size);
         }
 
         var position = _position;
@@ -96,6 +101,15 @@ internal sealed class SegmentedLog : IDisposable
         _segments[^1] = _segments[^1] with { LastIndex = position.LastIndex };
         PreambleDue = false;
         return new AppendedBatch(_segments[^1], behindPreamble);
+    }
+
+    /// <summary>Seals the newest segment if it is larger than the smallest kind.</summary>
+    public void RollToSmallest()
+    {
+        if (_open.Size > SmallestSegment)
+        {
+            Roll(SmallestSegment, 0);
+        }
     }
 
     /// <summary>Deletes the segments before this one; the newest always stays.</summary>
@@ -147,12 +161,12 @@ internal sealed class SegmentedLog : IDisposable
     /// The new segment is durable before the old one's seal says that it exists: a sealed last segment is a missing file, and an empty one
     /// behind an unsealed one is a crash in between.
     /// </summary>
-    private void Roll(long batchBytes)
+    private void Roll(long wantedBytes, long batchBytes)
     {
         var old = _segments[^1];
         var afterSeal = SealedPosition();
-        var size = Math.Max(_directory.SegmentBytes, FileHeader.Size + batchBytes + SealSize);
-        var (segment, next) = CreateSegment(_directory, old.Sequence + 1, afterSeal, size);
+        var leastBytes = Math.Max(SmallestSegment, FileHeader.Size + batchBytes + SealSize);
+        var (segment, next) = CreateSegment(_directory, old.Sequence + 1, afterSeal, Math.Max(wantedBytes, leastBytes), leastBytes);
         try
         {
             WriteBatch();
@@ -178,7 +192,8 @@ internal sealed class SegmentedLog : IDisposable
         return _position with { Hash = _batch.Hash, NextBatch = _position.NextBatch + 1 };
     }
 
-    private static (SegmentFile Segment, OpenSegment Open) CreateSegment(LogDirectory directory, ulong sequence, LogPosition after, long size)
+    private static (SegmentFile Segment, OpenSegment Open) CreateSegment(
+        LogDirectory directory, ulong sequence, LogPosition after, long size, long leastSize)
     {
         var path = directory.FileOf(SegmentFile.NameOf(sequence));
         var temporary = path + LogDirectory.TemporarySuffix;
@@ -187,7 +202,7 @@ internal sealed class SegmentedLog : IDisposable
         var file = directory.Files.Create(temporary);
         try
         {
-            file.Preallocate(size);
+            size = Preallocate(file, size, leastSize, directory.Reserve);
             var header = new FileHeader(directory.Identity, salt, sequence, after.LastIndex + 1, after.Term, after.Hash, after.NextBatch, created);
             file.WriteAll(0, header.ToBytes(FileHeader.SegmentMagic));
             Sync(directory, file);
@@ -206,6 +221,30 @@ internal sealed class SegmentedLog : IDisposable
         directory.Files.Rename(temporary, path);
         directory.Sync();
         return (new SegmentFile(path, sequence, salt, after.LastIndex + 1, after.LastIndex, 0, created), new OpenSegment(file, salt, size, FileHeader.Size));
+    }
+
+    /// <summary>On a full disk it falls back to the least size, and takes that from the reserve.</summary>
+    /// <returns>The size.</returns>
+    private static long Preallocate(ILogFile file, long size, long leastSize, DiskReserve? reserve)
+    {
+        while (true)
+        {
+            try
+            {
+                file.Preallocate(size);
+                return size;
+            }
+            catch (IOException e) when (e.IsDiskFull() && reserve is not null)
+            {
+                file.Truncate(0);
+                if (size <= leastSize && reserve.Release(leastSize) == 0)
+                {
+                    throw;
+                }
+
+                size = leastSize;
+            }
+        }
     }
 
     /// <summary>A failed sync is final even if the disk was full: the kernel may have dropped the pages and reports success the next time.</summary>

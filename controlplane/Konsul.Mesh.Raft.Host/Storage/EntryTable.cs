@@ -135,6 +135,15 @@ internal sealed class EntryTable(long memoryBytes)
         }
     }
 
+    /// <summary>The data of the entries after this one.</summary>
+    public long BytesAfter(ulong index)
+    {
+        lock (_lock)
+        {
+            return _slots.Skip((int)(Math.Max(index, _boundary) - _boundary)).Sum(slot => (long)slot.Length);
+        }
+    }
+
     /// <summary>The first entry of a window that ends with <paramref name="last"/>, of at most so many entries and bytes.</summary>
     public ulong WindowStart(ulong last, int entries, long bytes)
     {

@@ -54,6 +54,7 @@ public sealed partial class RaftStorage
             var entry = entries[i];
             _slots.Add(new EntrySlot(entry.Term, entry.Type, segment, offset, entry.Data.Length, entry.Data));
             offset += _records[i].Footprint;
+            _bytesSinceSnapshot += entry.Data.Length;
         }
 
         if (!entries.IsEmpty)

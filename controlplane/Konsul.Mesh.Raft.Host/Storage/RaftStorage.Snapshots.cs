@@ -126,6 +126,8 @@ public sealed partial class RaftStorage
         }
 
         Volatile.Write(ref _base, based);
+        _bytesSinceSnapshot = _entries.BytesAfter(meta.Index);
+        _budget?.OnNoSnapshotInProgress();
         PublishStatus();
         return true;
     }
@@ -144,6 +146,66 @@ public sealed partial class RaftStorage
         });
         PublishStatus();
     }
+
+    /// <summary>Deletes a snapshot that will not be committed, and would hold its space until the next start.</summary>
+    internal void Discard(StagedSnapshot staged)
+    {
+        var index = staged.Saved.Meta.Index;
+        if (index > Snapshot.Index)
+        {
+            Guarded(() => Delete(staged.Published ? _directory.FileOf(SnapshotFile.NameOf(index)) : staged.Path));
+        }
+    }
+
+    /// <summary>Sets aside the space for the next snapshot and a margin. The writer's thread calls it.</summary>
+    /// <returns>False if the disk has less.</returns>
+    internal bool TryFillReserve()
+    {
+        ThrowIfStopped();
+        if (Volatile.Read(ref _writing) == 0)
+        {
+            _budget!.OnNoSnapshotInProgress();
+        }
+
+        return Guarded(() =>
+        {
+            _budget!.Refill(SnapshotBytes + _bytesSinceSnapshot);
+            return !_budget.IsShort;
+        });
+    }
+
+    /// <summary>
+    /// Deletes the previous snapshot and the entries before the current one, which only spare a follower a snapshot and this server the
+    /// loss of a damaged one. The writer's thread calls it.
+    /// </summary>
+    /// <returns>False if there was nothing to delete.</returns>
+    /// <exception cref="DiskFullException">Nothing has changed.</exception>
+    internal bool DropRetained()
+    {
+        var meta = Snapshot;
+        var firstSegment = _entries.SegmentOf(meta.Index + 1) ?? _log.Segments[^1].Sequence;
+        if (_base.Previous.Meta.Index == 0 && firstSegment <= _base.FirstSegment)
+        {
+            return false;
+        }
+
+        var based = new LogBase(_base.Current, SavedSnapshot.None, firstSegment, meta.Index, meta.Term);
+        var state = HardState;
+        Guarded(() => _log.Append([], [based.ToRecord(reset: false), HardStateRecord.Of(state)]));
+        Volatile.Write(ref _hardState, new StateHolder(state, state));
+        _entries.DropThrough(based.Boundary, based.BoundaryTerm);
+        Volatile.Write(ref _base, based);
+        DropObsolete();
+        return true;
+    }
+
+    /// <summary>Goes on in a small segment, so that the next snapshot lets the large one be deleted. Writer thread only.</summary>
+    /// <exception cref="DiskFullException">Nothing has changed.</exception>
+    internal void CloseLargeSegment() => Guarded(() =>
+    {
+        _log.RollToSmallest();
+        return true;
+    });
 
     /// <summary>The newest snapshot, to restore from or to send.</summary>
     /// <returns>Null when there is none.</returns>

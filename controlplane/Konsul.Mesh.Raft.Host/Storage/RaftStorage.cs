@@ -25,6 +25,11 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
     private readonly SegmentedLog _log;
     private readonly EntryTable _entries;
     private readonly SegmentReaders _readers;
+    private readonly DiskReserve? _reserve;
+    private readonly SpaceBudget? _budget;
+
+    /// <summary>The data of the entries after the snapshot, which is about the most that the state can have grown by.</summary>
+    private long _bytesSinceSnapshot;
     private LogBase _base;
     private StateHolder _hardState;
     private RaftStorageStatus _status = new();
@@ -44,7 +49,16 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
         (_log, _entries, _base, Repair) = (recovered.Log, recovered.Entries, recovered.Base, recovered.Repair);
         _hardState = new StateHolder(recovered.HardState, recovered.HardState);
         _readers = new SegmentReaders(directory);
-        _watched = directory with { Files = new WatchedFileSystem(directory.Files, e => Stop(e)) };
+        _bytesSinceSnapshot = _entries.BytesAfter(_base.Current.Meta.Index);
+        var snapshotFiles = directory.Files;
+        if (directory.Reserve is { } reserve)
+        {
+            (_reserve, _budget) = (reserve, new SpaceBudget(reserve, options.ReserveMarginBytes));
+            snapshotFiles = new ReserveBackedFileSystem(directory.Files, _budget.TryReleaseForSnapshot);
+            _directory = directory.BackedByReserve();
+        }
+
+        _watched = directory with { Files = new WatchedFileSystem(snapshotFiles, e => Stop(e)) };
         PublishStatus();
     }
 
@@ -68,6 +82,11 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
 
     /// <summary>The latest hard state. Its commit index may not be durable yet.</summary>
     public HardState HardState => Volatile.Read(ref _hardState).Current;
+
+    internal bool HasReserve => _reserve is not null;
+
+    /// <summary>As of the last <see cref="TryFillReserve"/>, less what has been taken since. Writer thread only.</summary>
+    internal DiskRoom Room => _budget?.Room ?? DiskRoom.AllWrites;
 
     internal HostRules Rules => _options.Rules;
 
@@ -177,6 +196,7 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
         _failure ??= new LogStoppedException("The storage is closed.");
         _readers.Dispose();
         _log.Dispose();
+        _reserve?.Dispose();
         _lock.Dispose();
     }
 
@@ -205,10 +225,18 @@ public sealed partial class RaftStorage : ILogStorage, IDisposable
         var held = directory.Lock();
         try
         {
+            if (options.ReserveMarginBytes > 0)
+            {
+                var unit = Math.Max(1, options.ReserveMarginBytes / SpaceBudget.UnitsPerMargin);
+                directory = directory with { Reserve = new DiskReserve(files, directory.Path, unit) };
+                directory.Reserve.Open();
+            }
+
             return new RaftStorage(options, identity, directory, held, StorageRecovery.Run(directory, options.MemoryBytes, logger), logger);
         }
         catch
         {
+            directory.Reserve?.Dispose();
             held.Dispose();
             throw;
         }

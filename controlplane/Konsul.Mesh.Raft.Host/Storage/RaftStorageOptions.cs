@@ -21,6 +21,12 @@ public sealed record RaftStorageOptions
     /// <summary>The byte limit for trailing entries; the first limit reached applies. Default 256 MiB.</summary>
     public long TrailingBytes { get; init; } = 256 * 1024 * 1024;
 
+    /// <summary>
+    /// Disk space that is set aside beyond that for the next snapshot, so that a full disk can be cleared by deletions. Default 0, which
+    /// keeps no reserve at all.
+    /// </summary>
+    public long ReserveMarginBytes { get; init; }
+
     /// <summary>The largest snapshot accepted, in bytes. Default 16 GiB.</summary>
     public long MaxSnapshotBytes { get; init; } = 16L * 1024 * 1024 * 1024;
 

@@ -14,20 +14,20 @@ internal sealed class StateGate(ReplicatedState state, TimeProvider time)
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource _entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile bool _isLoaded;
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Completes once this server's node and the initial token are registered.</summary>
     public Task Entered => _entered.Task;
 
     /// <summary>Whether the state has been current once, in this run or an earlier one. It is then good for stale reads.</summary>
-    private bool IsLoaded => _isLoaded && state.HasLog;
+    private bool IsLoaded => _loaded.Task.IsCompleted && state.HasLog;
 
     /// <summary>The server has replayed the state that it had before its restart.</summary>
-    public void OnLoaded() => _isLoaded = true;
+    public void OnLoaded() => _loaded.TrySetResult();
 
     public void OnEntered()
     {
-        _isLoaded = true;
+        _loaded.TrySetResult();
         _entered.TrySetResult();
     }
 
@@ -36,15 +36,14 @@ internal sealed class StateGate(ReplicatedState state, TimeProvider time)
     {
         if (IsLoaded)
             return;
-        try
-        {
-            await state.BarrierAsync(cancellation);
-            _isLoaded = true;
-        }
-        catch (ApiException) when (IsLoaded)
-        {
-            // No leader came, but the saved state was replayed meanwhile.
-        }
+
+        // Either a leader confirms the state, or none comes and the saved state is replayed.
+        var barrier = state.BarrierAsync(cancellation);
+        await Task.WhenAny(barrier, _loaded.Task);
+        if (IsLoaded)
+            return;
+        await barrier;
+        OnLoaded();
     }
 
     /// <summary>Call before saying that a record does not exist: afterwards the state has all that existed before the call.</summary>

@@ -38,7 +38,7 @@ internal sealed class StateMetrics(ReplicatedState state, LogMetrics metrics) : 
         LogBytes = log.LogBytes,
         Segments = log.Segments,
         OldestLogAge = log.OldestLogAge,
-        DiskFull = log.DiskFull,
+        DiskFull = log.DiskFull || log.Room != DiskRoom.AllWrites,
         Voters = consensus?.Members.Count(m => m.IsVoter) ?? 1,
         Learners = consensus?.Members.Count(m => !m.IsVoter) ?? 0,
         Peers = PeersOf(log, consensus),

@@ -23,6 +23,10 @@ internal sealed class ServerLog : IAsyncDisposable
 {
     private const string RaftFolder = "raft";
     private const string EtcdFolder = "etcd";
+
+    /// <summary>Room for some 50,000 changes of health between two snapshots, and for the writes in flight when a disk fills.</summary>
+    private const long ReserveMarginBytes = 32L << 20;
+
     private readonly ServerSettings _settings;
     private readonly ServerParts _parts;
     private readonly ClusterHost _host;
@@ -62,7 +66,12 @@ internal sealed class ServerLog : IAsyncDisposable
         {
             Log = _settings.TuneLog(new ConsensusLogOptions
             {
-                Storage = new RaftStorageOptions { Directory = RaftFolderIn(_settings.DataDirectory), OnSync = OnSync },
+                Storage = new RaftStorageOptions
+                {
+                    Directory = RaftFolderIn(_settings.DataDirectory),
+                    ReserveMarginBytes = ReserveMarginBytes,
+                    OnSync = OnSync,
+                },
                 Metrics = _raftMetrics,
                 ElectionTicks = (int)(_settings.ElectionTimeout / ConsensusLogOptions.DefaultTick),
 

@@ -100,6 +100,27 @@ public sealed class OperationsTests
 
     private static readonly string Filler = new('x', 100_000);
 
+    [Fact]
+    public async Task Etcd_Full_LosesTheEntriesThatTheStoredSnapshotCovers_AndANewServerStillStarts()
+    {
+        await using var etcd = await LocalEtcd.StartAsync("--quota-backend-bytes", "2000000");
+        await using var a = await Node.OpenAsync("a", etcd, options => FrequentChecks(options) with { TrailingEntries = 1000 });
+        await a.BecomesLeaderAsync();
+        await a.ProposeAsync("first");
+        var covered = await a.ProposeAsync("second");
+        await a.Log.SnapshotAsync();
+        await a.ProposeAsync("third");
+        await FillAsync(etcd);
+        await Eventually.HoldsAsync("a write is refused", async () =>
+            await Record.ExceptionAsync(() => a.ProposeAsync("one")) is ProposalRefusedException { Refusal: ProposalRefusal.DiskFull });
+
+        await Eventually.HoldsAsync("the entries are gone", () => Task.FromResult(a.Log.Status.FirstIndex == covered.Index + 1));
+
+        await MakeRoomAsync(etcd);
+        await using var b = await Node.OpenAsync("b", etcd);
+        Assert.Equal(["first", "second", "third"], b.Machine.Commands.Take(3));
+    }
+
     private static EtcdLogOptions FrequentChecks(EtcdLogOptions options) => options with { CheckEvery = TimeSpan.FromMilliseconds(200) };
 
     /// <summary>Until etcd refuses: how many bytes that takes depends on how its writes fall together.</summary>

@@ -18,6 +18,7 @@ internal static class AuditPolicy
         "/v1/agent/check/pass/", "/v1/agent/check/warn/", "/v1/agent/check/fail/", "/v1/agent/check/update/", "/v1/session/renew/",
         "/v1/coordinate/update", "/v1/internal/agent/sync", "/v3/lease/keepalive",
         "/v1/internal/federation/greet", "/v1/internal/federation/status", "/v1/internal/federation/trust",
+        "/v1/internal/federation/tokens",
         "/v1/internal/federation/dns", "/v1/internal/federation/query", "/v1/internal/federation/rollout-sample", "/v1/internal/agent/dns",
         "/v1/internal/federation/rollout-forecast", "/v1/internal/acl/authorize",
         "/v1/agent/connect/authorize", "/v1/discovery-chain/", RehearsalRoutes.Rehearse.Path,

@@ -60,11 +60,16 @@ internal sealed class StorageFindings(StorageStatus storage)
                 $"The server has applied no log entry for several seconds, although some are waiting.{consequence}",
                 "A large restore ends by itself. Otherwise look for a lack of CPU or memory."),
             StorageFault.QuotaExceeded => Finding.Error(
-                $"etcd has exceeded its space quota, so the cluster takes no writes.{consequence}",
-                "Compact and defragment etcd, or raise its quota. Then run `etcdctl alarm disarm`; no restart is needed."),
+                $"etcd has exceeded its space quota, so the cluster takes no writes, not even deletions.{consequence}",
+                "Compact and defragment etcd, or raise its quota. Then run `etcdctl alarm disarm`; no restart is needed. "
+                + "The servers have removed the entries that they can do without."),
             _ when storage.Stale => Finding.Error(
                 $"The server knows a leader, but cannot follow it.{consequence}",
                 "Check its CPU, and its network path to the other servers (or to etcd, with `--log etcd`)."),
+            _ when storage.UsesReserve => Finding.Error(
+                $"The data disk{On(DiskPurpose.Data)} is full, so the server writes to its reserve. Unless a majority of the servers has "
+                + "room, the cluster takes only deletions and what keeps the mesh running.",
+                "Delete keys or other records, free space on that volume, or enlarge it; no restart is needed."),
             _ when storage.SlowSyncMs > 0 => Finding.Warning(
                 $"The data disk{On(DiskPurpose.Data)} takes {Finding.Round(TimeSpan.FromMilliseconds(storage.SlowSyncMs))} for each write.",
                 "Look for a throttled volume, or move the data directory to a faster disk that nothing else writes to."),
@@ -74,7 +79,7 @@ internal sealed class StorageFindings(StorageStatus storage)
 
     private bool IsAlreadyNamed(DiskStatus disk) => disk.Purpose switch
     {
-        DiskPurpose.Data => storage.Fault == StorageFault.DiskFull,
+        DiskPurpose.Data => storage.Fault == StorageFault.DiskFull || storage.UsesReserve,
         DiskPurpose.Audit => storage.AuditError.Length > 0,
         _ => false,
     };

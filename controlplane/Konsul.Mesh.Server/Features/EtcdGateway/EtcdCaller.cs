@@ -25,14 +25,32 @@ internal sealed class EtcdCaller(StateGate gate, IAclResolver acl)
         }
     }
 
+    /// <summary>For a stream of watches. Clients give up a watch that is canceled, but open a stream that fails again.</summary>
+    /// <exception cref="RpcException">UNAVAILABLE: this server lacks its state, or cannot tell whether the token exists.</exception>
+    public async Task CatchUpAsync(ServerCallContext call)
+    {
+        try
+        {
+            await gate.WaitUntilLoadedAsync(call.CancellationToken);
+            if (acl.Enabled && TokenOf(call) is { Length: > 0 } token)
+                await acl.CatchUpAsync(token, call.CancellationToken);
+        }
+        catch (ApiException e)
+        {
+            throw EtcdErrors.Of(e);
+        }
+    }
+
     /// <exception cref="ApiException">
     /// 403: no token has that secret. 400: the namespace is invalid or reserved. 500: this server lacks the state to answer from.
     /// </exception>
     public async ValueTask<EtcdPrincipal> AdmitAsync(ServerCallContext call)
     {
         await gate.WaitUntilLoadedAsync(call.CancellationToken);
-        var token = call.RequestHeaders.GetValue("x-consul-token") ?? call.RequestHeaders.GetValue("token");
-        var access = await RequestAccess.OfAsync(acl, token, call.CancellationToken);
+        var access = await RequestAccess.OfAsync(acl, TokenOf(call), call.CancellationToken);
         return new EtcdPrincipal(NamespaceField.Resolve(call.RequestHeaders.GetValue("x-consul-namespace"), ""), access);
     }
+
+    private static string? TokenOf(ServerCallContext call) =>
+        call.RequestHeaders.GetValue("x-consul-token") ?? call.RequestHeaders.GetValue("token");
 }

@@ -15,6 +15,7 @@ internal sealed class EtcdWatchService(EtcdApi face, EtcdCaller caller, GrpcAudi
         {
             try
             {
+                await caller.CatchUpAsync(context);
                 while (await requestStream.MoveNext(stop.Token))
                     await stream.TakeAsync(requestStream.Current);
             }

@@ -41,6 +41,7 @@ internal sealed class StorageModule
             LogFault.QuotaExceeded => StorageFault.QuotaExceeded,
             _ => StorageFault.Unspecified,
         },
+        UsesReserve = _server.State.Log.Status.Room != DiskRoom.AllWrites,
         Stale = _server.Staleness.IsStale,
         AuditError = DisplayText.Of(_audit?.Problem ?? "", 300),
         SlowSyncMs = (long)_slowSyncs.Duration.TotalMilliseconds,

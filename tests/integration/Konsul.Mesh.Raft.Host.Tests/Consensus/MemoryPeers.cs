@@ -71,7 +71,9 @@ internal sealed class MemoryPeers
         {
             await Task.Yield();
             var target = network.Find(self, node) ?? throw new PeerCallException(PeerCallError.Unreachable, "There is no way to it.");
-            var answer = await target.Log.Forwarder.OnForwardAsync(body, cancellationToken);
+            var answer = kind == CallKind.Room
+                ? target.Log.Room.OnCall(self, body)
+                : await target.Log.Forwarder.OnForwardAsync(body, cancellationToken);
             return network.Find(node, self) is not null ? answer : throw new PeerCallException(PeerCallError.ConnectionLost, "The answer was lost.");
         }
     }

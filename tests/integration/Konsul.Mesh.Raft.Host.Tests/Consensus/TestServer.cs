@@ -28,6 +28,11 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
     /// <summary>Set before the start, to give the log another machine around <see cref="Machine"/>.</summary>
     public Func<RecordingMachine, IReplicatedStateMachine> Wrap { get; set; } = machine => machine;
 
+    /// <summary>Set before the start.</summary>
+    public Func<RaftStorageOptions, RaftStorageOptions> TuneStorage { get; set; } = options => options;
+
+    public string Directory => directory;
+
     public RaftMetrics Metrics { get; } = new();
 
     public bool IsLeader => Log.Status.Role == LogRole.Leader;
@@ -35,6 +40,7 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
     public void Start()
     {
         var options = new RaftStorageOptions { Directory = directory, SegmentBytes = 1024 * 1024, TrailingEntries = 8, OnSync = Metrics.Synced };
+        options = TuneStorage(options);
         if (RaftStorage.ReadIdentity(directory) is null)
         {
             RaftStorage.Initialize(options, new RaftIdentity("test", id), founders, TimeProvider.System);
@@ -85,7 +91,7 @@ internal sealed class TestServer(ulong id, string directory, ConfState founders,
             Log.OnMessage(message);
             return true;
         }
-        catch (SnapshotRefusedException)
+        catch (Exception e) when (e is SnapshotRefusedException or DiskFullException)
         {
             return false;
         }

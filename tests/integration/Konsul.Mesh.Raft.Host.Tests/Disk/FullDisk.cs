@@ -2,13 +2,19 @@ using Konsul.Mesh.Raft.Host.Files;
 
 namespace Konsul.Mesh.Raft.Host.Tests.Disk;
 
-/// <summary>A real directory on a disk that is full whenever a test says so: nothing can be written then.</summary>
+/// <summary>A real directory on a disk that has a capacity, or that takes no write at all while a test says so.</summary>
 internal sealed class FullDisk : ILogFileSystem
 {
     private const int NoSpace = 28;
     private readonly DiskFileSystem _real = new();
+    private readonly Lock _lock = new();
 
     public volatile bool IsFull;
+
+    /// <summary>The bytes that the files of a directory may have together.</summary>
+    public long Capacity { get; set; } = long.MaxValue;
+
+    public static long UsedIn(string directory) => new DirectoryInfo(directory).EnumerateFiles().Sum(f => f.Exists ? f.Length : 0);
 
     public void CreateDirectory(string path) => _real.CreateDirectory(path);
 
@@ -16,9 +22,9 @@ internal sealed class FullDisk : ILogFileSystem
 
     public IReadOnlyList<string> List(string directory) => _real.List(directory);
 
-    public ILogFile Create(string path) => new File(this, _real.Create(path));
+    public ILogFile Create(string path) => new File(this, path, _real.Create(path));
 
-    public ILogFile Open(string path) => new File(this, _real.Open(path));
+    public ILogFile Open(string path) => new File(this, path, _real.Open(path));
 
     public void Rename(string from, string to) => _real.Rename(from, to);
 
@@ -26,22 +32,25 @@ internal sealed class FullDisk : ILogFileSystem
 
     public void SyncDirectory(string path) => _real.SyncDirectory(path);
 
-    private void Check()
+    private void Check(string path, long growth)
     {
-        if (IsFull)
+        if (IsFull || (growth > 0 && Capacity < long.MaxValue && UsedIn(Path.GetDirectoryName(path)!) + growth > Capacity))
         {
             throw new IOException("No space left on device", NoSpace);
         }
     }
 
-    private sealed class File(FullDisk disk, ILogFile real) : ILogFile
+    private sealed class File(FullDisk disk, string path, ILogFile real) : ILogFile
     {
         public long Length => real.Length;
 
         public void Preallocate(long length)
         {
-            disk.Check();
-            real.Preallocate(length);
+            lock (disk._lock)
+            {
+                disk.Check(path, length - Length);
+                real.Preallocate(length);
+            }
         }
 
         public void Truncate(long length) => real.Truncate(length);
@@ -50,8 +59,11 @@ internal sealed class FullDisk : ILogFileSystem
 
         public int Write(long offset, ReadOnlySpan<byte> bytes)
         {
-            disk.Check();
-            return real.Write(offset, bytes);
+            lock (disk._lock)
+            {
+                disk.Check(path, offset + bytes.Length - Length);
+                return real.Write(offset, bytes);
+            }
         }
 
         public void Sync() => real.Sync();

@@ -88,7 +88,10 @@ internal sealed class TestServer : IAsyncDisposable
 
     private static ServerSettings WithSmallSegments(ServerSettings settings) => settings with
     {
-        TuneLog = log => settings.TuneLog(log with { Storage = log.Storage with { SegmentBytes = SegmentBytes } }),
+        TuneLog = log => settings.TuneLog(log with
+        {
+            Storage = log.Storage with { SegmentBytes = SegmentBytes, ReserveMarginBytes = SegmentBytes },
+        }),
     };
 
     public async Task<Reply> SendAsync(string method, string path, string? body = null, params (string Name, string Value)[] headers)

@@ -59,7 +59,7 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>, IA
         Assert.Equal(
             ["GET /v1/internal/federation/endpoints/", "GET /v1/internal/federation/keys", "GET /v1/internal/federation/records", "GET /v1/internal/peer/", "POST /v1/internal/federation/dns", "POST /v1/internal/federation/greet",
              "POST /v1/internal/federation/query", "POST /v1/internal/federation/rollout-forecast",
-             "POST /v1/internal/federation/rollout-sample"],
+             "POST /v1/internal/federation/rollout-sample", "POST /v1/internal/federation/tokens"],
             Methods.Where(m => m.Rule.Kind == RouteRuleKind.Server).Select(m => m.Name).Order(StringComparer.Ordinal));
         Assert.Equal(
             [

@@ -33,6 +33,16 @@ public sealed class StorageFindingsTests
     }
 
     [Fact]
+    public void Disk_OnItsReserve_IsNamedOnce()
+    {
+        var disk = new DiskStatus { Purpose = "data", Path = "/var/x", TotalBytes = 256 * MiB, Low = true };
+
+        var finding = Assert.Single(new StorageFindings(new() { UsesReserve = true, Disks = { disk } }).All());
+
+        Assert.StartsWith("The data disk at /var/x is full, so the server writes to its reserve.", finding.Message);
+    }
+
+    [Fact]
     public void Etcd_WithoutSpace_IsNamedInsteadOfTheDataDisk()
     {
         var disk = new DiskStatus { Purpose = "data", Path = "/var/x", AvailableBytes = 200 * MiB, TotalBytes = 256 * MiB };
