@@ -4,6 +4,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Authorization;
+using Konsul.Mesh.State.Acl;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Server.Features.Federation;
