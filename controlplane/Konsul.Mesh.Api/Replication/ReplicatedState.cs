@@ -116,6 +116,7 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
         var (started, bytes) = (time.GetTimestamp(), CommandCodec.Encode(command));
         try
         {
+            Log.RequireRoom(RoomFor(command.Priority()));
             var committed = await Log.ProposeAsync(bytes, cancellationToken);
             metrics.ProposalDuration.Observe(time.GetElapsedTime(started).TotalSeconds);
             return (ApplyResult)committed.Result!;
@@ -165,6 +166,13 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
             throw ApiException.NoLeader();
         }
     }
+
+    private static DiskRoom RoomFor(WritePriority priority) => priority switch
+    {
+        WritePriority.Deletion => DiskRoom.Deletions,
+        WritePriority.Essential => DiskRoom.EssentialWrites,
+        _ => DiskRoom.AllWrites,
+    };
 
     private static string ReasonOf(ProposalRefusal refusal) => refusal switch
     {

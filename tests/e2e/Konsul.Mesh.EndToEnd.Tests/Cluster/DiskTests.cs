@@ -12,7 +12,7 @@ public sealed class DiskTests(SharedClusters shared) : IAsyncDisposable
 {
     private const int ExitCodeOfAnOwnFailure = 70;
 
-    /// <summary>Room for two segments of the log, not for three.</summary>
+    /// <summary>Room for a segment of the log and the reserve, not for two segments.</summary>
     private const int DiskMegabytes = 140;
     private static readonly string Large = new('x', 500_000);
 
@@ -42,10 +42,9 @@ public sealed class DiskTests(SharedClusters shared) : IAsyncDisposable
         acknowledged.RemoveAt(acknowledged.Count - 1);
 
         Assert.Equal(HttpStatusCode.InternalServerError, answer.Status);
-        Assert.Contains("disk filled up before the write was committed", answer.Text, StringComparison.Ordinal);
+        Assert.Contains("disk that holds the Raft log is full", answer.Text, StringComparison.Ordinal);
         await api.AssertHoldsAsync("kept", "yes", "?consistent&raw");
         await api.AssertHoldsAsync("kept", "yes");
-        Assert.Contains("disk that holds the Raft log is full", (await api.PutAsync("/v1/kv/small", "x")).Text, StringComparison.Ordinal);
         Assert.False(cluster.Process(0).HasExited);
 
         disk.Free();
@@ -57,6 +56,39 @@ public sealed class DiskTests(SharedClusters shared) : IAsyncDisposable
         {
             await api.AssertHoldsAsync(key, Large);
         }
+    }
+
+    [Fact]
+    public async Task AllDisksFull_KeysCanBeDeleted_AndWritesWorkAgainWithoutARestart()
+    {
+        var (first, obstacle) = await SmallDisk.MountAsync(DiskMegabytes);
+        Assert.SkipWhen(first is null, obstacle ?? "");
+        await using var owned = first;
+        await using var second = (await SmallDisk.MountAsync(DiskMegabytes)).Disk;
+        await using var third = (await SmallDisk.MountAsync(DiskMegabytes)).Disk;
+        SmallDisk[] disks = [first!, second!, third!];
+        await using var cluster = await ClusterProcesses.StartAsync(
+            new ClusterPlan { Size = 3, DataDirectory = server => Path.Combine(disks[server].Path, "data") });
+        using var api = new Api(cluster, 0);
+        await api.EventuallyPutsAsync("kept", "yes");
+        Array.ForEach(disks, disk => disk.Fill());
+
+        var stored = 0;
+        while (await api.PutAsync($"/v1/kv/large/{stored}", Large) is { Status: HttpStatusCode.OK })
+        {
+            Assert.True(++stored < 1000, "The disks never were full.");
+        }
+
+        var registered = await api.PutAsync("/v1/catalog/register", """{"Node":"replacement","Address":"127.0.0.1"}""");
+        var deleted = await api.PutAsync("/v1/txn", """[{"KV":{"Verb":"delete-tree","Key":"large/"}}]""");
+
+        Assert.Equal((HttpStatusCode.OK, HttpStatusCode.OK), (registered.Status, deleted.Status));
+        for (var i = 0; i < stored; i++)
+        {
+            await api.EventuallyPutsAsync($"again/{i}", Large);
+        }
+
+        await api.AssertHoldsAsync("kept", "yes");
     }
 
     [Theory]
