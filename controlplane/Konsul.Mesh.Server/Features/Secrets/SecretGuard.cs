@@ -2,12 +2,14 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Server.Features.Vault;
+using Konsul.Mesh.Server.Replication;
 
 namespace Konsul.Mesh.Server.Features.Secrets;
 
 /// <summary>The checks that come before every use of a secret.</summary>
+/// <param name="gate">A starting server may yet learn that the cluster has ACLs.</param>
 /// <param name="isAvailable">ACLs are on, or the server runs in development mode.</param>
-internal sealed class SecretGuard(Func<bool> isAvailable)
+internal sealed class SecretGuard(StateGate gate, Func<bool> isAvailable)
 {
     private const int MaxPathLength = 512;
 
@@ -18,10 +20,12 @@ internal sealed class SecretGuard(Func<bool> isAvailable)
         return route with
         {
             Sensitive = true,
-            Around = handler => route.Around!(context =>
+            Around = handler => route.Around!(async context =>
             {
+                if (!isAvailable())
+                    await gate.WaitUntilLoadedAsync(context.Aborted);
                 RequireAvailable();
-                return handler(context);
+                await handler(context);
             }),
         };
     }

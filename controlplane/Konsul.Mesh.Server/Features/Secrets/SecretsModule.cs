@@ -10,7 +10,7 @@ internal static class SecretsModule
 {
     public static SecretGuard Map(ServerContext server, IDataCipher cipher, ServerCertificate certificate)
     {
-        var guard = new SecretGuard(() => server.Security.HasAcls || server.Settings.IsDev);
+        var guard = new SecretGuard(server.Gate, () => server.Security.HasAcls || server.Settings.IsDev);
         var secrets = new SecretStore(server.State, cipher, server.Time);
         server.Map(
             new KvEndpoints(server.State, server.Queries, new SecretReferences(secrets, guard))

@@ -49,6 +49,8 @@ public sealed class StorageFindingsTests
 
         var finding = Assert.Single(new StorageFindings(new() { Fault = StorageFault.QuotaExceeded, Disks = { disk } }).All());
 
-        Assert.Equal("Error etcd has exceeded its space quota, so the cluster takes no writes.", $"{finding.Status} {finding.Message}");
+        Assert.Equal(
+            "Error etcd has exceeded its space quota, so the cluster takes no writes, not even deletions.",
+            $"{finding.Status} {finding.Message}");
     }
 }
