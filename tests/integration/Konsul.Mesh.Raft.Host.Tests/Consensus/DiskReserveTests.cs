@@ -65,7 +65,8 @@ public sealed class DiskReserveTests : IAsyncLifetime
         await WriteAsync(DiskRoom.AllWrites, "after=yes");
         await StopAllAsync();
         Servers.ForEach(server => server.Start());
-        await Eventually.HoldsAsync("all have the keys", () => Task.FromResult(_machines.All(m => m.Keys.SequenceEqual(["after", "kept"]))));
+        await Eventually.HoldsAsync(
+            "all have the keys", () => Task.FromResult(_machines.All(m => m.Keys.SequenceEqual(["after", "kept"]))));
     }
 
     [Fact]
@@ -138,7 +139,8 @@ public sealed class DiskReserveTests : IAsyncLifetime
         return count;
     }
 
-    private Task WriteAsync(DiskRoom kind, string command) => Eventually.HoldsAsync("the write is taken", () => TryWriteAsync(kind, command));
+    private Task WriteAsync(DiskRoom kind, string command) =>
+        Eventually.HoldsAsync("the write is taken", () => TryWriteAsync(kind, command));
 
     private async Task<bool> TryWriteAsync(DiskRoom kind, string command)
     {

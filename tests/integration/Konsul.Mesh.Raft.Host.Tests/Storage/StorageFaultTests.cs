@@ -207,6 +207,27 @@ public sealed class StorageFaultTests
     }
 
     [Fact]
+    public void Open_TornWriteOnAFullDisk_CutsItWithoutACopy()
+    {
+        var disk = NewDisk();
+        using (var storage = Open(disk))
+        {
+            storage.Append([E(1, 1)], new HardState(1, 1, 0));
+            storage.Append([E(1, 2, new string('x', 2000))]);
+        }
+
+        var data = disk[LogFixture.Wal(1)].Data;
+        var end = Array.FindLastIndex(data, b => b != 0);
+        data.AsSpan(((end / 512) - 1) * 512).Clear();
+        disk.Capacity = disk.Used;
+
+        using var again = Open(disk);
+
+        Assert.Equal("1/1", again.Text());
+        Assert.DoesNotContain(disk.Names, name => name.EndsWith(".broken", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void CommitSnapshot_DiskFullBetweenFileAndRecord_CanBeDoneAgain()
     {
         using var storage = Open(_disk, Small);

@@ -81,7 +81,8 @@ public sealed class UnloadedStateTests : IDisposable
 
         await UntilAsync(port, "GET /v1/acl/token/self", Token, HttpStatusCode.OK);
         await UntilAsync(port, "GET /v1/kv/a", Unknown, HttpStatusCode.Forbidden);
-        await Eventually.HoldsAsync("signing is denied", async () => await SignAsync(channel, "web", Unknown) == StatusCode.PermissionDenied);
+        await Eventually.HoldsAsync(
+            "signing is denied", async () => await SignAsync(channel, "web", Unknown) == StatusCode.PermissionDenied);
     }
 
     [Fact]
