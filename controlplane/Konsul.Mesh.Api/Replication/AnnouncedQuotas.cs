@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Api.Replication;
@@ -9,7 +10,8 @@ namespace Konsul.Mesh.Api.Replication;
 /// </summary>
 public static class AnnouncedQuotas
 {
-    public static KvSet Announce(string server, long quota) => new() { Key = KeyOf(server), Flags = (ulong)quota };
+    public static KvSet Announce(string server, long quota) =>
+        new() { Key = KeyOf(server), Flags = (ulong)quota, Importance = WritePriority.Essential };
 
     /// <returns>Null for a server that has announced none.</returns>
     public static long? Of(StateView view, string server) => (long?)view.Kv.Get(KeyOf(server))?.Flags;

@@ -3,6 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Server.Replication;
@@ -17,6 +18,9 @@ internal sealed class RecordStore<T>(string name, JsonTypeInfo<T> type, bool sec
 {
     private readonly string _prefix =
         secret ? NamespacedKey.Secrets + name : NamespacedKey.Of(NamespacedKey.System, name);
+
+    /// <summary>By default a secret is a client's data, and any other record is needed to run the mesh.</summary>
+    public WritePriority Importance { get; init; } = secret ? WritePriority.Ordinary : WritePriority.Essential;
 
     public string KeyOf(string id) => _prefix + id;
 
@@ -35,7 +39,7 @@ internal sealed class RecordStore<T>(string name, JsonTypeInfo<T> type, bool sec
         view.Kv.Keys(KeyOf(prefix), separator, where is null ? null : key => where(IdOf(key))).Select(key => key[name.Length..]);
 
     public KvSet Write(T value, string id = "", ulong? cas = null) =>
-        new() { Key = KeyOf(id), Value = JsonSerializer.SerializeToUtf8Bytes(value, type), Cas = cas };
+        new() { Key = KeyOf(id), Value = JsonSerializer.SerializeToUtf8Bytes(value, type), Cas = cas, Importance = Importance };
 
     public KvDelete Delete(string id, ulong? cas = null) => new() { Key = KeyOf(id), Cas = cas };
 

@@ -1,4 +1,4 @@
-using Konsul.Mesh.Model;
+using System.Text.Json.Serialization;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Kv;
@@ -6,7 +6,7 @@ namespace Konsul.Mesh.State.Kv;
 /// <summary>Writes a key, preserving its lock. Rewriting the same value is a no-op, except that it restarts a TTL.</summary>
 public sealed record KvSet : Command
 {
-    /// <summary>With its namespace, see <see cref="NamespacedKey"/>; so in all commands about keys.</summary>
+    /// <summary>With its namespace, see <see cref="Model.NamespacedKey"/>; so in all commands about keys.</summary>
     public required string Key { get; init; }
 
     public ReadOnlyMemory<byte> Value { get; init; }
@@ -19,16 +19,9 @@ public sealed record KvSet : Command
     /// <summary>Time from this write until deletion; zero for no expiry.</summary>
     public TimeSpan Ttl { get; init; }
 
-    public override WritePriority Priority() => NamespacedKey.Split(Key) switch
-    {
-        // A tombstone is written together with a deregistration.
-        (NamespacedKey.Internal, _) => WritePriority.Deletion,
-        (NamespacedKey.System, _) => WritePriority.Essential,
-        var (_, name) when NamespacedKey.IsSecret(Key) && IsServerSecret(name) => WritePriority.Essential,
-        _ => WritePriority.Ordinary,
-    };
+    /// <summary>Raised for the servers' own records. Only the proposer needs it, so it is not in the log.</summary>
+    [JsonIgnore]
+    public WritePriority Importance { get; init; }
 
-    /// <summary>The CA's credentials, and the database leases that a new instance takes.</summary>
-    private static bool IsServerSecret(string name) =>
-        name.StartsWith("ca/", StringComparison.Ordinal) || name.StartsWith("leases/", StringComparison.Ordinal);
+    public override WritePriority Priority() => Importance;
 }

@@ -43,7 +43,7 @@ public static class Tombstones
         List<KvSet> tombstones =
         [
             .. removals.SelectMany(r => Affected(catalog, r).Select(id => KeyOf(r.Node, id))).Distinct()
-                .Take(Batch.MaxCommands - 1).Select(key => new KvSet { Key = key, Ttl = Ttl }),
+                .Take(Batch.MaxCommands - 1).Select(key => new KvSet { Key = key, Ttl = Ttl, Importance = WritePriority.Deletion }),
         ];
 
         // Last, because a batch returns its last result.

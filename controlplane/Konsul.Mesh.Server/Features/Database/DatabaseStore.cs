@@ -2,6 +2,7 @@ using System.Text.Json;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Database;
 
@@ -14,7 +15,8 @@ internal sealed class DatabaseStore(IDataCipher cipher)
     public static RecordStore<DatabaseRole> Roles { get; } = new("database/roles/", DatabaseJson.Default.DatabaseRole, secret: true);
 
     /// <summary>By lease ID.</summary>
-    public static RecordStore<Lease> Leases { get; } = new("leases/", DatabaseJson.Default.Lease, secret: true);
+    public static RecordStore<Lease> Leases { get; } =
+        new("leases/", DatabaseJson.Default.Lease, secret: true) { Importance = WritePriority.Essential };
 
     public DatabaseConnection? Connection(StateView view, string name) => Connections.Read(view, name) is { } encrypted
         ? JsonSerializer.Deserialize(cipher.Decrypt(encrypted, CipherContext(name)), DatabaseJson.Default.DatabaseConnection)

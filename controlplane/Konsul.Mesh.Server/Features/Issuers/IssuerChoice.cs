@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Keys;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.Server.Features.Issuers;
 
@@ -12,7 +13,8 @@ internal sealed class IssuerChoice(ReplicatedState state, IssuerSettings options
     private const string CipherContext = "ca/vault";
 
     /// <summary>Encrypted <see cref="VaultSettings"/>.</summary>
-    private static readonly RecordStore<byte[]> StoredVault = new("ca/vault", IssuersJson.Default.ByteArray, secret: true);
+    private static readonly RecordStore<byte[]> StoredVault =
+        new("ca/vault", IssuersJson.Default.ByteArray, secret: true) { Importance = WritePriority.Essential };
 
     /// <summary>Kept until the record changes, because it holds the token of its login.</summary>
     private volatile Decrypted? _stored;

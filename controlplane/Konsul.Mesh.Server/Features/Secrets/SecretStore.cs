@@ -107,7 +107,10 @@ internal sealed class SecretStore(ReplicatedState state, IDataCipher cipher, Tim
             var changed = (versions ?? [metadata.Current]).Distinct()
                 .Where(version => metadata.Versions.GetValueOrDefault(version) is { Destroyed: false }).ToList();
             changed.ForEach(version => metadata.Versions[version] = change(metadata.Versions[version]));
-            return [Metadata.Write(metadata, path, index), .. Drop(path, changed.Where(version => metadata.Versions[version].Destroyed))];
+
+            // Marking a version as deleted adds a few bytes, and must work in a full state too.
+            var marks = Metadata.Write(metadata, path, index) with { Importance = WritePriority.Deletion };
+            return [marks, .. Drop(path, changed.Where(version => metadata.Versions[version].Destroyed))];
         },
         cancellation);
 }

@@ -102,6 +102,31 @@ public sealed class QuotaTests
     }
 
     [Fact]
+    public async Task Deletions_ThatAlsoWriteARecord_WorkInAFullState()
+    {
+        await using var server = await TestServer.StartAsync(change: s => s with { ChosenQuota = Quota, ManagementToken = Acl.AclServer.Root });
+        await SendAsync("PUT", "/v1/secret/data/db", """{"data":{"password":"p"}}""");
+        foreach (var (size, value) in (IEnumerable<(string, string)>)[("large", Large), ("small", "")])
+        {
+            for (var i = 0; (await SendAsync("PUT", $"/v1/kv/{size}/{i}", value)).Status == HttpStatusCode.OK; i++)
+                Assert.InRange(i, 0, 1000);
+        }
+
+        var write = await SendAsync("PUT", "/v1/secret/data/other", """{"data":{"password":"p"}}""");
+        var hide = await SendAsync("DELETE", "/v1/secret/data/db");
+        var etcdPut = await SendAsync("POST", "/v3/kv/put", """{"key":"YQ==","value":"Yg=="}""");
+        var etcdDelete = await SendAsync("POST", "/v3/kv/deleterange", """{"key":"c21hbGwvMA=="}""");
+
+        Assert.Equal(HttpStatusCode.InsufficientStorage, write.Status);
+        Assert.Equal(HttpStatusCode.NoContent, hide.Status);
+        Assert.Contains("database space exceeded", etcdPut.Text, StringComparison.Ordinal);
+        Assert.Contains("deleted", etcdDelete.Text, StringComparison.Ordinal);
+
+        Task<Reply> SendAsync(string method, string path, string? body = null) =>
+            server.SendAsync(method, path, body, ("X-Consul-Token", Acl.AclServer.Root));
+    }
+
+    [Fact]
     public async Task PastValues_ThatTakeTheStateBeyondTheQuota_GiveWay()
     {
         await using var server = await StartAsync();
