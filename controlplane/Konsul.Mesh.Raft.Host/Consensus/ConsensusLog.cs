@@ -166,7 +166,8 @@ public sealed class ConsensusLog : IReplicatedLog
         if (!Room.HasRoomFor(write))
         {
             throw new ProposalRefusedException(
-                ProposalRefusal.DiskFull, "The disk that holds the Raft log is full. Deletions still work: delete data, or free space.");
+                ProposalRefusal.DiskFull,
+                "The disk that holds the Raft log is full. Deletions still work: delete and purge keys, or free space.");
         }
     }
 

@@ -204,7 +204,7 @@ groups:
         annotations:
           summary: The disk of server {{ $labels.instance }} is full.
           fix: >-
-            Delete keys, free space on the volume of its data directory, or enlarge it. Do not delete files inside the directory.
+            Delete and purge keys, or free space on the volume of its data directory. Do not delete files inside the directory.
             If etcd holds the log, free space there and disarm its NOSPACE alarm.
       - alert: KonsulDiskFilling
         expr: konsul_server_disk_low == 1

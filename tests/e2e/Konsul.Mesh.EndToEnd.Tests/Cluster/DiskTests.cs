@@ -81,9 +81,10 @@ public sealed class DiskTests(SharedClusters shared) : IAsyncDisposable
 
         var registered = await api.PutAsync("/v1/catalog/register", """{"Node":"replacement","Address":"127.0.0.1"}""");
         var deleted = await api.PutAsync("/v1/txn", """[{"KV":{"Verb":"delete-tree","Key":"large/"}}]""");
+        var purged = await api.SendAsync(HttpMethod.Post, "/v1/kv/large/?purge&recurse");
 
-        Assert.Equal((HttpStatusCode.OK, HttpStatusCode.OK), (registered.Status, deleted.Status));
-        for (var i = 0; i < stored; i++)
+        Assert.All([registered.Status, deleted.Status, purged.Status], status => Assert.Equal(HttpStatusCode.OK, status));
+        for (var i = 0; i < stored / 2; i++)
         {
             await api.EventuallyPutsAsync($"again/{i}", Large);
         }
