@@ -8,6 +8,7 @@ using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Restores;
 using Konsul.Mesh.State.Usage;
 using Konsul.Mesh.Telemetry.Families;
 
@@ -98,7 +99,7 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
         }
 
         // An agent also records the token of an unchanged registration. A restore is too costly to evaluate twice.
-        var result = !IsServer || command is StagePiece or RestoreStaged
+        var result = !IsServer || command is StagePiece or RestoreStaged or MergeStaged
             ? await AppendAsync(command, cancellationToken)
             : await AppendIfEffectiveAsync(command, authorizedIn, cancellationToken);
         if (result.Success)

@@ -11,6 +11,9 @@ public static class ServerFeatures
     /// <summary>Dropping past values, tombstones and config revisions to keep the state within its quota.</summary>
     public const string HistoryCompaction = "history_compaction";
 
+    /// <summary>A restore that keeps what is running and lowers no fencing token.</summary>
+    public const string LiveRestore = "live_restore";
+
     /// <summary>
     /// The features that every <see cref="SupportedVersions">supported</see> server has. Nothing here waits for them, but they are still
     /// announced, because a 0.5.0 server holds back each one until all servers do.
@@ -24,5 +27,6 @@ public static class ServerFeatures
     ];
 
     /// <summary>The features of this build.</summary>
-    public static ImmutableArray<string> Current { get; } = [.. Baseline.AddRange(KvPurge, HistoryCompaction).Order(StringComparer.Ordinal)];
+    public static ImmutableArray<string> Current { get; } =
+        [.. Baseline.AddRange(KvPurge, HistoryCompaction, LiveRestore).Order(StringComparer.Ordinal)];
 }

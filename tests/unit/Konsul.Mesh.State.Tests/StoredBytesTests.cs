@@ -11,6 +11,7 @@ using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.History;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Peerings;
+using Konsul.Mesh.State.Restores;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.State.Sessions;
 using Konsul.Mesh.State.Snapshots;
@@ -99,6 +100,8 @@ public sealed class StoredBytesTests
         new CompactHistory { Part = HistoryPart.Revisions },
     ];
 
+    private static readonly Command[] MergeLog = [new MergeStaged { Upload = "other", Pieces = 1, Sha256 = "" }];
+
     [Fact]
     public void Apply_EveryKindOfCommand_GivesThePinnedBytesDigestsAndSnapshot()
     {
@@ -109,6 +112,7 @@ public sealed class StoredBytesTests
         lines.AddRange([.. Describe(store, BudgetsLog).Except(lines)]);
         lines.AddRange([.. Describe(store, DeploymentLog).Except(lines)]);
         lines.AddRange([.. Describe(store, PurgeLog).Except(lines)]);
+        lines.AddRange([.. Describe(store, MergeLog).Except(lines)]);
 
         var snapshot = Snapshot(store);
         var restored = new StateStore();
