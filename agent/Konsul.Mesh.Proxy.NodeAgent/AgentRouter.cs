@@ -60,11 +60,8 @@ internal sealed class AgentRouter(
         var isClean = new RequestTarget(request.Path, "").CleanPath() == request.Path;
         if (offline is not null && request.IsKv)
             await offline.WaitForDrainAsync(request, isWrite: !HttpMethods.IsGet(http.Request.Method), http.RequestAborted);
-        if (isClean && CachedReads.IsCacheable(http, request))
-        {
-            await reads.HandleAsync(http, request, context.Drain.Draining);
+        if (isClean && CachedReads.IsCacheable(http, request) && await reads.TryHandleAsync(http, request, context.Drain.Draining))
             return;
-        }
 
         if (!HttpMethods.IsGet(http.Request.Method) && AffectedBy(request) is { } affected)
         {

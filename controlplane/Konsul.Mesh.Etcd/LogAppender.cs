@@ -14,9 +14,6 @@ internal sealed class LogAppender(
     WorkQueue loop, EtcdLogOptions options, BatchStore store, Replica replica, LeaseSession session, Snapshotter snapshots,
     TimeProvider time, ILogger logger)
 {
-    /// <summary>Bytes of proposals that may wait.</summary>
-    private const long MaxQueuedBytes = 64 * 1024 * 1024;
-
     /// <summary>How long after another server's batch this server keeps yielding between appends.</summary>
     private static readonly TimeSpan SharedFor = TimeSpan.FromSeconds(1);
 
@@ -64,7 +61,7 @@ internal sealed class LogAppender(
 
         var waiting = Interlocked.Increment(ref _queued);
         var bytes = Interlocked.Add(ref _queuedBytes, command.Length);
-        if (waiting > options.MaxQueued || bytes > MaxQueuedBytes)
+        if (waiting > options.MaxQueued || bytes > options.MaxQueuedBytes)
         {
             Release(command.Length);
             return Refuse(

@@ -27,13 +27,16 @@ public static class ApiCall
     public static Uri ExactUri(string url) => new(url, new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
 
     /// <exception cref="TimeoutException">The whole response did not arrive in time, or the handler timed out.</exception>
+    /// <exception cref="HttpRequestException">Among others, for a body longer than <paramref name="maxBytes"/>.</exception>
     public static async Task<ServerResponse> SendAsync(
-        Func<CancellationToken, Task<HttpResponseMessage>> send, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
+        Func<CancellationToken, Task<HttpResponseMessage>> send, TimeSpan timeout, TimeProvider time, CancellationToken cancellation,
+        int maxBytes = int.MaxValue)
     {
         using var deadline = new Deadline(timeout, time, cancellation);
         try
         {
             using var response = await send(deadline.Token);
+            await response.Content.LoadIntoBufferAsync(maxBytes, deadline.Token);
             return new ServerResponse(response, await response.Content.ReadAsByteArrayAsync(deadline.Token));
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)

@@ -26,12 +26,16 @@ internal sealed class CachedReads(
         && !request.Query.Has("resolve") // The response holds secrets.
         && CacheDirectives.Parse(http.Request.Headers.CacheControl.ToString()) is { NoCache: false, MaxAge: null or { Ticks: > 0 } };
 
-    public async Task HandleAsync(HttpContext http, ClientRequest request, CancellationToken closing)
+    /// <returns>False, with nothing sent, if the response is too large to hold.</returns>
+    public async Task<bool> TryHandleAsync(HttpContext http, ClientRequest request, CancellationToken closing)
     {
         var options = ReadOptions.Parse(request.Query);
         var result = options.MinIndex == 0
             ? (await ReadAsync(request, options, TimeSpan.Zero, http.RequestAborted)).Result
             : await BlockAsync(request, options, http.RequestAborted, closing);
+        if (result.Response.IsTooLarge)
+            return false;
+
         var directives = CacheDirectives.Parse(http.Request.Headers.CacheControl.ToString());
         if (result.Outcome == CacheOutcome.Stale && result.Age > (directives.StaleIfError ?? directives.MaxAge))
             result = new CacheResult(BufferedResponse.Unreachable(servers.LastError), CacheOutcome.Error);
@@ -50,6 +54,7 @@ internal sealed class CachedReads(
         }
 
         await result.Response.WriteToAsync(http.Response);
+        return true;
     }
 
     private async Task<CacheResult> BlockAsync(
@@ -126,7 +131,7 @@ internal sealed class CachedReads(
     private async Task<CacheResult> ReadStaleAsync(ClientRequest request, CacheResult cached, CancellationToken cancellation)
     {
         var separator = request.Target == request.Path ? '?' : '&';
-        var response = await servers.GetAsync($"{request.Target}{separator}stale", request.Token, cancellation);
+        var response = await servers.GetAsync($"{request.Target}{separator}stale", request.Token, cancellation, cache.MaxResponseBytes);
         var age = servers.LastContact == default ? cached.Age : time.GetUtcNow() - servers.LastContact;
         return response.IsTransient ? cached
             : response.Status is not (200 or 404) ? new CacheResult(response, CacheOutcome.Miss)
@@ -140,7 +145,7 @@ internal sealed class CachedReads(
         var milliseconds = Math.Max(1, (long)wait.TotalMilliseconds);
         var target = index == 0 ? request.Target : $"{request.Target}{separator}index={index}&wait={milliseconds}ms";
         var timeout = TimeSpan.FromMilliseconds(milliseconds * 1.1) + ServerClient.Timeout;
-        return servers.SendAsync(HttpMethod.Get, target, request.Token, null, timeout, cancellation);
+        return servers.SendAsync(HttpMethod.Get, target, request.Token, null, timeout, cancellation, maxBytes: cache.MaxResponseBytes);
     }
 
     private async Task<CacheResult> OfflineAsync(ClientRequest request, CacheResult result)

@@ -33,6 +33,9 @@ internal sealed class WatchCache(
     /// <summary>Counts the changes of content, and separately those of a token's permissions.</summary>
     public (long All, long OfAccess) Changes { get; private set; }
 
+    /// <summary>A longer response to a client's request is not read into memory, but relayed as it arrives.</summary>
+    public int MaxResponseBytes { get; } = (int)Math.Min(maxBytes / 4, int.MaxValue);
+
     public static string OwnerOf(string? token) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token ?? "")));
 
     /// <summary>Finds or adds an entry, and watches it.</summary>
@@ -80,7 +83,7 @@ internal sealed class WatchCache(
     /// <summary>Reads an entry from the leader now, instead of waiting for its watch.</summary>
     public async Task<BufferedResponse> RefreshAsync(CacheEntry entry, string? token, CancellationToken cancellation)
     {
-        var response = await servers.GetAsync(entry.Target, token, cancellation);
+        var response = await servers.GetAsync(entry.Target, token, cancellation, LimitOf(entry));
         Store(entry, response, isWatched: false);
         return response;
     }
@@ -152,8 +155,8 @@ internal sealed class WatchCache(
                 var (started, online) = (time.GetTimestamp(), servers.Changed.Next);
                 var target = index == 0 ? entry.Target : $"{entry.Target}{separator}index={index}&wait=10m";
                 var response = await (failures > 0 && !entry.IsPinned && entry.Target != AgentProtocol.TokenPath
-                    ? CatchUpAsync(target, token, either.Token)
-                    : SendAsync(target, token, index == 0 ? ServerClient.Timeout : WatchTimeout, either.Token));
+                    ? CatchUpAsync(entry, target, token, either.Token)
+                    : SendAsync(entry, target, token, index == 0 ? ServerClient.Timeout : WatchTimeout, either.Token));
                 Store(entry, response, isWatched: true);
                 (index, failures) = response.Index == 0 ? (0, Math.Min(failures + 1, 100)) : (response.Index, 0);
                 if (failures > 0 && !servers.IsOnline)
@@ -170,16 +173,16 @@ internal sealed class WatchCache(
         {
             // A reader may still wait for an entry that was evicted before its first response.
             if (entry.First is not null)
-                entry.CompleteFirst(await servers.GetAsync(entry.Target, token, CancellationToken.None));
+                entry.CompleteFirst(await servers.GetAsync(entry.Target, token, CancellationToken.None, LimitOf(entry)));
         }
     }
 
-    private async Task<BufferedResponse> CatchUpAsync(string target, string? token, CancellationToken cancellation)
+    private async Task<BufferedResponse> CatchUpAsync(CacheEntry entry, string target, string? token, CancellationToken cancellation)
     {
         await _catchingUp.WaitAsync(cancellation);
         try
         {
-            return await SendAsync(target, token, ServerClient.Timeout, cancellation);
+            return await SendAsync(entry, target, token, ServerClient.Timeout, cancellation);
         }
         finally
         {
@@ -187,10 +190,14 @@ internal sealed class WatchCache(
         }
     }
 
-    private Task<BufferedResponse> SendAsync(string target, string? token, TimeSpan timeout, CancellationToken cancellation) =>
+    private Task<BufferedResponse> SendAsync(
+        CacheEntry entry, string target, string? token, TimeSpan timeout, CancellationToken cancellation) =>
         servers.IsUnreachable
             ? Task.FromResult(BufferedResponse.Unreachable(servers.LastError))
-            : servers.SendAsync(HttpMethod.Get, target, token, null, timeout, cancellation);
+            : servers.SendAsync(HttpMethod.Get, target, token, null, timeout, cancellation, maxBytes: LimitOf(entry));
+
+    /// <summary>What the agent reads for its own use has no limit, because it cannot be relayed.</summary>
+    private int LimitOf(CacheEntry entry) => entry.IsPinned || entry.Target == AgentProtocol.TokenPath ? int.MaxValue : MaxResponseBytes;
 
     private void Store(CacheEntry entry, BufferedResponse response, bool isWatched)
     {
@@ -215,7 +222,7 @@ internal sealed class WatchCache(
                 isChanged = before is null || before.Index != response.Index || !before.Body.HasSameContent(response.Body);
                 if (isChanged)
                     Changes = (Changes.All + 1, Changes.OfAccess + (isOfAccess ? 1 : 0));
-                if (!isCacheable || response.Body.Length > maxBytes / 4)
+                if (!isCacheable || response.Body.Length > MaxResponseBytes)
                     Evict(entry);
                 Trim();
             }

@@ -2,6 +2,7 @@ using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Api.Scheduling;
 using Konsul.Mesh.Hosting;
@@ -25,6 +26,7 @@ internal sealed class LocalApi(ProgramContext context, string node, TokenCache t
 
     private readonly HttpApiMetrics _metrics = new(context.Metrics);
     private readonly SharedDeadlines _deadlines = new(context.Time);
+    private readonly MemoryBudgets _budgets = new(MemoryLimits.OfProcess, context.Time);
     private readonly ILogger<ApiMiddleware> _log = context.Logging.Factory.CreateLogger<ApiMiddleware>();
 
     private LogMetrics LogMetrics => field ??= new MeshMetrics(_unexported).Log;
@@ -55,7 +57,8 @@ internal sealed class LocalApi(ProgramContext context, string node, TokenCache t
         var queries = new BlockingQueries(state, _metrics, _deadlines, SystemRandom.Instance, closing.Token);
         var routes = RoutesFor(request.Path, endpoints(new LocalScope(state, queries, settings, acl)));
         var router = new ApiRouter(routes.Select(route => route with { LocalOnly = true }));
-        await new ApiMiddleware(router, settings, acl, _metrics, Task.CompletedTask, context.Time, _log).InvokeAsync(http);
+        var api = new ApiMiddleware(router, settings, acl, _metrics, Task.CompletedTask, context.Time, _log) { Budgets = _budgets };
+        await api.InvokeAsync(http);
     };
 
     public void Dispose() => _unexported.Dispose();

@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Proxy.NodeAgent.Cache;
 using Konsul.Mesh.Proxy.NodeAgent.Servers;
 using Konsul.Mesh.State.Commands;
@@ -27,8 +28,8 @@ internal sealed class OfflineDiscovery(LocalCatalog local, LocalApi api, TokenCa
         var index = IOfflineSource.IndexBase + local.Store.View.Index;
         var handler = api.Handler(api.StateOf(local.Store, ReadOnly), scope =>
         [
-            new HealthEndpoints(scope.Queries, new ResponseCache(), local.NodeName),
-            new CatalogEndpoints(scope.State, scope.Queries, new ResponseCache(), scope.Settings),
+            new HealthEndpoints(scope.Queries, new ResponseCache(MemoryLimits.OfProcess.SharedResponses), local.NodeName),
+            new CatalogEndpoints(scope.State, scope.Queries, new ResponseCache(MemoryLimits.OfProcess.SharedResponses), scope.Settings),
         ]);
 
         // A token that has to wait for the servers must not hold up the lookups of others.

@@ -32,6 +32,10 @@ internal sealed record BufferedResponse(int Status, ResponseBody Body, ulong Ind
     [JsonIgnore]
     public bool IsTransient => Status is >= 500 or 429;
 
+    /// <summary>The servers' response was not read, because it is too large to hold.</summary>
+    [JsonIgnore]
+    public bool IsTooLarge { get; private init; }
+
     [JsonIgnore]
     public string Text => Encoding.UTF8.GetString(Body.ToArray());
 
@@ -49,6 +53,9 @@ internal sealed record BufferedResponse(int Status, ResponseBody Body, ulong Ind
         });
 
     public static BufferedResponse UnknownToken() => Error(ApiException.UnknownToken(AclCaller.NotFound));
+
+    public static BufferedResponse TooLarge() =>
+        Error(new ApiException(413, "The response is too large for the agent's cache")) with { IsTooLarge = true };
 
     public static BufferedResponse Unreachable(string reason)
     {

@@ -74,9 +74,10 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
 
     /// <param name="token">Null for none.</param>
     /// <param name="link">Null for the preferred server.</param>
+    /// <param name="maxBytes">A longer response, compressed or not, becomes <see cref="BufferedResponse.TooLarge"/>.</param>
     public async Task<BufferedResponse> SendAsync(
         HttpMethod method, string target, string? token, byte[]? body, TimeSpan timeout, CancellationToken cancellation,
-        ServerLink? link = null)
+        ServerLink? link = null, int maxBytes = int.MaxValue)
     {
         if (token.AsSpan().ContainsAnyExceptInRange(' ', '~'))
             return BufferedResponse.UnknownToken();
@@ -86,9 +87,14 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
         request.Headers.TryAddWithoutValidation("Accept-Encoding", "gzip");
         try
         {
-            return Decode(await ApiCall.SendAsync(
+            var response = Decode(await ApiCall.SendAsync(
                 limit => link?.SendAsync(request, target, limit) ?? pool.SendAsync(request, target, limit),
-                timeout, pool.TransportTime, cancellation));
+                timeout, pool.TransportTime, cancellation, maxBytes));
+            return response.Body.Length > maxBytes ? BufferedResponse.TooLarge() : response;
+        }
+        catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConfigurationLimitExceeded)
+        {
+            return BufferedResponse.TooLarge();
         }
         catch (Exception e) when (e is HttpRequestException or IOException or TimeoutException or ObjectDisposedException)
         {
@@ -100,8 +106,8 @@ internal sealed class ServerClient(ServerPool pool, string node, TimeProvider ti
         }
     }
 
-    public Task<BufferedResponse> GetAsync(string target, string? token, CancellationToken cancellation) =>
-        SendAsync(HttpMethod.Get, target, token, null, Timeout, cancellation);
+    public Task<BufferedResponse> GetAsync(string target, string? token, CancellationToken cancellation, int maxBytes = int.MaxValue) =>
+        SendAsync(HttpMethod.Get, target, token, null, Timeout, cancellation, maxBytes: maxBytes);
 
     private BufferedResponse Decode(ServerResponse response)
     {

@@ -11,6 +11,7 @@ internal static class ControlParts
     [
         new("catalog", [], (run, cancel) => CatalogFigures.RunAsync(run.Server, run.Options, run.Time, cancel)),
         new("watchers", [], (run, cancel) => WatcherFigures.RunAsync(run.Server, run.Options, run.Time, cancel)),
+        new("churn", [], ChurnFigures.RunAsync),
         new("dns", ["dnsperf", "taskset"], (run, cancel) => new DnsFigures(run.Options, run.Server, run.Folder, run.Time, run.Output).RunAsync(cancel)),
         new("traffic", [], TrafficFigures.RunAsync),
         new("agents", [], AgentFigures.RunAsync),

@@ -73,6 +73,23 @@ internal sealed class Fleet(TimeProvider time) : IAsyncDisposable
         });
     }
 
+    /// <summary>Starts one sidecar of a service with a token of its own, waits for its configuration, and removes both.</summary>
+    public async Task VisitAsync(
+        SimulatedMesh mesh, int service, IReadOnlyList<HostPort> servers, TrustBundle roots, CancellationToken cancel)
+    {
+        var (trust, log) = (new ServerTrust(roots, null, time, NullLogger.Instance), NullLogger.Instance);
+        var (options, token) = (SimulatedMesh.InstanceOf(service, 0), await mesh.CreateTokenAsync(service, cancel));
+        var pool = new ServerPool(servers, trust, token, time, log) { Node = options.Id };
+        await using (var sidecar = new SimulatedSidecar(options, pool, new SimulatedReports([]), time))
+        {
+            await sidecar.RegisterAsync().WaitAsync(StartTimeout, time, cancel);
+            await sidecar.SubscribeAsync([SimulatedMesh.QualifiedNameOf(service)]).WaitAsync(StartTimeout, time, cancel);
+        }
+
+        var self = await mesh.SendAsync(HttpMethod.Get, $"acl/token/self?token={token}", null, cancel);
+        await mesh.SendAsync(HttpMethod.Delete, $"acl/token/{self!["AccessorID"]}", null, cancel);
+    }
+
     /// <summary>The time from the start of a change until the last sidecar has applied a snapshot that passes the test.</summary>
     public async Task<TimeSpan> TimeAsync(Func<Task> change, Func<ProxySnapshot, ProxySnapshot, bool> test, CancellationToken cancel)
     {

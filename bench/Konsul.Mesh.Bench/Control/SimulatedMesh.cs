@@ -141,7 +141,7 @@ internal sealed class SimulatedMesh(int services) : IDisposable
         (service == Popular ? Enumerable.Range(0, services) : [service - 1, (service + services - 2) % services])
         .Distinct().Where(caller => CalledBy(caller).Contains(service));
 
-    private async Task<JsonNode?> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancel)
+    public async Task<JsonNode?> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancel)
     {
         using var request = new HttpRequestMessage(method, new Uri(Api!, path));
         request.Headers.Add("X-Consul-Token", ManagementToken);

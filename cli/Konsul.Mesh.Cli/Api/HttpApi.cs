@@ -97,8 +97,22 @@ internal sealed class HttpApi : IDisposable
     /// <exception cref="IOException">The destination cannot be written.</exception>
     public Task<ApiResponse> DownloadAsync(string pathAndQuery, Stream destination, Action progress, CancellationToken cancellation) => SendAsync(
         HttpMethod.Get, pathAndQuery, null, cancellation,
-        (server, body) => StreamCopy.RunAsync(
+        (server, _, body) => StreamCopy.RunAsync(
             body, destination, _ => Unreachable(server, "the response was truncated"), progress, cancellation));
+
+    /// <summary>Passes a successful response's head and body to <paramref name="read"/>. The returned response has no body.</summary>
+    public Task<ApiResponse> ReadAsync(string pathAndQuery, Func<ApiResponse, Stream, Task> read, CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Get, pathAndQuery, null, cancellation, async (server, head, body) =>
+        {
+            try
+            {
+                await read(head, body);
+            }
+            catch (IOException e) when (e is HttpIOException || e.InnerException is SocketException)
+            {
+                throw Unreachable(server, "the response was truncated");
+            }
+        });
 
     /// <summary>Streams a file after the server's 100 Continue.</summary>
     public Task<ApiResponse> UploadAsync(string pathAndQuery, FileStream file, Action progress, CancellationToken cancellation) =>
@@ -114,7 +128,7 @@ internal sealed class HttpApi : IDisposable
 
     private Task<ApiResponse> SendAsync(
         HttpMethod method, string pathAndQuery, HttpContent? content, CancellationToken cancellation,
-        Func<Uri, Stream, Task>? download = null)
+        Func<Uri, ApiResponse, Stream, Task>? download = null)
     {
         Task<ApiResponse> SendWith(string? token) => SendAsync(method, pathAndQuery, token, content, download, cancellation);
         return _settings.Token is null && UsesSavedToken
@@ -123,7 +137,7 @@ internal sealed class HttpApi : IDisposable
     }
 
     private async Task<ApiResponse> SendAsync(
-        HttpMethod method, string pathAndQuery, string? token, HttpContent? content, Func<Uri, Stream, Task>? download,
+        HttpMethod method, string pathAndQuery, string? token, HttpContent? content, Func<Uri, ApiResponse, Stream, Task>? download,
         CancellationToken cancellation)
     {
         if (_settings.Namespace == "*" && method != HttpMethod.Get)
@@ -163,8 +177,9 @@ internal sealed class HttpApi : IDisposable
             if (download is not null && response.IsSuccessStatusCode)
             {
                 ShowIfVerbose(request, response, "streamed body");
-                await download(request.RequestUri!, await response.Content.ReadAsStreamAsync(cancellation));
-                return new ApiResponse(response, []);
+                var head = new ApiResponse(response, []);
+                await download(request.RequestUri!, head, await response.Content.ReadAsStreamAsync(cancellation));
+                return head;
             }
 
             await response.Content.LoadIntoBufferAsync(MaxResponseBytes, cancellation);

@@ -1,10 +1,12 @@
 using System.Buffers;
+using System.Collections;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Model.Catalog;
@@ -26,14 +28,17 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
     private const string JsonType = "application/json";
     private const string TextType = "text/plain; charset=utf-8";
 
-    // The initial buffer limit. Beyond it, the buffer grows only as data arrives.
-    private const int FirstChunk = 16 * 1024;
+    /// <summary>For a context that no middleware made, such as that of an error's text.</summary>
+    private static readonly MemoryBudgets OwnBudgets = new(MemoryLimits.OfProcess, TimeProvider.System);
 
     private ReadOptions? _read;
 
     public HttpContext Http { get; } = http;
 
     public ApiRoute Route { get; } = route;
+
+    /// <summary>What the request holds of the memory that all requests share.</summary>
+    public RequestMemory Memory { get => field ??= new(Http, OwnBudgets, TimeProvider.System); set; }
 
     /// <summary>The decoded path after a prefix route's pattern.</summary>
     public string Parameter { get; } = parameter;
@@ -124,26 +129,50 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
         headers["X-Consul-Effective-Consistency"] = Read.Consistency;
     }
 
-    public Task JsonAsync(Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => JsonAsync(Render(write), status);
+    /// <param name="write">May be called twice. For a list that can be long, use <see cref="ListAsync"/>.</param>
+    public Task JsonAsync(Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
+        JsonAsync(JsonBody(writer => writer.OneStep(write)), status);
 
     /// <summary>Responds with a record of the mesh API's contract.</summary>
     public Task JsonAsync<T>(T response, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) =>
         JsonAsync(writer => JsonSerializer.Serialize(writer, response, type), status);
 
-    /// <summary>Responds with serialized JSON; see <see cref="Render"/>.</summary>
-    public Task JsonAsync(ReadOnlyMemory<byte> json, int status = StatusCodes.Status200OK)
+    /// <summary>Responds with a list of the mesh API's contract.</summary>
+    public Task JsonAsync<T>(IReadOnlyList<T> response, JsonTypeInfo<IReadOnlyList<T>> type)
     {
-        Http.Response.Headers.Vary = "Accept-Encoding";
-        SetFilteredHeader();
-        return Extend is null && Audit is not { IsSensitive: true } ? BodyCompression.SendAsync(Http, status, JsonType, json) : SendAsync();
+        var itemType = (JsonTypeInfo<T>)type.Options.GetTypeInfo(typeof(T));
+        return ListAsync(response, (writer, item) => JsonSerializer.Serialize(writer, item, itemType));
+    }
 
-        async Task SendAsync()
-        {
-            var body = Extend is null ? json : await Extend(json);
-            if (Audit is { IsSensitive: true })
-                await Audit.BeforeResponseAsync(status);
-            await BodyCompression.SendAsync(Http, status, JsonType, body);
-        }
+    /// <summary>Responds with serialized JSON; see <see cref="Render"/>.</summary>
+    public Task JsonAsync(ReadOnlyMemory<byte> json, int status = StatusCodes.Status200OK) => JsonAsync(SteppedBody.Of(json), status);
+
+    public Task JsonAsync(SteppedBody json, int status = StatusCodes.Status200OK)
+    {
+        return Extend is null ? SendAsync(status, JsonType, json, isCompressible: true) : SendExtendedAsync();
+
+        async Task SendExtendedAsync() =>
+            await SendAsync(status, JsonType, SteppedBody.Of(await Extend(json.ToArray())), isCompressible: true);
+    }
+
+    /// <inheritdoc cref="ListBody"/>
+    public Task ListAsync<T>(IEnumerable<T> items, Action<Utf8JsonWriter, T> write) => JsonAsync(ListBody(items, write));
+
+    /// <summary>A JSON array of any length.</summary>
+    /// <param name="items">A query over one view, which may be run several times. It takes no memory while the client reads.</param>
+    public SteppedBody ListBody<T>(IEnumerable<T> items, Action<Utf8JsonWriter, T> write) =>
+        JsonBody(writer => writer.ListSteps(items, write)) with { LookAhead = () => NoteLeftOut(items) };
+
+    /// <summary>A JSON document of any length, indented for <c>?pretty</c>.</summary>
+    public SteppedBody JsonBody(Func<Utf8JsonWriter, IEnumerable> steps) => SteppedBody.OfJson(steps, Query.Has("pretty"));
+
+    /// <summary>Runs a query until <see cref="Sees"/> has left something out, which a header must tell before the body.</summary>
+    public void NoteLeftOut<T>(IEnumerable<T> items)
+    {
+        using var item = items.GetEnumerator();
+        var hasMore = Access.IsChecked;
+        while (hasMore && !Sees.LeftOut)
+            hasMore = item.MoveNext();
     }
 
     /// <summary>Starts a response that is too large to render first. Filter its results before this call.</summary>
@@ -179,17 +208,24 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
     /// <summary>A 200 without a body. Go clients insist on exactly that, so it never becomes a 204.</summary>
     public Task EmptyAsync(int status = StatusCodes.Status200OK) => BytesAsync(status, null, ReadOnlyMemory<byte>.Empty);
 
-    public async Task BytesAsync(int status, string? contentType, ReadOnlyMemory<byte> body)
+    public Task BytesAsync(int status, string? contentType, ReadOnlyMemory<byte> body) =>
+        SendAsync(status, contentType, SteppedBody.Of(body), isCompressible: false);
+
+    public async Task SendAsync(int status, string? contentType, SteppedBody body, bool isCompressible)
     {
+        using var sender = new ResponseSender(Http, Memory, body);
+        await sender.PrepareAsync();
         if (Audit is { IsSensitive: true })
             await Audit.BeforeResponseAsync(status);
+
         var response = Http.Response;
         response.StatusCode = status;
         response.ContentType = contentType;
-        response.ContentLength = body.Length;
+        if (isCompressible)
+            response.Headers.Vary = "Accept-Encoding";
+
         SetFilteredHeader();
-        if (!body.IsEmpty)
-            await response.Body.WriteAsync(body, Aborted);
+        await sender.SendAsync(prefersGzip: isCompressible && BodyCompression.Accepts(Http.Request.Headers.AcceptEncoding.ToString()));
     }
 
     /// <summary>Anonymous callers are not told that results were filtered.</summary>
@@ -205,7 +241,7 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
         return type.Decode(body.Span);
     }
 
-    /// <summary>Reads the body up to the route's limit. An oversized Content-Length is rejected before reading.</summary>
+    /// <summary>Reads the body up to the route's limit. An oversized Content-Length is rejected, and a large one waits for room.</summary>
     public async Task<ReadOnlyMemory<byte>> BodyAsync()
     {
         if (Body is { } known)
@@ -216,17 +252,27 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
         if (length > Route.MaxBody)
             throw TooLarge(length.Value);
 
-        var body = new ArrayBufferWriter<byte>(length is > 0 and < FirstChunk ? (int)length.Value + 1 : FirstChunk);
-        var stream = Http.Request.Body;
+        await Memory.ReserveBodyAsync(length ?? 0);
+        var body = new ArrayBufferWriter<byte>((int)(length ?? RequestMemory.SmallBodyBytes) + 1);
         while (true)
         {
-            var read = await stream.ReadAsync(body.GetMemory(1), Aborted);
+            var read = await ReadAsync(body.GetMemory(1), isLeased: (length ?? body.WrittenCount) > RequestMemory.SmallBodyBytes);
             if (read == 0)
                 return (Body = body.WrittenMemory).Value;
             body.Advance(read);
             if (body.WrittenCount > Route.MaxBody)
                 throw TooLarge(body.WrittenCount);
+
+            // A chunked body may grow to the limit.
+            if (length is null && body.WrittenCount > RequestMemory.SmallBodyBytes)
+                await Memory.ReserveBodyAsync(Route.MaxBody);
         }
+    }
+
+    private async ValueTask<int> ReadAsync(Memory<byte> buffer, bool isLeased)
+    {
+        using Transfer? transfer = isLeased ? Memory.Exchange.AwaitClient() : null;
+        return await Http.Request.Body.ReadAsync(buffer, Aborted);
     }
 
     private ApiException TooLarge(long bytes) => new(

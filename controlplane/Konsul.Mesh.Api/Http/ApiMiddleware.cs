@@ -1,5 +1,6 @@
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model;
@@ -53,6 +54,8 @@ public sealed class ApiMiddleware
     /// <summary>Raised for a routed request that fails, before its response is written.</summary>
     public event Action<ApiContext, ApiException>? Failed;
 
+    public required MemoryBudgets Budgets { get; init; }
+
     public IEnumerable<ApiRoute> Routes => _router.Routes;
 
     /// <summary>The server restarted without a leader and has its tokens, so a stale read need not wait for one.</summary>
@@ -63,12 +66,14 @@ public sealed class ApiMiddleware
         var started = _time.GetTimestamp();
         var route = Unrouted;
         ApiContext? context = null;
+        using var memory = new RequestMemory(http, Budgets, _time);
         try
         {
             var target = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
             context = Admit(http, target, ref route);
             if (context is not null)
             {
+                context.Memory = memory;
                 context.Audit = http.Features.Get<IRequestAudit>();
                 context.Audit?.Routed(context);
                 await HandleAsync(context);

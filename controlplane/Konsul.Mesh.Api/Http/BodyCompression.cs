@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Api.Http;
 
@@ -9,25 +8,15 @@ public static class BodyCompression
     /// <summary>About one TCP segment; compressing less gains nothing.</summary>
     public const int Threshold = 1400;
 
-    public static async Task SendAsync(HttpContext http, int status, string contentType, ReadOnlyMemory<byte> body)
+    public static ReadOnlyMemory<byte> Compress(ReadOnlySpan<byte> body)
     {
-        var response = http.Response;
-        response.StatusCode = status;
-        response.ContentType = contentType;
-        if (body.Length >= Threshold && Accepts(http.Request.Headers.AcceptEncoding.ToString()))
+        using var packed = new MemoryStream(body.Length / 4);
+        using (var gzip = new GZipStream(packed, CompressionLevel.Fastest, leaveOpen: true))
         {
-            using var packed = new MemoryStream(body.Length / 4);
-            await using (var gzip = new GZipStream(packed, CompressionLevel.Fastest, leaveOpen: true))
-            {
-                await gzip.WriteAsync(body, http.RequestAborted);
-            }
-
-            response.Headers.ContentEncoding = "gzip";
-            body = packed.GetBuffer().AsMemory(0, (int)packed.Length);
+            gzip.Write(body);
         }
 
-        response.ContentLength = body.Length;
-        await response.Body.WriteAsync(body, http.RequestAborted);
+        return packed.GetBuffer().AsMemory(0, (int)packed.Length);
     }
 
     /// <summary>True when gzip (or *) is listed and not with a weight of zero.</summary>

@@ -10,6 +10,10 @@ internal sealed class PooledBuffer(int capacity) : IBufferWriter<byte>, IDisposa
 
     public ReadOnlySpan<byte> Written => _bytes.AsSpan(0, _length);
 
+    public ReadOnlyMemory<byte> WrittenMemory => _bytes.AsMemory(0, _length);
+
+    public int Capacity => _bytes.Length;
+
     public void Advance(int count) => _length += count;
 
     public Memory<byte> GetMemory(int sizeHint = 0)
@@ -28,9 +32,12 @@ internal sealed class PooledBuffer(int capacity) : IBufferWriter<byte>, IDisposa
 
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
-    public void Dispose()
+    /// <summary>Empties the buffer and returns its memory to the pool. It can be written to again.</summary>
+    public void Clear()
     {
         ArrayPool<byte>.Shared.Return(_bytes);
-        _bytes = [];
+        (_bytes, _length) = ([], 0);
     }
+
+    public void Dispose() => Clear();
 }

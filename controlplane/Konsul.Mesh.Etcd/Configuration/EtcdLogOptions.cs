@@ -54,6 +54,9 @@ public sealed record EtcdLogOptions
     /// <summary>Proposals that may wait; one more is refused as overloaded.</summary>
     public int MaxQueued { get; init; } = 8192;
 
+    /// <summary>Bytes of proposals that may wait.</summary>
+    public long MaxQueuedBytes { get; init; } = 64 * 1024 * 1024;
+
     /// <summary>Group commit: the most queued commands written to one etcd key, subject to the byte limit.</summary>
     public int MaxBatchEntries { get; init; } = 1024;
 

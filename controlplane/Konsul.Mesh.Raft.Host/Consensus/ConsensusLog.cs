@@ -48,6 +48,7 @@ public sealed class ConsensusLog : IReplicatedLog
             AsyncStorageWrites = true,
             ForwardProposals = false,
             ReadEpoch = random.ReadEpoch,
+            MaxUncommittedBytes = (ulong)options.MaxQueuedBytes,
 
             // The header does not count against the caller's limit.
             MaxProposalBytes = options.MaxProposalBytes + CommandHeader.Size,

@@ -22,7 +22,7 @@ public sealed record ConsensusLogOptions
     /// <summary>Maximum pending local proposals; more are rejected as overloaded. Default 8192.</summary>
     public int MaxQueued { get; init; } = 8192;
 
-    /// <summary>Maximum bytes of pending proposals. Default 64 MiB.</summary>
+    /// <summary>Maximum bytes of this server's pending proposals, and of a leader's uncommitted ones. Default 64 MiB.</summary>
     public long MaxQueuedBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>Null, the default, disables metrics.</summary>

@@ -94,8 +94,8 @@ internal sealed class StorageReplay(long memoryBytes) : IRecordSink
             Entries.Reset(header.Index - 1, 0);
         }
 
-        // Not copied: those that stay in memory keep the image of the last segment or two.
-        Entries.Put(header.Index, new EntrySlot(header.Term, (EntryType)header.Flags, _segment!, offset, body.Length, body));
+        // Copied, because a slice would keep the image of its whole segment in memory.
+        Entries.Put(header.Index, new EntrySlot(header.Term, (EntryType)header.Flags, _segment!, offset, body.Length, body.ToArray()));
     }
 
     private static LogDamagedException Malformed(SegmentImage image, long offset, string what) =>

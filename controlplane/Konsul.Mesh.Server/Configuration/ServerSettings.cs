@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Api.Features.Kv;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
@@ -56,6 +57,8 @@ internal sealed record ServerSettings
     public ProtectionOptions Protection { get; init; } = new();
 
     public ValueLimits ValueLimits { get; init; } = new();
+
+    public MemoryLimits MemoryLimits { get; init; } = MemoryLimits.OfProcess;
 
     /// <summary>The etcd gRPC listener; null if disabled.</summary>
     public HostPort? EtcdAddress { get; init; }

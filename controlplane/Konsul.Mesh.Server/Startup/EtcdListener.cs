@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
@@ -30,8 +31,8 @@ internal sealed class EtcdListener : IAsyncDisposable
     public int Port { get; private init; }
 
     public static async Task<EtcdListener> StartAsync(
-        HostPort address, ServerParts parts, EtcdApi api, EtcdCaller caller, AclTransitionGuard transition, ProtectionOptions limits,
-        ProtectionMetrics protection, AuditLog? audit, CancellationToken cancellationToken)
+        HostPort address, ServerParts parts, EtcdApi api, EtcdCaller caller, MemoryBudgets budgets, AclTransitionGuard transition,
+        ProtectionOptions limits, ProtectionMetrics protection, AuditLog? audit, CancellationToken cancellationToken)
     {
         var builder = BareHost.CreateBuilder(parts.Logging);
         builder.Services.AddSingleton(parts.Time);
@@ -46,6 +47,7 @@ internal sealed class EtcdListener : IAsyncDisposable
         });
         var app = builder.Build();
         app.Use(transition.InvokeAsync);
+        app.Use((http, next) => EtcdCallMemory.InvokeAsync(http, next, new RequestMemory(http, budgets, parts.Time), MaxMessage));
         app.UseRouting();
         app.MapGrpcService(KV.BindService(new EtcdKvService(api, caller)));
         app.MapGrpcService(Lease.BindService(new EtcdLeaseService(api, caller, parts.Drain.Draining)));

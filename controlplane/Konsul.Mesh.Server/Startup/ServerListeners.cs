@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Composition;
@@ -237,6 +238,10 @@ internal sealed class ServerListeners : IAsyncDisposable
         limits.MaxRequestHeadersTotalSize = 32 * 1024;
         limits.RequestHeadersTimeout = HeadersTimeout;
         limits.Http2.MaxStreamsPerConnection = 1000;
+
+        // A request that waits for memory leaves its window unread, and must not use up that of the others on its connection.
+        limits.Http2.InitialStreamWindowSize = MemoryBudgets.ReadAheadBytes;
+        limits.Http2.InitialConnectionWindowSize = limits.Http2.MaxStreamsPerConnection * MemoryBudgets.ReadAheadBytes;
         limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
         limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(20);
     }

@@ -62,7 +62,13 @@ internal sealed class ServerLog : IAsyncDisposable
         {
             Log = _settings.TuneLog(new ConsensusLogOptions
             {
-                Storage = new RaftStorageOptions { Directory = RaftFolderIn(_settings.DataDirectory), OnSync = OnSync },
+                Storage = new RaftStorageOptions
+                {
+                    Directory = RaftFolderIn(_settings.DataDirectory),
+                    OnSync = OnSync,
+                    MemoryBytes = _settings.MemoryLimits.LogCache,
+                },
+                MaxQueuedBytes = _settings.MemoryLimits.QueuedCommands,
                 Metrics = _raftMetrics,
                 ElectionTicks = (int)(_settings.ElectionTimeout / ConsensusLogOptions.DefaultTick),
 
@@ -157,6 +163,7 @@ internal sealed class ServerLog : IAsyncDisposable
         {
             Connection = etcd.Connection,
             Prefix = etcd.Prefix,
+            MaxQueuedBytes = _settings.MemoryLimits.QueuedCommands,
             CompactAfter = etcd.CompactAfter > TimeSpan.Zero ? etcd.CompactAfter : Timeout.InfiniteTimeSpan,
             NodeId = _settings.NodeName,
             ClusterId = _settings.Datacenter,

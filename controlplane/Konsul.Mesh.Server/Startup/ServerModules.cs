@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Options;
@@ -157,7 +158,10 @@ internal sealed class ServerModules
             new DiscoveryChainEndpoints(queries, api),
             new SecurityEndpoints(server.Security, queries),
             new WebUiEndpoints(settings.UiEnabled, settings.UiDirectory));
-        Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>());
+        Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>())
+        {
+            Budgets = new MemoryBudgets(settings.MemoryLimits, time),
+        };
         _diagnostics.WatchRefusals(Api, _callers);
     }
 
@@ -206,7 +210,8 @@ internal sealed class ServerModules
         if (settings.EtcdAddress is { } address)
         {
             EtcdListener = _server.Own(await EtcdListener.StartAsync(
-                address, parts, _etcd, new EtcdCaller(_server.Acl), transition, settings.Protection, protection, _audit, cancellation));
+                address, parts, _etcd, new EtcdCaller(_server.Acl), Api.Budgets, transition, settings.Protection, protection, _audit,
+                cancellation));
         }
 
         Queries.Listen();

@@ -44,15 +44,24 @@ internal static class KvCommands
     /// <param name="needsAll">The action that fails if the token may not read all of them; null if none does.</param>
     internal static async Task<JsonArray> ReadTreeAsync(Invocation run, string prefix, string? needsAll)
     {
-        var response = await run.Api.GetAsync($"/v1/kv/{ApiPath.Key(prefix)}?recurse", run.Cancellation);
+        var response = await run.Api.GetAsync(TreePath(prefix), run.Cancellation);
+        RequireAll(response, prefix, needsAll);
+        return IsEmptyTree(response) ? [] : RequireStore(response).Array();
+    }
+
+    internal static string TreePath(string prefix) => $"/v1/kv/{ApiPath.Key(prefix)}?recurse";
+
+    /// <summary>The store itself says that there are no keys with a 404 that has no body.</summary>
+    internal static bool IsEmptyTree(ApiResponse response) => response is { IsFound: false, Text: "" };
+
+    /// <param name="needsAll">The action that fails if the token may not read every key; null if none does.</param>
+    internal static void RequireAll(ApiResponse response, string prefix, string? needsAll)
+    {
         if (needsAll is not null && response.IsFiltered)
         {
             var where = prefix.Length > 0 ? $" under \"{TableView.Printable(prefix)}\"" : "";
             throw new CliException(CliExit.PermissionDenied, $"cannot {needsAll}: the token may not read every key{where}");
         }
-
-        // The store itself says that there are no keys with a 404 that has no body.
-        return response is { IsFound: false, Text: "" } ? [] : RequireStore(response).Array();
     }
 
     /// <summary>Turns the 404 of something that is no server, such as a proxy's admin port, into an error.</summary>

@@ -1,3 +1,5 @@
+using System.Collections;
+using System.Text.Json;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Registration;
@@ -51,44 +53,44 @@ public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries quer
         var filter = InstanceFilter.Parse(context.Query);
         var nodes = await queries.ReadAsync(
             context, [Topic.Nodes],
-            view => new BlockingResult<List<Node>>(
+            view => new BlockingResult<IEnumerable<Node>>(
                 view.Catalog.NodesIndex,
-                [.. NearSort.Sort(
+                NearSort.Sort(
                     context, view, state.NodeName, view.Catalog.Nodes.Where(n => context.Sees.Node(n) && filter.Takes(n)),
-                    static n => n.Name)]));
+                    static n => n.Name)));
         await FilteredResponse.ListAsync(context, nodes, NodeResponse.Write, FilterSchemas.Node);
     }
 
     private async Task NodeAsync(ApiContext context)
     {
         var (node, services) = await ReadNodeAsync(context);
-        await context.JsonAsync(w =>
-        {
-            if (node is null)
-            {
-                w.WriteNullValue();
-                return;
-            }
+        await (node is null ? context.JsonAsync(w => w.WriteNullValue()) : context.JsonAsync(context.JsonBody(Steps)));
 
+        IEnumerable Steps(Utf8JsonWriter w)
+        {
             w.WriteStartObject();
             w.WritePropertyName("Node");
             NodeResponse.Write(w, node);
             w.WriteStartObject("Services");
             foreach (var service in services)
             {
+                yield return null;
                 w.WritePropertyName(context.KeyOf(service.Namespace, service.Id));
                 ServiceResponse.WriteOfNode(w, service);
             }
 
             w.WriteEndObject();
             w.WriteEndObject();
-        });
+        }
     }
 
     private async Task NodeServicesAsync(ApiContext context)
     {
         var (node, services) = await ReadNodeAsync(context);
-        await context.JsonAsync(w =>
+        await context.JsonAsync(context.JsonBody(w =>
+            JsonSteps.Enclosed(() => Open(w), w.ListSteps(services, ServiceResponse.WriteOfNode), w.WriteEndObject)));
+
+        void Open(Utf8JsonWriter w)
         {
             w.WriteStartObject();
             w.WritePropertyName("Node");
@@ -96,10 +98,9 @@ public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries quer
                 w.WriteNullValue();
             else
                 NodeResponse.Write(w, node);
+
             w.WritePropertyName("Services");
-            w.WriteList(services, ServiceResponse.WriteOfNode);
-            w.WriteEndObject();
-        });
+        }
     }
 
     private Task<(Node? Node, List<ServiceInstance> Services)> ReadNodeAsync(ApiContext context)
@@ -123,16 +124,17 @@ public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries quer
         var (index, catalog, _) = await queries.RunAsync(
             context, [Topic.Services], view => new BlockingResult<CatalogView>(view.Catalog.ServicesIndex, view.Catalog));
         context.SetReadHeaders(index);
-        ReadOnlyMemory<byte> Write() => context.Render(w =>
+        SteppedBody Write()
         {
-            w.WriteStartObject();
             var services = narrowed
                 ? Narrowed(context, catalog, filter)
                 : catalog.Services().Where(s => context.Includes(QualifiedName.NamespaceOf(s.Name)) && context.Sees.Service(s.Name));
-            foreach (var service in services)
-                w.WriteStrings(context.AllNamespaces ? service.Name : QualifiedName.NameOf(service.Name), service.Tags);
-            w.WriteEndObject();
-        });
+            var body = context.JsonBody(w => JsonSteps.Enclosed(w.WriteStartObject, w.ItemSteps(services, WriteTags), w.WriteEndObject));
+            return body with { LookAhead = () => context.NoteLeftOut(services) };
+        }
+
+        void WriteTags(Utf8JsonWriter writer, ServiceSummary service) =>
+            writer.WriteStrings(context.AllNamespaces ? service.Name : QualifiedName.NameOf(service.Name), service.Tags);
 
         // Node changes do not advance the services index.
         await context.JsonAsync(responses.Get(context, place, index, Write));
@@ -151,7 +153,7 @@ public sealed class CatalogEndpoints(ReplicatedState state, BlockingQueries quer
         var (index, view, _) = await queries.RunAsync(
             context, source.Topics(name), view => new BlockingResult<State.StateView>(source.Index(view, name), view));
         context.SetReadHeaders(index);
-        await context.JsonAsync(responses.Get(context, place, index, () => FilteredResponse.Render(
+        await context.JsonAsync(responses.Get(context, place, index, () => FilteredResponse.ListBody(
             context, NearSort.Sort(context, view, state.NodeName, filter.Apply(view.Catalog, source.SeenBy(context.Sees, view, name)), static i => i.Node.Name),
             static (w, e) => ServiceResponse.WriteJoined(w, e.Node, e.Service), FilterSchemas.Joined)));
     }

@@ -41,7 +41,7 @@ public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache respo
         context.Http.Response.Headers["X-Consul-Query-Backend"] = "blocking-query";
         var response = responses.Get(
             context, place, index,
-            () => FilteredResponse.Render(context, Entries(), HealthEntryResponse.For(context.Sees), FilterSchemas.Entry),
+            () => FilteredResponse.ListBody(context, Entries(), HealthEntryResponse.For(context.Sees), FilterSchemas.Entry),
             () => Entries().SelectMany(entry => entry.Checks));
         await context.JsonAsync(response);
 
@@ -59,7 +59,9 @@ public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache respo
         var name = context.Parameter;
         return ChecksAsync(
             context, [Topic.Node(name)],
-            view => new BlockingResult<List<HealthCheck>>(view.Catalog.NodeIndex(name), [.. view.Catalog.Checks(name).Where(context.Lists).OrderBy(c => c.CheckId != LivenessChecks.NodeCheckId)]));
+            view => new BlockingResult<IEnumerable<HealthCheck>>(
+                view.Catalog.NodeIndex(name),
+                view.Catalog.Checks(name).Where(context.Lists).OrderBy(c => c.CheckId != LivenessChecks.NodeCheckId)));
     }
 
     private Task ChecksAsync(ApiContext context)
@@ -68,7 +70,7 @@ public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache respo
         return ChecksAsync(context, source.Topics(name), view =>
         {
             var checks = source.Instances(view, name).SelectMany(i => view.Catalog.ChecksOnly(i.Node, i.Id)).Where(context.Sees.Check);
-            return new BlockingResult<List<HealthCheck>>(source.Index(view, name), [.. Wanted(context, view, filter, checks)]);
+            return new BlockingResult<IEnumerable<HealthCheck>>(source.Index(view, name), Wanted(context, view, filter, checks));
         });
     }
 
@@ -78,14 +80,16 @@ public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache respo
         var status = CheckRequest.ParseStatus(word);
         if (status is null && word != "any")
             throw ApiException.BadRequest($"Invalid check state \"{JsonValues.Shown(word)}\": expected any, passing, warning or critical");
-        return ChecksAsync(context, [Topic.Checks], view => new BlockingResult<List<HealthCheck>>(
-            view.Catalog.ChecksIndex, [.. Wanted(context, view, filter, view.Catalog.AllChecks.Where(c => context.Lists(c) && (status is null || c.Status == status)))]));
+        return ChecksAsync(context, [Topic.Checks], view => new BlockingResult<IEnumerable<HealthCheck>>(
+            view.Catalog.ChecksIndex,
+            Wanted(context, view, filter, view.Catalog.AllChecks.Where(c => context.Lists(c) && (status is null || c.Status == status)))));
     }
 
     private IEnumerable<HealthCheck> Wanted(ApiContext context, State.StateView view, InstanceFilter filter, IEnumerable<HealthCheck> checks) => NearSort.Sort(
         context, view, ownNode, filter.NodeMeta.IsEmpty ? checks : checks.Where(c => view.Catalog.Node(c.Node) is { } node && filter.Takes(node)), static c => c.Node);
 
-    private async Task ChecksAsync(ApiContext context, IReadOnlyList<Topic> topics, Func<State.StateView, BlockingResult<List<HealthCheck>>> read)
+    private async Task ChecksAsync(
+        ApiContext context, IReadOnlyList<Topic> topics, Func<State.StateView, BlockingResult<IEnumerable<HealthCheck>>> read)
     {
         var checks = await queries.ReadAsync(context, topics, read);
         await FilteredResponse.ListAsync(context, checks, CheckResponse.For(context.Sees), FilterSchemas.Check);

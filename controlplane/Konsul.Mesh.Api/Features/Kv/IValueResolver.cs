@@ -14,6 +14,10 @@ public interface IValueResolver
     /// <summary>The last change to the target of a reference among these entries; 0 if there is no reference.</summary>
     ulong IndexOf(StateView view, IEnumerable<KvEntry> entries);
 
+    /// <summary>Checks and audits an entry that is a reference, before the response begins.</summary>
     /// <exception cref="Errors.ApiException">The caller may not read the target, or it does not exist.</exception>
-    KvEntry Resolve(ApiContext context, StateView view, KvEntry entry);
+    void Require(ApiContext context, StateView view, KvEntry entry);
+
+    /// <summary>For an entry that has passed <see cref="Require"/>.</summary>
+    KvEntry Resolve(StateView view, KvEntry entry);
 }

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Collections;
 using System.Globalization;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
@@ -80,24 +82,32 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
     {
         var entries = await ReadEntriesAsync(
             context, Topic.KvPrefix(prefix),
-            view => (view.Kv.PrefixIndex(prefix), [.. view.Kv.List(prefix).Select(GlobalKeys.Original).Where(context.Sees.Key)]));
+            view => (view.Kv.PrefixIndex(prefix), view.Kv.List(prefix).Select(GlobalKeys.Original).Where(context.Sees.Key)));
 
-        if (entries.Count == 0)
+        if (!entries.Any())
             await context.EmptyAsync(404);
         else
-            await context.JsonAsync(w => w.WriteList(entries, KvResponse.Write));
+            await context.ListAsync(entries, KvResponse.Write);
     }
 
-    private async Task<List<KvEntry>> ReadEntriesAsync(ApiContext context, Topic topic, Func<StateView, (ulong, List<KvEntry>)> read)
+    /// <returns>A query over one view, which holds no entries.</returns>
+    private async Task<IEnumerable<KvEntry>> ReadEntriesAsync(
+        ApiContext context, Topic topic, Func<StateView, (ulong, IEnumerable<KvEntry>)> read)
     {
         var resolver = context.Query.Has("resolve") ? references ?? throw new ApiException(503, "Only a server can resolve values") : null;
         var (seen, entries) = await queries.ReadAsync(context, resolver is null ? [topic] : [topic, resolver.Targets], view =>
         {
             var (index, found) = read(view);
-            return new BlockingResult<(StateView, List<KvEntry>)>(
-                Math.Max(index, resolver?.IndexOf(view, found) ?? 0), (view, found), Missing: found.Count == 0);
+            return new BlockingResult<(StateView, IEnumerable<KvEntry>)>(
+                Math.Max(index, resolver?.IndexOf(view, found) ?? 0), (view, found), Missing: !found.Any());
         });
-        return resolver is null ? entries : entries.ConvertAll(entry => resolver.Resolve(context, seen, entry));
+        if (resolver is null)
+            return entries;
+
+        foreach (var entry in entries)
+            resolver.Require(context, seen, entry);
+
+        return entries.Select(entry => resolver.Resolve(seen, entry));
     }
 
     private async Task KeysAsync(ApiContext context, string prefix)
@@ -106,14 +116,14 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
         var separator = context.Query.Value("separator") is { Length: > 0 } given ? given : context.Query.Value("seperator");
         var keys = await queries.ReadAsync(context, [Topic.KvPrefix(prefix)], view =>
         {
-            var found = view.Kv.Keys(prefix, separator, key => context.Sees.Key(GlobalKeys.Original(key))).ToList();
-            return new BlockingResult<List<string>>(view.Kv.PrefixIndex(prefix), found, Missing: found.Count == 0);
+            var found = view.Kv.Keys(prefix, separator, key => context.Sees.Key(GlobalKeys.Original(key)));
+            return new BlockingResult<IEnumerable<string>>(view.Kv.PrefixIndex(prefix), found, Missing: !found.Any());
         });
 
-        if (keys.Count == 0 && context.Parameter.Length > 0)
+        if (!keys.Any() && context.Parameter.Length > 0)
             await context.EmptyAsync(404);
         else
-            await context.JsonAsync(w => w.WriteList(keys, static (writer, key) => writer.WriteStringValue(key)));
+            await context.ListAsync(keys, static (writer, key) => writer.WriteStringValue(key));
     }
 
     private async Task VersionsAsync(ApiContext context, string key)
@@ -122,7 +132,7 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
         if (versions.Count == 0)
             await context.EmptyAsync(404);
         else
-            await context.JsonAsync(w => w.WriteList(versions, (writer, v) => KvResponse.WriteVersion(writer, context.Parameter, v)));
+            await context.ListAsync(versions, (writer, v) => KvResponse.WriteVersion(writer, context.Parameter, v));
     }
 
     private async Task VersionAsync(ApiContext context, string key, ulong version)
@@ -157,7 +167,15 @@ public sealed class KvEndpoints(ReplicatedState state, BlockingQueries queries, 
         var headers = context.Http.Response.Headers;
         headers.XContentTypeOptions = "nosniff";
         headers.ContentSecurityPolicy = "sandbox";
-        return context.BytesAsync(200, "text/plain", value);
+        return context.SendAsync(200, "text/plain", new SteppedBody(Write), isCompressible: false);
+
+        // In one step, so that a value of any size has a Content-Length and is read only once.
+        IEnumerable Write(IBufferWriter<byte> output)
+        {
+            value.Span.CopyTo(output.GetSpan(value.Length));
+            output.Advance(value.Length);
+            yield break;
+        }
     }
 
     private async Task PutAsync(ApiContext context)

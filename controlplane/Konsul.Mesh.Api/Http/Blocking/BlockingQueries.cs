@@ -41,21 +41,20 @@ public sealed class BlockingQueries
         var options = context.Read;
         await FreshenAsync(context, options);
 
-        var view = _state.View;
-        var answer = read(view);
-        if (!Blocks(answer.Index, options.MinIndex, view))
-            return answer;
+        var (minIndex, wasMissing) = (options.MinIndex, false);
+        return Read(isFinal: false)
+            ?? await HoldAsync(context, topics, options.Wait + (options.Wait / JitterFraction * _random.NextDouble()), Read);
 
-        var (minIndex, missing) = (options.MinIndex, answer.Missing);
-        return await HoldAsync(context, topics, options.Wait + (options.Wait / JitterFraction * _random.NextDouble()), () =>
+        BlockingResult<T>? Read(bool isFinal)
         {
-            var now = _state.View;
-            var found = read(now);
-            if (found.Missing && missing)
+            var view = _state.View;
+            var found = read(view);
+            if (found.Missing && wasMissing)
                 minIndex = Math.Max(minIndex, found.Index);
-            missing = found.Missing;
-            return (found, !Blocks(found.Index, minIndex, now));
-        });
+
+            wasMissing = found.Missing;
+            return isFinal || !Blocks(found.Index, minIndex, view) ? found : null;
+        }
     }
 
     /// <summary>The state at the requested consistency, for non-blocking reads.</summary>
@@ -75,8 +74,12 @@ public sealed class BlockingQueries
 
     /// <summary>Blocks until the result satisfies the predicate or the wait expires, for responses without an index.</summary>
     /// <returns>The last result, even if it does not satisfy the predicate.</returns>
-    public Task<T> WaitForAsync<T>(ApiContext context, IReadOnlyList<Topic> topics, Func<T> read, Func<T, bool> satisfies) =>
-        HoldAsync(context, topics, context.Read.Wait, () => read() is var found && satisfies(found) ? (found, true) : (found, false));
+    public async Task<T> WaitForAsync<T>(ApiContext context, IReadOnlyList<Topic> topics, Func<T> read, Func<T, bool> satisfies)
+    {
+        return (await HoldAsync(context, topics, context.Read.Wait, Read)).Value;
+
+        BlockingResult<T>? Read(bool isFinal) => read() is var found && (satisfies(found) || isFinal) ? new(0, found) : null;
+    }
 
     /// <summary>
     /// The default is as strong as <c>consistent</c>: the leader confirms both with a quorum. Only a stale read skips that.
@@ -138,8 +141,12 @@ public sealed class BlockingQueries
     }
 
     /// <summary>Reruns the read on each relevant change, until it has a new result or the wait ends.</summary>
-    private async Task<T> HoldAsync<T>(
-        ApiContext context, IReadOnlyList<Topic> topics, TimeSpan wait, Func<(T Found, bool IsNews)> evaluate)
+    /// <param name="read">
+    /// Gives null to go on waiting, unless it is told that the wait has ended. So a waiting query holds no result and no view, which
+    /// would keep all that has since been deleted in memory.
+    /// </param>
+    private async Task<BlockingResult<T>> HoldAsync<T>(
+        ApiContext context, IReadOnlyList<Topic> topics, TimeSpan wait, Func<bool, BlockingResult<T>?> read)
     {
         context.Blocked = true;
         _metrics.WaitStarted();
@@ -152,8 +159,8 @@ public sealed class BlockingQueries
             while (true)
             {
                 var changed = context.Access.Renew();
-                var (found, isNews) = evaluate();
-                if (isNews || changed || over.Token.IsCancellationRequested || _closing.IsCancellationRequested)
+                var isFinal = changed || over.Token.IsCancellationRequested || _closing.IsCancellationRequested;
+                if (read(isFinal) is { } found)
                     return found;
                 if (watch is null)
                 {

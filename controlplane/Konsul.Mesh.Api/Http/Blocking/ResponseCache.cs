@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.Api.Http.Blocking;
@@ -7,12 +8,10 @@ namespace Konsul.Mesh.Api.Http.Blocking;
 /// <summary>
 /// Caches serialized responses by query and index, so that many watchers of one service share a single serialization per change.
 /// </summary>
-public sealed class ResponseCache
+/// <param name="maxBytes">Exceeding it clears the cache, which costs one serialization per query.</param>
+public sealed class ResponseCache(long maxBytes)
 {
     private const int MaxEntries = 4096;
-
-    /// <summary>The total size limit. Exceeding it clears the cache, which costs one serialization per query.</summary>
-    private const long MaxBytes = 64 * 1024 * 1024;
 
     private readonly ConcurrentDictionary<string, Slot> _slots = new(StringComparer.Ordinal);
     private long _bytes;
@@ -33,28 +32,36 @@ public sealed class ResponseCache
     }
 
     /// <param name="index">Must change whenever the response does.</param>
-    /// <param name="write">Serializes the response; may throw.</param>
+    /// <param name="write">Makes the response; may throw.</param>
     /// <param name="checks">The checks in it. Tokens share a response only if they see the same checks' credentials.</param>
-    public ReadOnlyMemory<byte> Get(
-        ApiContext context, Slot? place, ulong index, Func<ReadOnlyMemory<byte>> write, Func<IEnumerable<HealthCheck>>? checks = null)
+    public SteppedBody Get(
+        ApiContext context, Slot? place, ulong index, Func<SteppedBody> write, Func<IEnumerable<HealthCheck>>? checks = null)
     {
         // Only unfiltered responses are shared. A caller with restricted access neither reads nor fills the cache.
         if (place is null || !(place.IsOneNamespace ? context.Sees.WholeNamespace(context.Namespace) : context.Sees.WholeCatalog))
             return write();
-        ReadOnlyMemory<byte> answer;
+        return Shared(context, place, index, write, checks) is { } response ? SteppedBody.Of(response) : write();
+    }
+
+    /// <returns>Null for a response that would take more than half of the cache.</returns>
+    private byte[]? Shared(ApiContext context, Slot place, ulong index, Func<SteppedBody> write, Func<IEnumerable<HealthCheck>>? checks)
+    {
+        byte[]? answer;
         long grown;
         lock (place)
         {
             if (place.Index == index && Array.TrueForAll(place.Credentials, c => context.Sees.CredentialsOf(c.Check) == c.AreShown))
                 return place.Response;
-            answer = write();
+
+            answer = write().ToArray(maxBytes / 2);
             place.Credentials = [.. (checks?.Invoke() ?? []).Where(CheckCredentials.AreIn).Select(c => (c, context.Sees.CredentialsOf(c)))];
-            grown = answer.Length - place.Response.Length;
+            grown = (answer?.Length ?? 0) - (place.Response?.Length ?? 0);
             (place.Index, place.Response) = (index, answer);
         }
 
-        if (Interlocked.Add(ref _bytes, grown) > MaxBytes)
+        if (Interlocked.Add(ref _bytes, grown) > maxBytes)
             Forget();
+
         return answer;
     }
 
@@ -65,7 +72,7 @@ public sealed class ResponseCache
         {
             lock (place)
             {
-                (place.Index, place.Response) = (0, default);
+                (place.Index, place.Response) = (0, null);
             }
         }
 
@@ -80,7 +87,8 @@ public sealed class ResponseCache
         /// <summary>0 while empty; no response has that index.</summary>
         public ulong Index { get; set; }
 
-        public ReadOnlyMemory<byte> Response { get; set; }
+        /// <summary>Null if it is too large to keep.</summary>
+        public byte[]? Response { get; set; }
 
         public (HealthCheck Check, bool AreShown)[] Credentials { get; set; } = [];
     }

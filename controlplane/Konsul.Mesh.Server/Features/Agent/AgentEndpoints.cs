@@ -84,7 +84,7 @@ internal sealed class AgentEndpoints(
         var wan = context.Query.Has("wan");
         var all = (wan ? members.Wan() : members.All().Concat(members.Agents())).Where(m => context.Sees.Node(m.Name))
             .Select(m => wan ? m with { Name = $"{m.Name}.{m.Datacenter}" } : m);
-        return FilteredResponse.ListAsync(context, all, MemberResponse.Write, MemberSchema);
+        return FilteredResponse.ListAsync(context, all.ToList(), MemberResponse.Write, MemberSchema);
     }
 
     private async Task ReloadAsync(ApiContext context)

@@ -32,7 +32,7 @@ internal sealed class GatewayEndpoints(BlockingQueries queries) : IEndpoints
             view => new BlockingResult<List<GatewayLink>>(
                 Math.Max(view.Catalog.ServicesIndex, Kinds.Max(view.Config.IndexOf)),
                 [.. GatewayLink.Of(view, gateway).Where(l => context.Sees.Service(gateway) && context.Sees.Service(l.Service))]));
-        await context.JsonAsync(w => w.WriteList(links, Write));
+        await context.ListAsync(links, Write);
     }
 
     private static void Write(Utf8JsonWriter w, GatewayLink link)

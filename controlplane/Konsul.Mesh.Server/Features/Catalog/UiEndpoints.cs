@@ -36,7 +36,7 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
                     .GroupBy(e => e.Service.QualifiedName, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal)
                     .Select(g => ServiceOverview.Of(view.Catalog, settings.Datacenter, g.Key, [.. g.Select(e => e.Service)])),
             ]));
-        await context.JsonAsync(w => w.WriteList(summaries, ServiceOverviewResponse.Write));
+        await context.ListAsync(summaries, ServiceOverviewResponse.Write);
     }
 
     private async Task NodesAsync(ApiContext context)
@@ -44,6 +44,8 @@ internal sealed class UiEndpoints(BlockingQueries queries, ApiSettings settings)
         var filter = InstanceFilter.Parse(context.Query);
         var (view, nodes) = await queries.ReadAsync(context, [Topic.Services, Topic.Checks, Topic.Nodes], view => new BlockingResult<(CatalogView, List<Node>)>(
             IndexOf(view.Catalog), (view.Catalog, [.. view.Catalog.Nodes.Where(n => context.Sees.Node(n.Name) && filter.Takes(n))])));
+        context.NoteLeftOut(nodes.SelectMany(n => view.InstancesOn(n.Name)).Where(context.Lists));
+        context.NoteLeftOut(nodes.SelectMany(n => view.Checks(n.Name)).Where(context.Lists));
         await FilteredResponse.ListAsync(context, nodes, (w, n) => WriteNode(w, context, view, n));
     }
 

@@ -94,8 +94,8 @@ internal sealed class ConfigEndpoints(ReplicatedState state, BlockingQueries que
     {
         var entries = await queries.ReadAsync(
             context, [Topic.ConfigEntries(kind)],
-            view => new BlockingResult<List<ConfigEntry>>(view.Config.IndexOf(kind), [.. view.Config.OfKind(kind).Where(IsListed)]));
-        await FilteredResponse.ListAsync(context, entries.ConvertAll(SourceOrder.Restore), ConfigEntryWriter.Write);
+            view => new BlockingResult<IEnumerable<ConfigEntry>>(view.Config.IndexOf(kind), view.Config.OfKind(kind).Where(IsListed)));
+        await FilteredResponse.ListAsync(context, entries.Select(SourceOrder.Restore), ConfigEntryWriter.Write);
 
         bool IsListed(ConfigEntry e) => IsInNamespace(context, e.Kind, e.Name) && ConfigPermissions.Sees(context.Access, e);
     }

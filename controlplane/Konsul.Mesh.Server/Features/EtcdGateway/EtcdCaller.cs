@@ -2,6 +2,7 @@ using Grpc.Core;
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 
@@ -27,8 +28,9 @@ internal sealed class EtcdCaller(IAclResolver acl)
     /// <exception cref="ApiException">403: no token has that secret. 400: the namespace is invalid or reserved.</exception>
     public async ValueTask<EtcdPrincipal> AdmitAsync(ServerCallContext call)
     {
+        var memory = call.GetHttpContext().Features.GetRequiredFeature<EtcdCallMemory>().MessageRead();
         var token = call.RequestHeaders.GetValue("x-consul-token") ?? call.RequestHeaders.GetValue("token");
         var access = await RequestAccess.OfAsync(acl, token, call.CancellationToken);
-        return new EtcdPrincipal(NamespaceField.Resolve(call.RequestHeaders.GetValue("x-consul-namespace"), ""), access);
+        return new EtcdPrincipal(NamespaceField.Resolve(call.RequestHeaders.GetValue("x-consul-namespace"), ""), access, memory);
     }
 }

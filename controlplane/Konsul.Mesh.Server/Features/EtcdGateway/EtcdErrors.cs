@@ -17,6 +17,11 @@ internal static class EtcdErrors
 
     public static RpcException FutureRevision() => Of(StatusCode.OutOfRange, "etcdserver: mvcc: required revision is a future revision");
 
+    /// <summary>Not ResourceExhausted, which the JSON gateway sends as 429, since a retry cannot help.</summary>
+    public static RpcException ResponseTooLarge(long bytes, long limit) => Invalid(
+        $"the response would take {bytes} bytes of memory, and this server allows {limit}; "
+        + "read the range in pages with a limit, leave out prev_kv, or raise the server's memory limit");
+
     /// <summary>Makes the client fail over to another server.</summary>
     public static RpcException Stopping() => Of(StatusCode.Unavailable, "etcdserver: server stopped");
 
@@ -28,7 +33,7 @@ internal static class EtcdErrors
             ? Of(StatusCode.Unavailable, "etcdserver: no leader")
         : refused is { Status: 403, Message: AclCaller.NotFound } ? Of(StatusCode.Unauthenticated, "etcdserver: invalid auth token")
         : refused.Status == 403 ? Of(StatusCode.PermissionDenied, PermissionDenied)
-        : refused.Status == 503 ? Of(StatusCode.ResourceExhausted, "etcdserver: too many requests")
+        : refused.Status is 429 or 503 ? Of(StatusCode.ResourceExhausted, "etcdserver: too many requests")
         : refused.Status < 500 ? Invalid(refused.Message)
         : Of(StatusCode.Unavailable, refused.Message);
 }

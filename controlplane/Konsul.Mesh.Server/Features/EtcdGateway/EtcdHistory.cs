@@ -120,27 +120,35 @@ internal sealed class EtcdHistory(ReplicatedState state) : IAsyncDisposable
     /// <summary>ACL changes are recorded without entries, so that every watch reauthorizes.</summary>
     private static bool ChangesAccess(StateChange change) => change.Topics.Any(AclTopics.All.Contains);
 
+    /// <summary>Holds no change while it waits, because a change holds the state from before it.</summary>
     private async Task CollectAsync()
     {
-        await foreach (var change in _applied.Reader.ReadAllAsync())
-        {
-            var keys = change.Topics.Where(t => t.Kind == TopicKind.KvKey)
-                .Select(t => (Before: change.Before.Kv.Get(t.Key), After: change.After.Kv.Get(t.Key)))
-                .Where(e => e.Before?.ModifyIndex != e.After?.ModifyIndex)
-                .OrderBy(e => (e.After ?? e.Before)!.Key, StringComparer.Ordinal);
-            var told = new KeyChange(change.After.Index, [.. keys]);
-            TaskCompletionSource more;
-            lock (_gate)
-            {
-                if (change.Restored || _overrun)
-                    Reset();
-                else if (told.Entries.Length > 0 || ChangesAccess(change))
-                    Keep(told);
-                (more, _more) = (_more, NewSignal());
-            }
+        while (await _applied.Reader.WaitToReadAsync())
+            CollectNext();
+    }
 
-            more.TrySetResult();
+    private void CollectNext()
+    {
+        if (!_applied.Reader.TryRead(out var change))
+            return;
+
+        var keys = change.Topics.Where(t => t.Kind == TopicKind.KvKey)
+            .Select(t => (Before: change.Before.Kv.Get(t.Key), After: change.After.Kv.Get(t.Key)))
+            .Where(e => e.Before?.ModifyIndex != e.After?.ModifyIndex)
+            .OrderBy(e => (e.After ?? e.Before)!.Key, StringComparer.Ordinal);
+        var told = new KeyChange(change.After.Index, [.. keys]);
+        TaskCompletionSource more;
+        lock (_gate)
+        {
+            if (change.Restored || _overrun)
+                Reset();
+            else if (told.Entries.Length > 0 || ChangesAccess(change))
+                Keep(told);
+
+            (more, _more) = (_more, NewSignal());
         }
+
+        more.TrySetResult();
     }
 
     /// <summary>Invalidates every watch's position, because changes were missed.</summary>

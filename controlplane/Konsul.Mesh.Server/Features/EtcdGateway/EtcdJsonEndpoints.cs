@@ -3,6 +3,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.InFlight;
+using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Etcd.Protocol;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
@@ -17,7 +19,6 @@ internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining
 
     // Strict: a name that was mistyped must not turn one condition into another.
     private static readonly JsonParser Parser = new(new JsonParser.Settings(recursionLimit: 32));
-    private static readonly JsonFormatter Formatter = new(JsonFormatter.Settings.Default.WithPreserveProtoFieldNames(true));
 
     private delegate Task<TResponse> Work<TRequest, TResponse>(TRequest request, EtcdPrincipal principal, CancellationToken stop);
 
@@ -45,13 +46,13 @@ internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining
         Route(path, async context =>
         {
             var response = await work(await ReadAsync<TRequest>(context), PrincipalOf(context), context.Aborted);
-            await context.JsonAsync(Encoding.UTF8.GetBytes(Formatter.Format(response)));
+            await context.JsonAsync(new SteppedBody(output => EtcdJson.Message(response, output)));
         }, rule);
 
     private static ApiRoute Route(string path, ApiHandler handler, RouteRule? rule = null) =>
         new ApiRoute(path) { MaxBody = MaxBody, Namespaced = true, BareToken = true, Around = Guard }.Post(rule ?? RouteRule.Handler, handler);
 
-    private static EtcdPrincipal PrincipalOf(ApiContext context) => new(context.Namespace, context.Access);
+    private static EtcdPrincipal PrincipalOf(ApiContext context) => new(context.Namespace, context.Access, context.Memory);
 
     /// <summary>Writes errors, including token errors, in the format of etcd's gateway.</summary>
     private static ApiHandler Guard(ApiHandler handler) => async context =>
@@ -88,7 +89,7 @@ internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining
     {
         var request = await ReadAsync<LeaseKeepAliveRequest>(context);
         var response = await face.Leases.KeepAliveAsync(request, PrincipalOf(context), context.Aborted);
-        await context.JsonAsync(Line(response));
+        await context.JsonAsync(new SteppedBody(output => EtcdJson.Line(response, output)));
     }
 
     private async Task WatchAsync(ApiContext context)
@@ -109,13 +110,16 @@ internal sealed class EtcdJsonEndpoints(EtcdApi face, CancellationToken draining
         {
             if (!context.Http.Response.HasStarted)
                 context.Http.Response.ContentType = "application/json";
-            await context.Http.Response.Body.WriteAsync(Line(response), stop.Token);
-            await context.Http.Response.Body.FlushAsync(stop.Token);
+            var output = context.Http.Response.BodyWriter;
+            foreach (var _ in EtcdJson.Line(response, output))
+            {
+                if (output.UnflushedBytes > RequestMemory.SmallResultBytes)
+                    await output.FlushAsync(stop.Token);
+            }
+
+            await output.FlushAsync(stop.Token);
         }
     }
-
-    /// <summary>One message of a stream.</summary>
-    private static byte[] Line(IMessage message) => Encoding.UTF8.GetBytes($$"""{"result":{{Formatter.Format(message)}}}{{'\n'}}""");
 
     private static Task RefuseAsync(ApiContext context, Status status) => context.JsonAsync(
         w =>

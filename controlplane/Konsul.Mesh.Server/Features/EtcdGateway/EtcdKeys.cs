@@ -19,7 +19,9 @@ internal sealed class EtcdKeys(ReplicatedState state, EtcdStore store, EtcdHisto
             throw EtcdErrors.FutureRevision();
         if (request.Revision > 0 && range.LastChange(view.Kv, principal.Namespace) > (ulong)request.Revision)
             throw EtcdErrors.Compacted();
-        var response = EtcdMessages.Range(request, [.. range.Read(view.Kv, principal.Namespace)]);
+        var entries = range.Read(view.Kv, principal.Namespace);
+        await principal.ReserveResponseAsync(EtcdMessages.SizeOf(request, entries));
+        var response = EtcdMessages.Range(request, entries);
         response.Header = store.Header(view.Index);
         return response;
     }

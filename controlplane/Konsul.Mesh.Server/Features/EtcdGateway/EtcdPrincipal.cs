@@ -1,5 +1,6 @@
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
@@ -9,8 +10,16 @@ namespace Konsul.Mesh.Server.Features.EtcdGateway;
 /// <summary>A JSON or gRPC caller. Key rules apply to its keys, and session rules to its leases.</summary>
 /// <param name="Namespace">Empty for the default one.</param>
 /// <param name="Access">The token's permissions.</param>
-internal sealed record EtcdPrincipal(string Namespace, RequestAccess Access)
+internal sealed record EtcdPrincipal(string Namespace, RequestAccess Access, RequestMemory Memory)
 {
+    /// <summary>A protobuf message is built as a whole, so its size has a limit.</summary>
+    public long MaxResponseBytes => Memory.Budgets.WholeResults.Limit;
+
+    /// <summary>Waits for the memory of a response. Call it before any write, so that a refusal leaves everything as it was.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The response would be too large.</exception>
+    public ValueTask ReserveResponseAsync(long bytes) =>
+        bytes <= MaxResponseBytes ? Memory.ReserveResultAsync(bytes) : throw EtcdErrors.ResponseTooLarge(bytes, MaxResponseBytes);
+
     /// <summary>Requires access to every possible key in the range: etcd locks depend on seeing all of them.</summary>
     public void Require(KeyRange range, AclAccess access)
     {

@@ -48,6 +48,7 @@ internal sealed class EtcdStore(ReplicatedState state)
 
             if (operations.Count > Transaction.MaxOperations)
                 throw EtcdErrors.Invalid("etcdserver: too many operations in txn request");
+            await principal.ReserveResponseAsync(steps.Sum(step => ResponseSize(step, view.Kv, ns)));
             var transaction = new Transaction { Operations = [.. operations] };
             var reads = operations.TrueForAll(o => o.IsRead);
             var result = reads
@@ -90,6 +91,16 @@ internal sealed class EtcdStore(ReplicatedState state)
         if (written.Distinct(StringComparer.Ordinal).Count() < written.Count || written.Exists(k => deleted.Exists(d => d.Contains(k))))
             throw EtcdErrors.Invalid("etcdserver: duplicate key given in txn request");
     }
+
+    /// <summary>As of the state before the transaction.</summary>
+    private static long ResponseSize(RequestOp step, KvView kv, string ns) => step switch
+    {
+        { RequestRange: { } range } => EtcdMessages.SizeOf(range, KeyRange.Of(range.Key, range.RangeEnd).Read(kv, ns)),
+        { RequestPut: { PrevKv: true } put } => KeyRange.Of(put.Key).Read(kv, ns).Sum(e => EtcdMessages.SizeOf(e)),
+        { RequestDeleteRange: { PrevKv: true } deletion } =>
+            KeyRange.Of(deletion.Key, deletion.RangeEnd).Read(kv, ns).Sum(e => EtcdMessages.SizeOf(e)),
+        _ => 0,
+    };
 
     /// <param name="found">The entries before the operation.</param>
     private static ResponseOp ToResponse(RequestOp step, long revision, List<KvEntry> found)

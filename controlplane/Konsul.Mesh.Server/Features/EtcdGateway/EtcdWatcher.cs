@@ -1,16 +1,19 @@
 using Google.Protobuf;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Etcd.Protocol;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Kv;
+using Konsul.Mesh.State.Kv;
 using static Konsul.Mesh.Etcd.Protocol.WatchCreateRequest.Types;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 
 /// <summary>
 /// Runs a JSON or gRPC watch, delivering each change once and in order. If its revision is compacted, its client is too slow or a snapshot
-/// is restored, it is canceled with a revision to restart from. It also ends when its token loses access.
+/// is restored, it is canceled with a revision to restart from. It also ends when its token loses access. A revision
+/// whose events do not fit into one response counts as compacted.
 /// </summary>
 internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHistory history)
 {
@@ -23,7 +26,7 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
         var (range, ns) = (KeyRange.Of(request.Key, request.RangeEnd), principal.Namespace);
         principal.Require(range, AclAccess.Read);
         await state.BarrierAsync(stop);
-        var atStart = state.View;
+        (var startIndex, KvView? keysAtStart) = KeysNow();
         var begin = (ulong)Math.Max(request.StartRevision, 0);
         var start = history.PositionOf(ns, ref begin, out _) ?? Unchanged(range, ns, begin);
         await send(CreateResponse(request, Math.Min(state.View.Index, begin - 1), r => r.Created = true));
@@ -38,16 +41,29 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
 
             if (change.Revision < begin)
                 continue;
-            var events = change.Entries.Where(e => range.Holds((e.After ?? e.Before)!, ns) && !IsFiltered(request, e.After)).ToList();
-            if (change.Revision <= atStart.Index && events.Exists(e => IsHidden(e.After) || (request.PrevKv && IsHidden(e.Before))))
+            // Only earlier revisions need the keys of the start, which hold all that has since been deleted.
+            keysAtStart = change.Revision <= startIndex ? keysAtStart : null;
+            var events = change.Entries.Where(e => range.Holds((e.After ?? e.Before)!, ns) && !IsFiltered(request, e.After));
+            if (keysAtStart is not null && events.Any(e => IsHidden(e.After) || (request.PrevKv && IsHidden(e.Before))))
             {
-                await send(Compacted(request, atStart.Index, floor: atStart.Index));
+                await send(Compacted(request, startIndex, floor: startIndex));
                 return;
             }
 
-            if (events.Count > 0)
+            var size = events.Sum(e => SizeOf(e.Before, e.After, request.PrevKv));
+            if (size > principal.MaxResponseBytes)
+            {
+                await send(Compacted(request, change.Revision, floor: change.Revision));
+                return;
+            }
+
+            if (size > 0)
+            {
+                using var lease = await principal.Memory.LeaseResultAsync(size, stop);
+                using Transfer? transfer = lease is null ? null : principal.Memory.Exchange.AwaitClient(size);
                 await send(CreateResponse(request, change.Revision, r => r.Events.AddRange(
                     events.Select(e => ToEvent(e.Before, e.After, request.PrevKv, change.Revision)))));
+            }
         }
 
         // The history resumes after this revision. The client can read the current keys and watch from there.
@@ -61,10 +77,20 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
             if (entry is null)
                 return false;
             var key = NamespacedKey.Of(ns, entry.Key);
-            var isCurrent = atStart.Kv.Get(key) is { } current && current.Value.Span.SequenceEqual(entry.Value.Span);
+            var isCurrent = keysAtStart!.Get(key) is { } current && current.Value.Span.SequenceEqual(entry.Value.Span);
             return !isCurrent && !principal.Access.Allows(AclResource.Key, AclAccess.Write, key);
         }
     }
+
+    private (ulong Index, KvView Keys) KeysNow()
+    {
+        var view = state.View;
+        return (view.Index, view.Kv);
+    }
+
+    private static long SizeOf(KvEntry? before, KvEntry? after, bool previous) =>
+        EtcdMessages.SizeOf((after ?? before)!, keysOnly: after is null)
+        + (previous && before is not null ? EtcdMessages.SizeOf(before) : 0);
 
     private WatchResponse Compacted(WatchCreateRequest request, ulong revision, ulong floor) => CreateResponse(request, revision, r =>
     {

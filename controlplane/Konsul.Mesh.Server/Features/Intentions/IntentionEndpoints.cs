@@ -43,7 +43,7 @@ internal sealed class IntentionEndpoints(ReplicatedState state, BlockingQueries 
     {
         var all = await queries.ReadAsync(
             context, [Topic.Intentions],
-            view => new BlockingResult<List<Intention>>(view.Intentions.Index, [.. view.Intentions.All.Where(IsListed)]));
+            view => new BlockingResult<IEnumerable<Intention>>(view.Intentions.Index, view.Intentions.All.Where(IsListed)));
         await FilteredResponse.ListAsync(context, all, IntentionResponse.Write);
 
         // An intention belongs to its destination's namespace; one for every namespace appears in each.

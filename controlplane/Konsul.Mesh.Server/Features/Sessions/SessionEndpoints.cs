@@ -71,16 +71,18 @@ internal sealed class SessionEndpoints(ReplicatedState state, BlockingQueries qu
     private Task InfoAsync(ApiContext context) => ReadAsync(context, Topic.Session(KeyOf(context)), view =>
     {
         var found = view.Sessions.Get(context.Namespace, context.Parameter) is { } session && context.Sees.Session(session) ? session : null;
-        return new BlockingResult<List<Session>>(found?.ModifyIndex ?? view.Sessions.Index, found is null ? [] : [found], Missing: found is null);
+        return new BlockingResult<IEnumerable<Session>>(
+            found?.ModifyIndex ?? view.Sessions.Index, found is null ? [] : [found], Missing: found is null);
     });
 
     private Task NodeAsync(ApiContext context) => ReadAsync(context, Topic.SessionsOn(context.Parameter), view =>
-        new BlockingResult<List<Session>>(view.Sessions.Index, [.. view.Sessions.OnNode(context.Namespace, context.Parameter).Where(context.Sees.Session)]));
+        new BlockingResult<IEnumerable<Session>>(
+            view.Sessions.Index, view.Sessions.OnNode(context.Namespace, context.Parameter).Where(context.Sees.Session)));
 
     private Task ListAsync(ApiContext context) => ReadAsync(context, Topic.Sessions, view =>
-        new BlockingResult<List<Session>>(view.Sessions.Index, [.. view.Sessions.List(context.Namespace).Where(context.Sees.Session)]));
+        new BlockingResult<IEnumerable<Session>>(view.Sessions.Index, view.Sessions.List(context.Namespace).Where(context.Sees.Session)));
 
-    private async Task ReadAsync(ApiContext context, Topic topic, Func<StateView, BlockingResult<List<Session>>> read)
+    private async Task ReadAsync(ApiContext context, Topic topic, Func<StateView, BlockingResult<IEnumerable<Session>>> read)
     {
         var sessions = await queries.ReadAsync(context, [topic], read);
         await FilteredResponse.ListAsync(context, sessions, SessionResponse.Write);

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Text.Json;
 using Konsul.Mesh.Api.Features.Catalog;
 using Konsul.Mesh.Api.Features.Kv;
@@ -10,14 +11,20 @@ namespace Konsul.Mesh.Server.Features.Transactions;
 /// <summary>Writes a transaction response. An empty list is written as null.</summary>
 internal static class TransactionResponse
 {
-    public static void Write(Utf8JsonWriter writer, IReadOnlyList<TxnResult>? results, IReadOnlyList<TxnError> errors, AclFilter sees)
+    public static IEnumerable Steps(
+        Utf8JsonWriter writer, IReadOnlyList<TxnResult>? results, IReadOnlyList<TxnError> errors, AclFilter sees)
     {
         writer.WriteStartObject();
         writer.WritePropertyName("Results");
         if (results is { Count: > 0 })
-            writer.WriteList(results, (w, result) => WriteResult(w, result, sees));
+        {
+            foreach (var step in writer.ListSteps(results, (w, result) => WriteResult(w, result, sees)))
+                yield return step;
+        }
         else
+        {
             writer.WriteNullValue();
+        }
         writer.WritePropertyName("Errors");
         if (errors.Count > 0)
             writer.WriteList(errors, WriteError);

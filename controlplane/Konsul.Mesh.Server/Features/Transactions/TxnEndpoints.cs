@@ -4,8 +4,10 @@ using Konsul.Mesh.Api.Features.Kv;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Transactions;
@@ -34,10 +36,12 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
         var refusals = TransactionPermissions.Refusals(context.Access, view.Catalog, transaction);
         if (!refusals.IsEmpty)
         {
-            await context.JsonAsync(w => TransactionResponse.Write(w, null, refusals, context.Sees), StatusCodes.Status409Conflict);
+            var refusal = context.JsonBody(w => TransactionResponse.Steps(w, null, refusals, context.Sees));
+            await context.JsonAsync(refusal, StatusCodes.Status409Conflict);
             return;
         }
 
+        await context.Memory.ReserveResultAsync(TreeResults(view, transaction) * RequestMemory.BytesPerResult);
         var written = transaction.Operations.Where(o => context.IsGlobal && o is { Subject: TxnSubject.Key, IsRead: false, Key.Length: > 0 });
         var marks = written.Select(o => GlobalKeys.Mark(o.Key)).ToList();
         var result = transaction.Operations.All(o => o.IsRead)
@@ -48,9 +52,14 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
         await GlobalKeys.ApplyAsync(state, result.Success ? marks : [], context.Aborted);
         var seen = result.Results.Where(r => TransactionPermissions.Sees(context.Sees, r)).ToList();
         await context.JsonAsync(
-            w => TransactionResponse.Write(w, seen, result.Errors, context.Sees),
+            context.JsonBody(w => TransactionResponse.Steps(w, seen, result.Errors, context.Sees)),
             result.Success ? StatusCodes.Status200OK : StatusCodes.Status409Conflict);
     }
+
+    /// <summary>How many keys the transaction's <c>get-tree</c> operations will list. Their values are read only as they are sent.</summary>
+    private static long TreeResults(StateView view, Transaction transaction) => transaction.Operations
+        .Where(o => o.Verb == TxnVerb.GetTree && NamespacedKey.IsWhole(o.Key)).SelectMany(o => view.Kv.Keys(o.Key))
+        .Take(Transaction.MaxResults).Count();
 
     private async Task<ApplyResult> ReadAsync(ApiContext context, Transaction transaction)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.StaticFiles;
 
@@ -70,10 +71,9 @@ internal sealed class WebUiEndpoints(bool isEnabled, string? directory) : IEndpo
         headers.ContentSecurityPolicy = ContentSecurityPolicy;
         headers.XContentTypeOptions = "nosniff";
         headers["Referrer-Policy"] = "no-referrer";
-        headers.Vary = "Accept-Encoding";
         var type = ContentTypes.TryGetContentType(name, out var known) ? known : "application/octet-stream";
         type = type.StartsWith("text/", StringComparison.Ordinal) ? $"{type}; charset=utf-8" : type;
-        await BodyCompression.SendAsync(context.Http, StatusCodes.Status200OK, type, body);
+        await context.SendAsync(StatusCodes.Status200OK, type, SteppedBody.Of(body), isCompressible: true);
     }
 
     private async Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken)

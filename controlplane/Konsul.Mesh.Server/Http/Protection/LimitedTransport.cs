@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Server.Configuration;
 using Microsoft.AspNetCore.Connections;
@@ -18,11 +19,18 @@ internal sealed class LimitedTransport(
     IOptions<SocketTransportOptions> sockets, ProtectionOptions options, ProtectionMetrics metrics, ILoggerFactory loggers, TimeProvider time)
     : IConnectionListenerFactory
 {
-    private readonly SocketTransportFactory _factory = new(sockets, loggers);
+    private readonly SocketTransportFactory _factory = new(WithShortReadAhead(sockets), loggers);
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => new Listener(
         await _factory.BindAsync(endpoint, cancellationToken),
         options.MaxConnections, metrics, TokenBucket.ForRate(1, time), loggers.CreateLogger<LimitedTransport>());
+
+    /// <summary>Kestrel would otherwise buffer a whole large body while its request waits for memory.</summary>
+    private static IOptions<SocketTransportOptions> WithShortReadAhead(IOptions<SocketTransportOptions> sockets)
+    {
+        sockets.Value.MaxReadBufferSize = MemoryBudgets.ReadAheadBytes;
+        return sockets;
+    }
 
     private sealed class Listener(IConnectionListener inner, int maxConnections, ProtectionMetrics metrics, TokenBucket logRate, ILogger log)
         : IConnectionListener

@@ -2,6 +2,7 @@ using System.Text;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Http.Blocking;
+using Konsul.Mesh.Api.Json;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Server.Tests.Http.Blocking;
@@ -9,7 +10,7 @@ namespace Konsul.Mesh.Server.Tests.Http.Blocking;
 public sealed class ResponseCacheTests
 {
     private static readonly ApiRoute Route = new("/v1/health/service/");
-    private readonly ResponseCache _answers = new();
+    private readonly ResponseCache _answers = new(maxBytes: 100);
     private int _written;
 
     [Fact]
@@ -32,6 +33,18 @@ public sealed class ResponseCacheTests
         Assert.Equal("4", Get("api", "", 9));
         Assert.Equal("5", Get("web", "tag=a", 9));
         Assert.Equal("2", Get("web", "", 9));
+    }
+
+    [Fact]
+    public void Get_LargerThanHalfTheCache_IsServedButNotKept()
+    {
+        var context = Context("web", "");
+        var place = _answers.SlotOf(context)!;
+
+        var answer = _answers.Get(context, place, 8, () => SteppedBody.Of(new byte[51]));
+
+        Assert.Equal(51, answer.ToArray()!.Length);
+        Assert.Null(place.Response);
     }
 
     [Fact]
@@ -71,9 +84,9 @@ public sealed class ResponseCacheTests
         return Text(_answers.Get(context, _answers.SlotOf(context), index, Write));
     }
 
-    private ReadOnlyMemory<byte> Write() => Encoding.UTF8.GetBytes($"{++_written}");
+    private SteppedBody Write() => SteppedBody.Of(Encoding.UTF8.GetBytes($"{++_written}"));
 
-    private static string Text(ReadOnlyMemory<byte> answer) => Encoding.UTF8.GetString(answer.Span);
+    private static string Text(SteppedBody answer) => Encoding.UTF8.GetString(answer.ToArray()!);
 
     private static ApiContext Context(string parameter, string query) => new(new DefaultHttpContext(), Route, parameter, QueryParameters.Parse(query));
 }
