@@ -42,6 +42,23 @@ public sealed class AgentFaultTests(SharedServer shared) : IClassFixture<SharedS
         Assert.Equal("critical", await StatusAsync(restarted, "app"));
     }
 
+    [Theory]
+    [InlineData("recurse")]
+    [InlineData("recurse&stale")]
+    [InlineData("recurse&index=1")]
+    public async Task List_TooLargeForTheCache_IsRelayedAsItArrives(string query)
+    {
+        await using var agent = await StartAsync("relays", null);
+        for (var i = 0; i < 8; i++)
+        {
+            await shared.Server.MustPutAsync($"/v1/kv/relayed/{i}", new string('v', 400_000));
+        }
+
+        var reply = await agent.GetAsync($"/v1/kv/relayed/?{query}");
+
+        Assert.Equal((8, "chunked"), (reply.Json.GetArrayLength(), reply.Headers["Transfer-Encoding"]));
+    }
+
     [Fact]
     public async Task Ttl_KeepsRunningWhileTheAgentIsDown()
     {
