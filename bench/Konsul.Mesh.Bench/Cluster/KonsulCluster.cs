@@ -20,6 +20,7 @@ internal sealed class KonsulCluster : IStoreCluster
     private readonly int[] _http;
     private readonly int[] _grpc;
     private readonly int[] _raft;
+    private readonly string _joinToken = Guid.NewGuid().ToString();
     private readonly string _bin;
     private readonly string _folder;
     private readonly RequestFiles _requests;
@@ -79,7 +80,7 @@ internal sealed class KonsulCluster : IStoreCluster
             "--dns-addr", "127.0.0.1:0", "--raft-addr", $"127.0.0.1:{_raft[server]}", "--bootstrap-expect", $"{_raft.Length}", "--retry-join", peers, "--log-level", "info",
             .. _flags.Select(flag => flag.Replace(Own, DataFolder(server), StringComparison.Ordinal)),
         ],
-        ("KONSUL_HTTP_MAX_CONNS_PER_CLIENT", "0"));
+        ("KONSUL_HTTP_MAX_CONNS_PER_CLIENT", "0"), ("KONSUL_JOIN_TOKEN", _joinToken));
     }
 
     /// <summary>From now until the server answers that it is ready.</summary>
