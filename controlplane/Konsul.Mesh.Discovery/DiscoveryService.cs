@@ -139,11 +139,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
 
     private void OnChanged(StateChange change)
     {
-        if (change.Restored)
-        {
-            _context.Cache.Clear();
-        }
-
+        _context.Cache.Publish(change);
         _context.Services.Publish(change);
         _context.Entries.Publish(change);
     }

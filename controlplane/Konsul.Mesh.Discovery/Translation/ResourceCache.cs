@@ -31,8 +31,11 @@ namespace Konsul.Mesh.Discovery.Translation;
 /// </summary>
 public sealed class ResourceCache
 {
-    /// <summary>The cache is cleared beyond this size, so that removed services do not accumulate.</summary>
+    /// <summary>The cache is cleared beyond this size, whatever the size of the mesh.</summary>
     internal const int MaxEntries = 50_000;
+
+    /// <summary>A small mesh clears the cache no more often than after so many removals.</summary>
+    internal const int MinRemovals = 1024;
 
     private readonly ConcurrentDictionary<(ResourceType Type, string Name), Entry> _entries = new();
     private readonly ConcurrentDictionary<UpstreamTarget, UpstreamChain> _chains = new();
@@ -47,8 +50,27 @@ public sealed class ResourceCache
     private readonly IndexedCache<ulong, AttachedIndex> _attached = new();
     private volatile EndpointCache _endpointCache = new();
     private volatile OutboundCache? _outbound;
+    private int _removals;
 
-    /// <summary>After a restore indexes may mean something else.</summary>
+    internal int Count => _entries.Count;
+
+    /// <summary>
+    /// Clears the cache once as many records were removed as the mesh has. So what it keeps of removed services stays in proportion to
+    /// the mesh, and a steady mesh never pays for it. Call it on the thread that applies commands.
+    /// </summary>
+    public void Publish(StateChange change)
+    {
+        var (before, after) = (RecordsIn(change.Before), RecordsIn(change.After));
+        _removals += Math.Max(before - after, 0);
+
+        // After a restore, indexes may mean something else.
+        if (change.Restored || _removals >= Math.Max(after, MinRemovals))
+        {
+            _removals = 0;
+            Clear();
+        }
+    }
+
     public void Clear()
     {
         _entries.Clear();
@@ -210,6 +232,8 @@ public sealed class ResourceCache
                 Peers = [.. view.Peerings.Bundles],
                 AllowsTls12 = allowsTls12,
             }));
+
+    private static int RecordsIn(StateView view) => view.Catalog.InstanceCount + view.Config.Count + view.Intentions.Count;
 
     private OutboundCache OutboundOf(StateView view) => _outbound is { } memo && memo.IsOf(view) ? memo : _outbound = new(view, this);
 

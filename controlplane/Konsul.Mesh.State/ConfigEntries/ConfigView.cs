@@ -16,6 +16,9 @@ public sealed class ConfigView : IConfigEntrySet
 
     internal ConfigTables Tables => _tables;
 
+    /// <summary>The stored entries. Intentions have a table of their own.</summary>
+    public int Count => _tables.Entries.Count;
+
     public ConfigEntry? Find(string kind, string name)
     {
         var stored = _tables.Entries.GetValueOrDefault(new(kind, name));

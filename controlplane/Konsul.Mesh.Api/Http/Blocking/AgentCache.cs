@@ -1,3 +1,7 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+
 namespace Konsul.Mesh.Api.Http.Blocking;
 
 /// <summary>
@@ -8,7 +12,9 @@ internal sealed class AgentCache
 {
     private const int MaxQueries = 16 * 1024;
     private readonly Lock _lock = new();
-    private readonly HashSet<string> _seen = new(StringComparer.Ordinal);
+
+    /// <summary>Hashes, because a query can be 8 KiB long.</summary>
+    private readonly HashSet<UInt128> _seen = [];
 
     /// <summary>Whether the request can be served without contacting the leader.</summary>
     /// <param name="age">The state's maximum staleness; null without a leader.</param>
@@ -19,8 +25,9 @@ internal sealed class AgentCache
         return Remember($"{context.Caller.AccessorId}{context.Route.Pattern}{context.Parameter}\0{context.Namespace}?{context.Query.CacheKey()}") && fresh;
     }
 
-    private bool Remember(string key)
+    private bool Remember(string query)
     {
+        var key = BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(MemoryMarshal.AsBytes(query.AsSpan())));
         lock (_lock)
         {
             // Clearing costs each query only one round trip to the leader.

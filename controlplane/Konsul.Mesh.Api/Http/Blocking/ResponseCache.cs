@@ -26,7 +26,7 @@ public sealed class ResponseCache(long maxBytes)
         var question = $"{context.Route.Pattern}{context.Parameter}\0{context.Namespace}?{context.Query.CacheKey()}";
         if (_slots.TryGetValue(question, out var place))
             return place;
-        if (_slots.Count >= MaxEntries)
+        if (_slots.Count >= MaxEntries || Interlocked.Add(ref _bytes, question.Length * sizeof(char)) > maxBytes)
             Forget();
         return _slots.GetOrAdd(question, static (_, one) => new Slot { IsOneNamespace = one }, isOneNamespace);
     }

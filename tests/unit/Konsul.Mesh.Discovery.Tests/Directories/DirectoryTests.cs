@@ -7,6 +7,7 @@ using Konsul.Mesh.Model.Intentions;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Wire.Directories;
 
@@ -26,6 +27,25 @@ public sealed class DirectoryTests : IAsyncDisposable
     private int Refreshes => _mesh.Requests.Count(request => request.Directory?.Refresh > 0);
 
     public ValueTask DisposeAsync() => _mesh.DisposeAsync();
+
+    [Fact]
+    public async Task Stream_WhileIdle_KeepsNoOldState()
+    {
+        _mesh.Mesh.Apply(new KvSet { Key = "doomed" });
+        await LoadAsync(await StartAsync(), "api");
+        await _mesh.AssertInSyncAsync();
+        var old = await Task.Run(() => new WeakReference(_mesh.Mesh.Store.View));
+
+        _mesh.Mesh.Apply(new KvDelete { Key = "doomed" });
+
+        await Eventually.TrueAsync(IsCollected, () => "the old state is still in memory");
+
+        bool IsCollected()
+        {
+            GC.Collect();
+            return !old.IsAlive;
+        }
+    }
 
     [Fact]
     public async Task Load_AClusterIpOfTwoClusters_ResolvesInTheCallersCluster()

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.Server.Tests.Http.Blocking;
 public sealed class ResponseCacheTests
 {
     private static readonly ApiRoute Route = new("/v1/health/service/");
-    private readonly ResponseCache _answers = new(maxBytes: 100);
+    private readonly ResponseCache _answers = new(maxBytes: 1_000_000);
     private int _written;
 
     [Fact]
@@ -41,9 +41,9 @@ public sealed class ResponseCacheTests
         var context = Context("web", "");
         var place = _answers.SlotOf(context)!;
 
-        var answer = _answers.Get(context, place, 8, () => SteppedBody.Of(new byte[51]));
+        var answer = _answers.Get(context, place, 8, () => SteppedBody.Of(new byte[500_001]));
 
-        Assert.Equal(51, answer.ToArray()!.Length);
+        Assert.Equal(500_001, answer.ToArray()!.Length);
         Assert.Null(place.Response);
     }
 
