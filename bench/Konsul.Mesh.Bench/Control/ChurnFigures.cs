@@ -76,7 +76,8 @@ internal sealed class ChurnFigures(PartRun run, SimulatedMesh mesh, Func<int, Ca
         var watch = mesh.SendAsync(HttpMethod.Get, $"catalog/service/{name}?{ns}&index={index}&wait=5s", null, cancel);
         foreach (var instance in (int[])[0, 1])
         {
-            await mesh.SendAsync(HttpMethod.Put, "catalog/deregister", new { Node = SimulatedMesh.InstanceOf(service, instance).Id }, cancel);
+            var node = SimulatedMesh.InstanceOf(service, instance).Id;
+            await mesh.SendAsync(HttpMethod.Put, "catalog/deregister", new { Node = node }, cancel);
         }
 
         await watch;

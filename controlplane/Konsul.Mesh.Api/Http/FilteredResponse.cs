@@ -17,7 +17,8 @@ public static class FilteredResponse
     }
 
     /// <summary>The same list, not yet written.</summary>
-    public static SteppedBody ListBody<T>(ApiContext context, IEnumerable<T> items, Action<Utf8JsonWriter, T> write, FilterSchema? schema) =>
+    public static SteppedBody ListBody<T>(
+        ApiContext context, IEnumerable<T> items, Action<Utf8JsonWriter, T> write, FilterSchema? schema) =>
         context.ListBody(Filter(context, items, write, schema), write);
 
     public static Task MapAsync<T>(

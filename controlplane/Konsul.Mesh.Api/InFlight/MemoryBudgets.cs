@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Api.InFlight;
 
-/// <summary>The budgets that all requests share. A request takes its leases in the order of these properties, so none can deadlock.</summary>
+/// <summary>The budgets that all requests share. A request waits for them in this order, so none can deadlock.</summary>
 public sealed class MemoryBudgets(MemoryLimits limits, TimeProvider time)
 {
     /// <summary>What a listener may read of a request before its handler does.</summary>

@@ -56,7 +56,7 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
             result.Success ? StatusCodes.Status200OK : StatusCodes.Status409Conflict);
     }
 
-    /// <summary>How many keys the transaction's <c>get-tree</c> operations will list. Their values are read only as they are sent.</summary>
+    /// <summary>How many keys the transaction's <c>get-tree</c> operations will list. Values are read only as they are sent.</summary>
     private static long TreeResults(StateView view, Transaction transaction) => transaction.Operations
         .Where(o => o.Verb == TxnVerb.GetTree && NamespacedKey.IsWhole(o.Key)).SelectMany(o => view.Kv.Keys(o.Key))
         .Take(Transaction.MaxResults).Count();

@@ -32,7 +32,8 @@ public sealed class DirectoryTests : IAsyncDisposable
     public async Task Stream_WhileIdle_KeepsNoOldState()
     {
         _mesh.Mesh.Apply(new KvSet { Key = "doomed" });
-        await LoadAsync(await StartAsync(), "api");
+        _mesh.Mesh.Apply(new AssignManualAddresses { Service = "prod/api", Addresses = ["10.96.0.5:80"] });
+        await LoadAsync(await StartAsync(), "10.96.0.5");
         await _mesh.AssertInSyncAsync();
         var old = await Task.Run(() => new WeakReference(_mesh.Mesh.Store.View));
 
