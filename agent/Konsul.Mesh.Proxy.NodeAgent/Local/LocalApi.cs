@@ -26,7 +26,7 @@ internal sealed class LocalApi(ProgramContext context, string node, TokenCache t
 
     private readonly HttpApiMetrics _metrics = new(context.Metrics);
     private readonly SharedDeadlines _deadlines = new(context.Time);
-    private readonly MemoryBudgets _budgets = new(MemoryLimits.OfProcess, context.Time);
+    private readonly MemoryBudgets _budgets = new(InFlightLimits.OfProcess, context.Time);
     private readonly ILogger<ApiMiddleware> _log = context.Logging.Factory.CreateLogger<ApiMiddleware>();
 
     private LogMetrics LogMetrics => field ??= new MeshMetrics(_unexported).Log;

@@ -28,8 +28,8 @@ internal sealed class OfflineDiscovery(LocalCatalog local, LocalApi api, TokenCa
         var index = IOfflineSource.IndexBase + local.Store.View.Index;
         var handler = api.Handler(api.StateOf(local.Store, ReadOnly), scope =>
         [
-            new HealthEndpoints(scope.Queries, new ResponseCache(MemoryLimits.OfProcess.SharedResponses), local.NodeName),
-            new CatalogEndpoints(scope.State, scope.Queries, new ResponseCache(MemoryLimits.OfProcess.SharedResponses), scope.Settings),
+            new HealthEndpoints(scope.Queries, new ResponseCache(InFlightLimits.OfProcess.SharedResponses), local.NodeName),
+            new CatalogEndpoints(scope.State, scope.Queries, new ResponseCache(InFlightLimits.OfProcess.SharedResponses), scope.Settings),
         ]);
 
         // A token that has to wait for the servers must not hold up the lookups of others.

@@ -29,7 +29,7 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
     private const string TextType = "text/plain; charset=utf-8";
 
     /// <summary>For a context that no middleware made, such as that of an error's text.</summary>
-    private static readonly MemoryBudgets OwnBudgets = new(MemoryLimits.OfProcess, TimeProvider.System);
+    private static readonly MemoryBudgets OwnBudgets = new(InFlightLimits.OfProcess, TimeProvider.System);
 
     private ReadOptions? _read;
 

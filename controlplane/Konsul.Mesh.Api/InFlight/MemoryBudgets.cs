@@ -1,7 +1,7 @@
 namespace Konsul.Mesh.Api.InFlight;
 
 /// <summary>The budgets that all requests share. A request waits for them in this order, so none can deadlock.</summary>
-public sealed class MemoryBudgets(MemoryLimits limits, TimeProvider time)
+public sealed class MemoryBudgets(InFlightLimits limits, TimeProvider time)
 {
     /// <summary>What a listener may read of a request before its handler does.</summary>
     public const int ReadAheadBytes = 64 * 1024;

@@ -65,7 +65,7 @@ internal sealed record ServerSettings
 
     public long Quota => ChosenQuota ?? Memory.Quota;
 
-    public MemoryLimits MemoryLimits { get; init; } = MemoryLimits.OfProcess;
+    public InFlightLimits InFlightLimits { get; init; } = InFlightLimits.OfProcess;
 
     /// <summary>The etcd gRPC listener; null if disabled.</summary>
     public HostPort? EtcdAddress { get; init; }

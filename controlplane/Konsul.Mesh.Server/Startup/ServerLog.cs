@@ -66,9 +66,9 @@ internal sealed class ServerLog : IAsyncDisposable
                 {
                     Directory = RaftFolderIn(_settings.DataDirectory),
                     OnSync = OnSync,
-                    MemoryBytes = _settings.MemoryLimits.LogCache,
+                    MemoryBytes = _settings.InFlightLimits.LogCache,
                 },
-                MaxQueuedBytes = _settings.MemoryLimits.QueuedCommands,
+                MaxQueuedBytes = _settings.InFlightLimits.QueuedCommands,
                 Metrics = _raftMetrics,
                 ElectionTicks = (int)(_settings.ElectionTimeout / ConsensusLogOptions.DefaultTick),
 
@@ -163,7 +163,7 @@ internal sealed class ServerLog : IAsyncDisposable
         {
             Connection = etcd.Connection,
             Prefix = etcd.Prefix,
-            MaxQueuedBytes = _settings.MemoryLimits.QueuedCommands,
+            MaxQueuedBytes = _settings.InFlightLimits.QueuedCommands,
             CompactAfter = etcd.CompactAfter > TimeSpan.Zero ? etcd.CompactAfter : Timeout.InfiniteTimeSpan,
             NodeId = _settings.NodeName,
             ClusterId = _settings.Datacenter,

@@ -163,7 +163,7 @@ internal sealed class ServerModules
             new WebUiEndpoints(settings.UiEnabled, settings.UiDirectory));
         Api = new(new ApiRouter(server.Routes), api, server.Acl, server.ApiMetrics, _entered.Task, time, server.Logger<ApiMiddleware>())
         {
-            Budgets = new MemoryBudgets(settings.MemoryLimits, time),
+            Budgets = new MemoryBudgets(settings.InFlightLimits, time),
         };
         _diagnostics.WatchRefusals(Api, _callers);
     }

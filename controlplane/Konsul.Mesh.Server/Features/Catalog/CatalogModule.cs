@@ -10,7 +10,7 @@ internal static class CatalogModule
 {
     public static void Map(ServerContext server, ApiSettings api)
     {
-        var (state, queries, responses) = (server.State, server.Queries, new ResponseCache(server.Settings.MemoryLimits.SharedResponses));
+        var (state, queries, responses) = (server.State, server.Queries, new ResponseCache(server.Settings.InFlightLimits.SharedResponses));
         server.Map(
             new CatalogEndpoints(state, queries, responses, api),
             new HealthEndpoints(queries, responses, state.NodeName),

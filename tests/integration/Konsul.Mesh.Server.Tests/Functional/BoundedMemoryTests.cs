@@ -15,14 +15,14 @@ public sealed class BoundedMemoryTests : IAsyncLifetime
     private const int Values = 40;
     private const string AllKeys = """{"key": "AA==", "range_end": "AA==" """;
 
-    private static readonly MemoryLimits Limits = new(48 << 20);
+    private static readonly InFlightLimits Limits = new(48 << 20);
     private static readonly string Value = new('v', ValueBytes);
 
     private TestServer _server = null!;
 
     private MemoryBudgets Budgets => _server.Server.Api.Budgets;
 
-    public async ValueTask InitializeAsync() => _server = await TestServer.StartAsync(change: s => s with { MemoryLimits = Limits });
+    public async ValueTask InitializeAsync() => _server = await TestServer.StartAsync(change: s => s with { InFlightLimits = Limits });
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 

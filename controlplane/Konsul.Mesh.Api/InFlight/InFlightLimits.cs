@@ -2,11 +2,11 @@ namespace Konsul.Mesh.Api.InFlight;
 
 /// <summary>How many bytes a process spends on what is not its state, as shares of its heap limit.</summary>
 /// <param name="Heap">The heap limit. In a container it is three quarters of the memory limit.</param>
-public sealed record MemoryLimits(long Heap)
+public sealed record InFlightLimits(long Heap)
 {
     private const long MiB = 1024 * 1024;
 
-    public static MemoryLimits OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+    public static InFlightLimits OfProcess { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
 
     /// <summary>The smallest share, because a write is copied about five times on its way into the log.</summary>
     public long RequestBodies => Math.Min(Heap / 48, 24 * MiB);
