@@ -71,7 +71,9 @@ internal sealed class ServerLog : IAsyncDisposable
                     Directory = RaftFolderIn(_settings.DataDirectory),
                     ReserveMarginBytes = ReserveMarginBytes,
                     OnSync = OnSync,
+                    MemoryBytes = _settings.InFlightLimits.LogCache,
                 },
+                MaxQueuedBytes = _settings.InFlightLimits.QueuedCommands,
                 Metrics = _raftMetrics,
                 ElectionTicks = (int)(_settings.ElectionTimeout / ConsensusLogOptions.DefaultTick),
 
@@ -166,6 +168,7 @@ internal sealed class ServerLog : IAsyncDisposable
         {
             Connection = etcd.Connection,
             Prefix = etcd.Prefix,
+            MaxQueuedBytes = _settings.InFlightLimits.QueuedCommands,
             CompactAfter = etcd.CompactAfter > TimeSpan.Zero ? etcd.CompactAfter : Timeout.InfiniteTimeSpan,
             NodeId = _settings.NodeName,
             ClusterId = _settings.Datacenter,

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Api.Http;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Options;
@@ -163,6 +164,7 @@ internal sealed class ServerModules
         Api = new(router, api, server.Acl, server.ApiMetrics, server.Gate.Entered, time, server.Logger<ApiMiddleware>())
         {
             WaitUntilLoaded = server.Gate.WaitUntilLoadedAsync,
+            Budgets = new MemoryBudgets(settings.InFlightLimits, time),
         };
         _diagnostics.WatchRefusals(Api, _callers);
     }
@@ -213,7 +215,7 @@ internal sealed class ServerModules
         {
             var caller = new EtcdCaller(_server.Gate, _server.Acl);
             EtcdListener = _server.Own(await EtcdListener.StartAsync(
-                address, parts, _etcd, caller, transition, settings.Protection, protection, _audit, cancellation));
+                address, parts, _etcd, caller, Api.Budgets, transition, settings.Protection, protection, _audit, cancellation));
         }
 
         Queries.Listen();

@@ -14,11 +14,12 @@ namespace Konsul.Mesh.State.Restores;
 /// </summary>
 internal sealed class KeyMerge(StateDraft draft, TableSet live, TableSet saved, SnapshotOrigin origin)
 {
-    /// <summary>The servers' records of running things: deregistered instances, and the addresses of other datacenters.</summary>
+    /// <summary>The servers' records of running things: deregistered instances, their quotas, and the addresses of datacenters.</summary>
     private static readonly string[] RunningPrefixes =
     [
         NamespacedKey.Of(NamespacedKey.Internal, "deregistered/"),
-        NamespacedKey.Of(NamespacedKey.ReservedPrefix + "system", "datacenters/"),
+        NamespacedKey.Of(NamespacedKey.System, "quotas/"),
+        NamespacedKey.Of(NamespacedKey.System, "datacenters/"),
     ];
 
     public void Run()

@@ -3,6 +3,7 @@ using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Server.Replication;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Konsul.Mesh.Server.Features.EtcdGateway;
 
@@ -46,9 +47,10 @@ internal sealed class EtcdCaller(StateGate gate, IAclResolver acl)
     /// </exception>
     public async ValueTask<EtcdPrincipal> AdmitAsync(ServerCallContext call)
     {
+        var memory = call.GetHttpContext().Features.GetRequiredFeature<EtcdCallMemory>().MessageRead();
         await gate.WaitUntilLoadedAsync(call.CancellationToken);
         var access = await RequestAccess.OfAsync(acl, TokenOf(call), call.CancellationToken);
-        return new EtcdPrincipal(NamespaceField.Resolve(call.RequestHeaders.GetValue("x-consul-namespace"), ""), access);
+        return new EtcdPrincipal(NamespaceField.Resolve(call.RequestHeaders.GetValue("x-consul-namespace"), ""), access, memory);
     }
 
     private static string? TokenOf(ServerCallContext call) =>
