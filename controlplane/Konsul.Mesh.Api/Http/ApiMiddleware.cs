@@ -1,5 +1,6 @@
 using Konsul.Mesh.Api.Authorization;
 using Konsul.Mesh.Api.Errors;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Model;
@@ -53,22 +54,29 @@ public sealed class ApiMiddleware
     /// <summary>Raised for a routed request that fails, before its response is written.</summary>
     public event Action<ApiContext, ApiException>? Failed;
 
+    public required MemoryBudgets Budgets { get; init; }
+
     public IEnumerable<ApiRoute> Routes => _router.Routes;
 
     /// <summary>The server restarted without a leader and has its tokens, so a stale read need not wait for one.</summary>
     public bool HasSavedState { get; set; }
+
+    /// <summary>Waits until a starting server has a state to answer from, or throws. Null for a node agent.</summary>
+    public Func<CancellationToken, ValueTask>? WaitUntilLoaded { get; init; }
 
     public async Task InvokeAsync(HttpContext http)
     {
         var started = _time.GetTimestamp();
         var route = Unrouted;
         ApiContext? context = null;
+        using var memory = new RequestMemory(http, Budgets, _time);
         try
         {
             var target = RequestTarget.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
             context = Admit(http, target, ref route);
             if (context is not null)
             {
+                context.Memory = memory;
                 context.Audit = http.Features.Get<IRequestAudit>();
                 context.Audit?.Routed(context);
                 await HandleAsync(context);
@@ -135,6 +143,9 @@ public sealed class ApiMiddleware
         if (!_entered.IsCompleted
             && (!HttpMethods.IsGet(method) || (_acl.Enabled && token is not null && !(HasSavedState && context.Query.Has("stale")))))
             await HoldAsync(context.Aborted);
+        var readsState = !context.Route.ServesWhileStarting || (isChecked && _acl.Enabled);
+        if (readsState && WaitUntilLoaded is { } waitUntilLoaded)
+            await waitUntilLoaded(context.Aborted);
 
         // While a write was held, a returning primary may have learned that it has been replaced.
         if (_settings.Remote is { } remote && (context.Route.IsShared || context.IsGlobal) && remote.PrimaryName is { } primary)
@@ -175,7 +186,7 @@ public sealed class ApiMiddleware
         }
         catch (TimeoutException)
         {
-            // Let the handler report the error.
+            // The state may still be good for a stale read. If not, the steps that follow report the error.
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Konsul.Mesh.Api.Features.Kv;
+using Konsul.Mesh.Api.InFlight;
 using Konsul.Mesh.Dns.Configuration;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
@@ -63,6 +64,8 @@ internal sealed record ServerSettings
     public long? ChosenQuota { get; init; }
 
     public long Quota => ChosenQuota ?? Memory.Quota;
+
+    public InFlightLimits InFlightLimits { get; init; } = InFlightLimits.OfProcess;
 
     /// <summary>The etcd gRPC listener; null if disabled.</summary>
     public HostPort? EtcdAddress { get; init; }

@@ -16,7 +16,7 @@ namespace Konsul.Mesh.State.Restores;
 internal static class LoginMerge
 {
     private const string AppRoleMethod = "approle";
-    private static readonly string AppRolePrefix = NamespacedKey.Of(NamespacedKey.ReservedPrefix + "system", "approle/roles/");
+    private static readonly string AppRolePrefix = NamespacedKey.Of(NamespacedKey.System, "approle/roles/");
 
     public static void Run(StateDraft draft, TableSet live, SnapshotOrigin origin)
     {
