@@ -122,22 +122,23 @@ internal sealed class Snapshotter(
 
     public void StartSnapshot()
     {
-        var due = options.Snapshots.IsDue(_entriesSinceSnapshot, _bytesSinceSnapshot, _snapshot?.Bytes ?? 0);
+        var due = options.Snapshots.IsDue(_entriesSinceSnapshot, _bytesSinceSnapshot, _snapshot?.Bytes ?? 0) && !replica.DefersSnapshot;
         if (_snapshotting is not null || (!due && _snapshotRequests.Count == 0))
         {
             return;
         }
 
+        var isHeavy = _bytesSinceSnapshot >= options.HeavyBytes;
         (_entriesSinceSnapshot, _bytesSinceSnapshot) = (0, 0);
         _snapshotWaiters.AddRange(_snapshotRequests);
         _snapshotRequests.Clear();
         var (index, lastBatch, current) = (replica.Applied, replica.LastBatch, _snapshot);
         var captured = current?.Index == index ? null : replica.Capture();
-        _snapshotting = Task.Run(() => TakeSnapshotAsync(captured, current, index, lastBatch, loop.Stopping));
+        _snapshotting = Task.Run(() => TakeSnapshotAsync(captured, current, index, lastBatch, isHeavy, loop.Stopping));
     }
 
     private async Task TakeSnapshotAsync(
-        ICapturedSnapshot? captured, LocalSnapshot? current, ulong index, ulong lastBatch, CancellationToken stop)
+        ICapturedSnapshot? captured, LocalSnapshot? current, ulong index, ulong lastBatch, bool isHeavy, CancellationToken stop)
     {
         Exception? error = null;
         try
@@ -147,7 +148,7 @@ internal sealed class Snapshotter(
             session.Register(snapshot.Index);
             if (session.View is { Mine: true } view)
             {
-                await PublishAsync(snapshot, view.Term, lastBatch, stop);
+                await PublishAsync(snapshot, view.Term, lastBatch, isHeavy, stop);
             }
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
@@ -173,7 +174,7 @@ internal sealed class Snapshotter(
         }
     }
 
-    private async Task PublishAsync(LocalSnapshot snapshot, long term, ulong lastBatch, CancellationToken stop)
+    private async Task PublishAsync(LocalSnapshot snapshot, long term, ulong lastBatch, bool isHeavy, CancellationToken stop)
     {
         try
         {
@@ -192,7 +193,8 @@ internal sealed class Snapshotter(
             }
 
             var stored = await exchange.FindAsync(stop);
-            await cleaner.RemoveAsync(fits ? stored?.Snapshot.Index ?? 0 : snapshot.Index, lastBatch, stop);
+            var trailing = isHeavy ? 0 : options.TrailingEntries;
+            await cleaner.RemoveAsync(fits ? stored?.Snapshot.Index ?? 0 : snapshot.Index, lastBatch, (ulong)trailing, stop);
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
@@ -202,7 +204,7 @@ internal sealed class Snapshotter(
         }
 
         await cleaner.RefreshAsync(store, stop);
-        await cleaner.CompactAsync(isDiskFull(), stop);
+        await cleaner.CompactAsync(now: isHeavy || isDiskFull(), stop);
     }
 
     private void SnapshotEnded(Exception? error)

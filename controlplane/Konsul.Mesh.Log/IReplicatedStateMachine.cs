@@ -12,6 +12,9 @@ public interface IReplicatedStateMachine
     /// <summary>Identifies the format of <see cref="Digest"/>; different formats are not comparable. At most 256 characters.</summary>
     string DigestForm => "";
 
+    /// <summary>True for a short time in which the state is much larger than it will be. A scheduled snapshot then waits.</summary>
+    bool DefersSnapshot => false;
+
     /// <summary>Pins the state as it is now; cheap. It is written later, on another thread, while commands go on.</summary>
     ICapturedSnapshot Capture();
 

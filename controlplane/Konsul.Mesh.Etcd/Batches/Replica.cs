@@ -63,6 +63,9 @@ internal sealed class Replica(IReplicatedStateMachine machine, CheckpointLog che
         return results;
     }
 
+    /// <inheritdoc cref="IReplicatedStateMachine.DefersSnapshot"/>
+    public bool DefersSnapshot => machine.DefersSnapshot;
+
     public ICapturedSnapshot Capture()
     {
         var place = new byte[PlaceSize];

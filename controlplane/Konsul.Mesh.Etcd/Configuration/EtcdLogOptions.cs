@@ -37,10 +37,16 @@ public sealed record EtcdLogOptions
     public int TrailingEntries { get; init; } = 10_240;
 
     /// <summary>
+    /// After so many bytes between two snapshots, no trailing entries stay and etcd is compacted at once. At that rate, either would
+    /// fill etcd's quota.
+    /// </summary>
+    public long HeavyBytes { get; init; } = 32 * 1024 * 1024;
+
+    /// <summary>
     /// The leader puts a snapshot of up to so many bytes into etcd, for servers that come without one. Half of etcd's quota would be too much:
     /// the old one is still there while the new one is written.
     /// </summary>
-    public long MaxStoredSnapshotBytes { get; init; } = 256 * 1024 * 1024;
+    public long MaxStoredSnapshotBytes { get; init; } = 512 * 1024 * 1024;
 
     /// <summary>
     /// The delay before compacting etcd's history up to removed entries. Compaction affects all users of that etcd.

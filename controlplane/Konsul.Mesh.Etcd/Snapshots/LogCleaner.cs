@@ -28,20 +28,19 @@ internal sealed class LogCleaner(EtcdClient client, LogKeys keys, EtcdLogOptions
 
     /// <param name="snapshot">The last entry that the stored snapshot holds.</param>
     /// <param name="lastBatch">The first index of a batch that stays, with all after it.</param>
-    public async Task RemoveAsync(ulong snapshot, ulong lastBatch, CancellationToken stop)
+    /// <param name="trailing">How many entries stay before the oldest snapshot.</param>
+    public async Task RemoveAsync(ulong snapshot, ulong lastBatch, ulong trailing, CancellationToken stop)
     {
         var servers = await client.RangeAsync(new RangeRequest { Key = keys.Servers, RangeEnd = LogKeys.After(keys.Servers) }, stop);
         var oldest = servers.Kvs.Select(s => SnapshotOf(s.Value)).Append(snapshot).Min();
-        var trailing = (ulong)options.TrailingEntries;
         await RemoveBeforeAsync(Math.Min(oldest > trailing ? oldest - trailing + 1 : 0, lastBatch), stop);
     }
 
     /// <summary>For a full etcd. A server that lacks these entries reads the stored snapshot instead.</summary>
-    /// <inheritdoc cref="RemoveAsync"/>
     public Task RemoveAllCoveredAsync(ulong snapshot, ulong lastBatch, CancellationToken stop) =>
         RemoveBeforeAsync(Math.Min(snapshot + 1, lastBatch), stop);
 
-    /// <summary>Compacts up to what was removed long enough ago, at once when etcd is full.</summary>
+    /// <summary>Compacts up to what was removed long enough ago, or all of it.</summary>
     public async Task CompactAsync(bool now, CancellationToken stop)
     {
         if (options.CompactAfter == Timeout.InfiniteTimeSpan || TakeDue(now) is not { } revision)

@@ -22,7 +22,7 @@ internal sealed class SnapshotTaker(
     {
         (_entriesSince, _bytesSince) = (_entriesSince + entries, _bytesSince + bytes);
         SnapshotIfWanted(log.ApplyLoop);
-        if (!_writing && options.Snapshots.IsDue(_entriesSince, _bytesSince, storage.SnapshotBytes))
+        if (!_writing && options.Snapshots.IsDue(_entriesSince, _bytesSince, storage.SnapshotBytes) && !machine.DefersSnapshot)
         {
             BeginSnapshot(log.ApplyLoop);
         }

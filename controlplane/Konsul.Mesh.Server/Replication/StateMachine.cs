@@ -30,6 +30,9 @@ internal sealed class StateMachine(StateStore store, MemoryLimit limit, LogMetri
     /// <summary>Servers compare digests only if these strings are equal. The suffix means nothing, but 0.5.0 sends it too.</summary>
     public string DigestForm { get; } = $"{StateDigest.Version} 0.1.0";
 
+    /// <summary>A snapshot during a restore would hold the old state and the pieces of the new one.</summary>
+    public bool DefersSnapshot => store.View.Cluster.Staged is not null;
+
     public ICapturedSnapshot Capture() => new Captured(store.View);
 
     public void Restore(Stream snapshot) => Decode(snapshot)();

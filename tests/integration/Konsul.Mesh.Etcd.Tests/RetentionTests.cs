@@ -111,6 +111,21 @@ public sealed class RetentionTests(SharedEtcd shared) : IClassFixture<SharedEtcd
     }
 
     [Fact]
+    public async Task Snapshot_AfterFewButLargeEntries_KeepsNoneOfThemInEtcd()
+    {
+        var etcd = await shared.EmptyAsync();
+        await using var a = await Node.OpenAsync("a", etcd, options => options with { HeavyBytes = 100_000 });
+        await a.BecomesLeaderAsync();
+
+        await Eventually.HoldsAsync("old entries are removed", async () =>
+        {
+            await a.ProposeAsync(new string('x', 100_000));
+            await a.Log.SnapshotAsync();
+            return a.Log.Status.FirstIndex > 1 ? null : a.Log.Status.ToString();
+        }, TimeSpan.FromSeconds(30));
+    }
+
+    [Fact]
     public async Task Server_CutOffWhileItsEntriesAreRemovedAndCompacted_CatchesUpByTheStoredSnapshot()
     {
         var etcd = await shared.EmptyAsync();

@@ -18,6 +18,9 @@ public static class Tombstones
     /// <summary>Needed only until the proxy's next heartbeat; the proxy then remembers it.</summary>
     private static readonly TimeSpan Ttl = TimeSpan.FromHours(72);
 
+    /// <summary>The start of every tombstone's key.</summary>
+    public static string Prefix { get; } = NamespacedKey.Of(NamespacedKey.Internal, "deregistered/");
+
     public static bool Exists(StateView view, string node, string serviceId, ulong since) =>
         since > 0 && view.Kv.Get(KeyOf(node, serviceId))?.ModifyIndex > since;
 
@@ -61,6 +64,5 @@ public static class Tombstones
             .Concat(checks.Select(c => c.ServiceId));
     }
 
-    private static string KeyOf(string node, string serviceId) =>
-        NamespacedKey.Of(NamespacedKey.Internal, $"deregistered/{node}/{serviceId}");
+    private static string KeyOf(string node, string serviceId) => $"{Prefix}{node}/{serviceId}";
 }

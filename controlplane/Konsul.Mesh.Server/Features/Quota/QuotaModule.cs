@@ -35,6 +35,7 @@ internal sealed class QuotaModule
 
         _server.Quota.RenewReserve();
         Repeat("Cannot compact the history", new HistoryCompactor(_server.State, _server.Quota).RunAsync);
+        Repeat("Cannot delete old tombstones", new TombstoneLimit(_server.State, _server.Quota).RunAsync);
         Repeat("Cannot take a snapshot of the smaller state", _snapshots.RunAsync);
         Repeat("Cannot compact the value log", CompactValuesAsync);
     }

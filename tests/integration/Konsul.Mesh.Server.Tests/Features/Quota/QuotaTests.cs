@@ -1,9 +1,12 @@
 using System.Net;
+using Konsul.Mesh.Api.Features.Registration;
 using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Tests.Features.Diagnostics;
 using Konsul.Mesh.Server.Tests.Functional;
+using Konsul.Mesh.State;
+using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Usage;
 using Konsul.Mesh.TestKit;
 
@@ -139,6 +142,20 @@ public sealed class QuotaTests
         Assert.True(written > 35);
         await Eventually.TrueAsync(() => server.Server.State.Usage.Of(Consumer.PastValues) <= Quota / 16, () => "the history is large");
         Assert.NotEmpty(server.Server.State.History.All);
+    }
+
+    [Fact]
+    public async Task Tombstones_OfManyDeregistrations_AreLimitedToTheNewest()
+    {
+        await using var server = await StartAsync();
+        var tombstones = Enumerable.Range(0, 300).Select(i => new KvSet { Key = $"{Tombstones.Prefix}n/{i}" }).ToList();
+        foreach (var tombstone in tombstones)
+            await server.Server.Log.ProposeAsync(CommandCodec.Encode(tombstone), TestContext.Current.CancellationToken);
+
+        await Eventually.TrueAsync(() => server.Server.State.Usage.Of(Consumer.OfKey(Tombstones.Prefix)) <= Quota / 32, () => "too many");
+
+        Assert.Null(server.Server.State.Kv.Get(tombstones[0].Key));
+        Assert.NotNull(server.Server.State.Kv.Get(tombstones[^1].Key));
     }
 
     [Fact]
