@@ -40,7 +40,8 @@ public sealed record BenchOptions
     public int ValueBytes { get; init; } = 1000;
 
     /// <summary>The selected parts of the cluster benchmark.</summary>
-    public IReadOnlyList<string> Parts { get; init; } = ["footprint", "comparison", "failover", "followers", "transfer", "capacity", "state"];
+    public IReadOnlyList<string> Parts { get; init; } =
+        ["footprint", "comparison", "failover", "followers", "transfer", "capacity", "state"];
 
     public IReadOnlyList<string> Pairs { get; init; } = ["konsul", "haproxy-tuned", "haproxy3-tuned", "konsul-pipeline", "traefik"];
 

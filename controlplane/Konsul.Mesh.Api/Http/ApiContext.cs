@@ -140,7 +140,7 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
     /// <summary>Responds with a list of the mesh API's contract.</summary>
     public Task JsonAsync<T>(IReadOnlyList<T> response, JsonTypeInfo<IReadOnlyList<T>> type)
     {
-        var itemType = (JsonTypeInfo<T>)type.Options.GetTypeInfo(typeof(T));
+        var itemType = type.Options.GetTypeInfo<T>();
         return ListAsync(response, (writer, item) => JsonSerializer.Serialize(writer, item, itemType));
     }
 

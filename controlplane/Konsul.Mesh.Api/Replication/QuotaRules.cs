@@ -24,7 +24,8 @@ public readonly record struct QuotaRules(long Quota, StateUsage Usage, StateUsag
     public bool Admits(WritePriority priority, Growth growth, long inFlight)
     {
         var bytes = growth.Bytes + inFlight;
-        return growth.Bytes <= 0 || Usage.Live + bytes <= Quota || (priority > WritePriority.Ordinary && FitsReserve(growth.Consumer, bytes));
+        var fitsQuota = growth.Bytes <= 0 || Usage.Live + bytes <= Quota;
+        return fitsQuota || (priority > WritePriority.Ordinary && FitsReserve(growth.Consumer, bytes));
     }
 
     private bool FitsReserve(Consumer consumer, long bytes)

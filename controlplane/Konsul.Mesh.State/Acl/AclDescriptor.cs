@@ -40,7 +40,8 @@ internal sealed class AclDescriptor : Table<AclTables>, ITrigger<DeadlineExpired
     /// <summary>The token of a login is charged to the service or node that logged in.</summary>
     private static Consumer ConsumerOf(AclToken token)
     {
-        var identity = token.Grants.ServiceIdentities.FirstOrDefault()?.ServiceName ?? token.Grants.NodeIdentities.FirstOrDefault()?.NodeName;
+        var identity = token.Grants.ServiceIdentities.FirstOrDefault()?.ServiceName
+            ?? token.Grants.NodeIdentities.FirstOrDefault()?.NodeName;
         return new(RecordKind.Acl, token.AuthMethod.Length == 0 ? "" : identity ?? token.AuthMethod);
     }
 }

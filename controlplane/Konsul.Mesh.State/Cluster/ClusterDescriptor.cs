@@ -22,7 +22,8 @@ internal sealed class ClusterDescriptor : Table<ClusterTables>
 
         // Pieces are never on the heap, and are gone after their restore, so they have no size.
         Stored(StagedSection, "Staged", t => t.Staged, WritePiece, ReadPiece, (t, map) => t with { Staged = map }).Measure = _ => 0;
-        Digest(t => t.Staged, (sum, key, piece) => new(sum.Hash(StagedSection, WritePiece, key, piece), 0), (_, _) => new(RecordKind.System));
+        Digest(
+            t => t.Staged, (sum, key, piece) => new(sum.Hash(StagedSection, WritePiece, key, piece), 0), (_, _) => new(RecordKind.System));
         JsonRecords<AutopilotConfig>(
             14, "Autopilot", t => t.Autopilot.ModifyIndex > 0 ? [t.Autopilot] : [], (t, records) => t with { Autopilot = records[^1] });
         Map(15, "RemovedServers", t => t.Removed, (e, id, _) => e.Text(id), d => new(d.Text(), true), (t, map) => t with { Removed = map });

@@ -98,7 +98,8 @@ public sealed class CapacityTests : IAsyncDisposable
         var turnEnds = kinds.Skip(1).Select(_ => _random.NextDouble()).Order();
         foreach (var (filler, fullness) in fillers.Zip(turnEnds))
         {
-            var reached = Eventually.HoldsAsync("the turn ends", async () => await _cluster.FullnessAsync() >= fullness, TimeSpan.FromMinutes(10));
+            var reached = Eventually.HoldsAsync(
+                "the turn ends", async () => await _cluster.FullnessAsync() >= fullness, TimeSpan.FromMinutes(10));
             await filler.FillAsync(() => reached.IsCompleted);
             await reached;
         }

@@ -43,7 +43,7 @@ internal sealed record RecordKind(
         }),
         new(
             "tokens",
-            name => ("/v1/acl/token", new { Description = name, ServiceIdentities = Words(200).Select(word => new { ServiceName = word }) }),
+            name => ("/v1/acl/token", new { Description = name, ServiceIdentities = Words(200).Select(w => new { ServiceName = w }) }),
             "/v1/acl/tokens", Field("Description"), ById("/v1/acl/token/", "AccessorID")),
         new(
             "policies",

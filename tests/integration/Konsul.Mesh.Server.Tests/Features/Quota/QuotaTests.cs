@@ -107,7 +107,8 @@ public sealed class QuotaTests
     [Fact]
     public async Task Deletions_ThatAlsoWriteARecord_WorkInAFullState()
     {
-        await using var server = await TestServer.StartAsync(change: s => s with { ChosenQuota = Quota, ManagementToken = Acl.AclServer.Root });
+        await using var server = await TestServer.StartAsync(
+            change: s => s with { ChosenQuota = Quota, ManagementToken = Acl.AclServer.Root });
         await SendAsync("PUT", "/v1/secret/data/db", """{"data":{"password":"p"}}""");
         foreach (var (size, value) in (IEnumerable<(string, string)>)[("large", Large), ("small", "")])
         {
