@@ -27,13 +27,11 @@ public sealed class SnapshotArchive(Stream archive, Func<ArchiveFault, string, E
     /// <summary>Called for each block of the state.</summary>
     public Action? Progress { get; init; }
 
-    /// <param name="state">Seekable.</param>
-    public static async Task WriteAsync(byte[] meta, Stream state, Stream destination, CancellationToken cancellation)
+    /// <param name="state">Has a length.</param>
+    public static async Task WriteAsync(byte[] meta, Stream state, byte[] stateHash, Stream destination, CancellationToken cancellation)
     {
-        state.Position = 0;
         var sums = $"{Convert.ToHexStringLower(SHA256.HashData(meta))}  {Meta}\n"
-            + $"{Convert.ToHexStringLower(await SHA256.HashDataAsync(state, cancellation))}  {State}\n";
-        state.Position = 0;
+            + $"{Convert.ToHexStringLower(stateHash)}  {State}\n";
 
         await using var zipped = new GZipStream(destination, CompressionLevel.Fastest, leaveOpen: true);
         await using var tar = new TarWriter(zipped, TarEntryFormat.Pax, leaveOpen: true);

@@ -136,7 +136,7 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
         if (!hasRoom)
         {
             metrics.Refused("quota").Inc();
-            throw quota.Refusal();
+            throw quota.Refusal(command.Priority(), growth);
         }
 
         // The room stays taken when the client leaves, because its command is applied all the same.

@@ -90,9 +90,14 @@ public sealed class StateQuota
     }
 
     /// <summary>Names no consumer, because the writer may not be allowed to see them.</summary>
-    public ApiException Refusal() => ApiException.QuotaExceeded(
-        $"The servers' state has reached its quota of {SizeText.Of(Smallest().Bytes)}, so this write was refused. "
-        + "Delete data, or give the servers more memory. \"konsulctl check\" names the largest consumers");
+    public ApiException Refusal(WritePriority priority, Growth growth)
+    {
+        var reserve = priority == WritePriority.Essential ? ", and such records have used up their share of the reserve" : "";
+        return ApiException.QuotaExceeded(
+            $"This write was refused: it adds {SizeText.Of(growth.Bytes)} to the servers' state, which takes "
+            + $"{SizeText.Of(_state.View.Usage.Live)} of its quota of {SizeText.Of(Smallest().Bytes)}{reserve}. "
+            + "Delete data or raise the quota; \"konsulctl check\" says how");
+    }
 
     private bool IsVoter(ServerMember server) =>
         _state.Consensus is not { } raft

@@ -26,5 +26,9 @@ internal readonly record struct MemoryLimit(long Bytes)
         return new(((2 * stateSize / Step) + 1) * Step);
     }
 
+    /// <summary>How an operator gets this limit's quota, as a clause.</summary>
+    public string Advice =>
+        $"give every server a memory limit of {this}, or `--state-quota-mib {Quota / SizeText.MiB}` if that option is set";
+
     public override string ToString() => SizeText.Of(Bytes);
 }

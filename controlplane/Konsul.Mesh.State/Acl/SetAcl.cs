@@ -12,7 +12,6 @@ public sealed record SetAcl<T> : Command
     /// <summary>If true, the ID must be unused. If false, it must exist, so an update cannot revive a deleted record.</summary>
     public bool IsNew { get; init; }
 
-    /// <summary>An update may take rights away, and a new instance needs to log in.</summary>
-    public override WritePriority Priority() =>
-        !IsNew || Record is AclToken { AuthMethod.Length: > 0 } ? WritePriority.Essential : WritePriority.Ordinary;
+    /// <summary>A new instance needs to log in, and an operator may need a token to make room, or a policy to stop a client.</summary>
+    public override WritePriority Priority() => WritePriority.Essential;
 }

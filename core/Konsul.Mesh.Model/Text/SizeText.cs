@@ -7,6 +7,10 @@ public static class SizeText
 {
     public const long MiB = 1 << 20;
 
-    public static string Of(long bytes) =>
-        ((double)bytes / MiB).ToString(bytes < 10 * MiB ? "0.#' MiB'" : "0' MiB'", CultureInfo.InvariantCulture);
+    public static string Of(long bytes) => bytes switch
+    {
+        < MiB => string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(bytes / 1024.0)} KiB"),
+        < 100 * MiB => string.Create(CultureInfo.InvariantCulture, $"{(double)bytes / MiB:0.#} MiB"),
+        _ => string.Create(CultureInfo.InvariantCulture, $"{(double)bytes / MiB:0} MiB"),
+    };
 }

@@ -1561,7 +1561,7 @@ export interface components {
          * @description Why a request failed. The code is stable, whereas the text of the response is for people. An error that has no specific code gets the general one of its status, and a later release may give it a specific one.
          * @enum {string}
          */
-        ErrorCode: "bad-request" | "permission-denied" | "not-found" | "method-not-allowed" | "conflict" | "gone" | "too-large" | "too-many-requests" | "server-error" | "unavailable" | "unknown-route" | "unknown-token" | "acl-disabled" | "unknown-config-kind" | "inconsistent-protocols" | "feature-unavailable" | "no-leader" | "datacenter-unreachable" | "server-unreachable";
+        ErrorCode: "bad-request" | "permission-denied" | "not-found" | "method-not-allowed" | "conflict" | "gone" | "too-large" | "too-many-requests" | "server-error" | "unavailable" | "unknown-route" | "unknown-token" | "acl-disabled" | "unknown-config-kind" | "inconsistent-protocols" | "feature-unavailable" | "quota-exceeded" | "no-leader" | "datacenter-unreachable" | "server-unreachable";
     };
     responses: {
         /** @description The request failed. The body says why, for people. */

@@ -132,7 +132,7 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
         _written++;
     }
 
-    /// <summary>A 4xx status proves that nothing was written. After any other failure, the write may still have been committed.</summary>
+    /// <summary>A 4xx status or 507 proves that nothing was written. After another failure, the write may have been committed.</summary>
     private async Task<T> SendAsync<T>(int entries, Func<Task<T>> send)
     {
         _inDoubt = entries;
@@ -143,7 +143,7 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
             run.Progress();
             return response;
         }
-        catch (CliException e) when (e.Status is >= 400 and < 500 || e.Code == CliExit.PermissionDenied)
+        catch (CliException e) when (e.Status is (>= 400 and < 500) or 507 || e.Code == CliExit.PermissionDenied)
         {
             _inDoubt = 0;
             throw;
@@ -163,7 +163,7 @@ internal sealed class EntryWriter(Invocation run, List<EntryChange> steps)
         [
             .. steps.Take(_written).Select(step => $"written: {step.Key}"),
             .. steps.Skip(_written).Take(_inDoubt).Select(step => $"possibly written: {step.Key}"),
-            $"Wrote {_written} of {steps.Count} entries{doubt}. Running the command again writes the rest.",
+            $"Wrote {_written} of {steps.Count} entries{doubt}. Once the cause is removed, the same command writes the rest.",
         ];
         Renderer.WriteError(run.Environment.Error, TableView.PrintableLines(lines));
     }

@@ -38,7 +38,7 @@ internal static class SnapshotRestoreCommand
             throw new CliException(CliExit.BadFile, $"{path} {SnapshotMeta.ConsulHint}");
         }
 
-        var response = await run.Api.UploadAsync(SnapshotCommands.Path, file.Stream, run.Progress, run.Cancellation);
+        var response = await AwaitRestoreAsync(run, run.Api.UploadAsync(SnapshotCommands.Path, file.Stream, run.Progress, run.Cancellation));
         if (!response.IsFound)
         {
             throw SnapshotCommands.NotFound();
@@ -53,8 +53,24 @@ internal static class SnapshotRestoreCommand
     private static async Task<CommandResult> RestoreCopyAsync(Invocation run, string route)
     {
         var name = run.Value(SnapshotCommands.Copy)!;
-        var response = (await run.Api.PostAsync(route, run.Cancellation)).Found(SnapshotCommands.CopiesFeature);
+        var response = (await AwaitRestoreAsync(run, run.Api.PostAsync(route, run.Cancellation))).Found(SnapshotCommands.CopiesFeature);
         return ResultOf(response, new JsonObject { ["File"] = name }, name, $"Restored {name}.");
+    }
+
+    /// <summary>A restore that has reached the log goes on without its client.</summary>
+    private static async Task<ApiResponse> AwaitRestoreAsync(Invocation run, Task<ApiResponse> restore)
+    {
+        try
+        {
+            return await restore;
+        }
+        catch (OperationCanceledException)
+        {
+            Renderer.WriteError(
+                run.Environment.Error,
+                "konsulctl: warning: the restore may still take effect; \"konsulctl snapshot copies\" lists the copies that undo it\n");
+            throw;
+        }
     }
 
     private static CommandResult ResultOf(ApiResponse response, JsonObject data, string source, string message)

@@ -24,11 +24,11 @@ internal sealed class QuotaFindings(StateUsage usage, AclFilter sees)
             return [];
 
         var size = $"{SizeText.Of(usage.Live)} of its quota of {SizeText.Of(quota)}";
-        var fix = $"Delete what is not needed. Or give every server a memory limit of {MemoryLimit.For(2 * usage.Live)}, "
-            + $"and raise `--state-quota-mib` if it is set; the quota is that of {server}.";
+        var fix = $"Delete what is not needed, or raise the quota, which is that of {server}: "
+            + $"{MemoryLimit.For((2 * Math.Max(usage.Live, quota)) - 1).Advice}.";
         var finding = share < FullShare
             ? Finding.Warning($"The state takes {size}.", fix)
-            : Finding.Error($"The state takes {size}, so writes that add to it are refused, except those that keep the mesh running.", fix);
+            : Finding.Error($"The state takes {size}, so writes that do not fit are refused, unless they keep the mesh running.", fix);
         return [finding with { Details = [.. Largest()] }];
     }
 

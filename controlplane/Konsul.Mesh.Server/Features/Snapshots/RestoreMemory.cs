@@ -19,6 +19,5 @@ internal sealed class RestoreMemory(ReplicatedState state) : StateMemory
 
     public ApiException Refusal(long snapshotSize) => ApiException.QuotaExceeded(
         $"The snapshot was rejected and nothing was restored: its state takes {SizeText.Of(snapshotSize)}, and the quota of "
-        + $"{_quota.Server} is {SizeText.Of(_quota.Bytes)}. Give every server a memory limit of {MemoryLimit.For(snapshotSize)}, "
-        + "and raise --state-quota-mib if it is set");
+        + $"{_quota.Server} is {SizeText.Of(_quota.Bytes)}. To restore it, {MemoryLimit.For(snapshotSize).Advice}");
 }

@@ -34,11 +34,11 @@ internal sealed class SnapshotEndpoints(
     {
         if (context.Read.Consistency != "stale")
             await state.BarrierAsync(context.Aborted);
-        await using var captured = await StateArchive.CaptureAsync(state.View, state.Log.Status.Term, version, scratch, context.Aborted);
+        var view = state.View;
         var response = context.Http.Response;
         response.ContentType = ArchiveType;
-        context.SetReadHeaders(captured.Index);
-        await captured.WriteArchiveAsync(response.Body, context.Aborted);
+        context.SetReadHeaders(view.Index);
+        await StateArchive.WriteAsync(view, state.Log.Status.Term, version, response.Body, context.Aborted);
     }
 
     private async Task RestoreAsync(ApiContext context)

@@ -18,9 +18,7 @@ internal static class SnapshotFiles
         {
             await using (var file = new FileStream(partial, options))
             {
-                await using var captured = await StateArchive.CaptureAsync(
-                    state.View, state.Log.Status.Term, ServerOptions.ProgramVersion, folder, cancellation);
-                await captured.WriteArchiveAsync(file, cancellation);
+                await StateArchive.WriteAsync(state.View, state.Log.Status.Term, ServerOptions.ProgramVersion, file, cancellation);
                 file.Flush(flushToDisk: true);
             }
 

@@ -7,7 +7,7 @@ using Konsul.Mesh.State.Cluster;
 
 namespace Konsul.Mesh.Server.Features.Snapshots;
 
-/// <summary>The state in a <see cref="SnapshotArchive"/>. It is staged in a file: its size precedes it and its hash follows it.</summary>
+/// <summary>The state in a <see cref="SnapshotArchive"/>. Its size precedes it, and its hash follows it.</summary>
 internal static class StateArchive
 {
     /// <summary>
@@ -17,23 +17,13 @@ internal static class StateArchive
     private const int ArchiveVersion = 1000;
 
     /// <param name="term">The log's term, for the metadata.</param>
-    /// <param name="scratch">Directory for a file as large as the state.</param>
-    public static async Task<CapturedState> CaptureAsync(
-        StateView view, ulong term, string version, string scratch, CancellationToken cancellation)
+    public static async Task WriteAsync(StateView view, ulong term, string version, Stream destination, CancellationToken cancellation)
     {
         // The pieces of a running restore could double the size of the archive.
-        var content = view.Cluster.Staged is null ? view : StateStore.Preview(view, [StagePiece.DropAll]).View!;
-        var file = ScratchFile(scratch);
-        try
-        {
-            await Task.Run(() => StateStore.WriteSnapshot(content, file), cancellation);
-            return new CapturedState(file, MetaOf(view, term, version, file.Length), view.Index);
-        }
-        catch
-        {
-            await file.DisposeAsync();
-            throw;
-        }
+        var saved = view.Cluster.Staged is null ? view : StateStore.Preview(view, [StagePiece.DropAll]).View!;
+        var (length, hash) = await StateContent.MeasureAsync(saved, cancellation);
+        await using var content = new StateContent(saved, length);
+        await SnapshotArchive.WriteAsync(MetaOf(view, term, version, length), content, hash, destination, cancellation);
     }
 
     /// <summary>Unpacks and verifies an archive.</summary>

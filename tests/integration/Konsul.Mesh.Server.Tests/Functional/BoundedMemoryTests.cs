@@ -9,6 +9,7 @@ using Konsul.Mesh.TestKit;
 namespace Konsul.Mesh.Server.Tests.Functional;
 
 /// <summary>The budgets are those of a heap of 48 MiB: 1 MiB of request bodies, 3 MiB of responses and 4 MiB of whole results.</summary>
+[Trait("Suite", "long")]
 public sealed class BoundedMemoryTests : IAsyncLifetime
 {
     private const int ValueBytes = 400_000;

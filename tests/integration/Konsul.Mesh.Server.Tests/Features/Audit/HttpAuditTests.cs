@@ -180,7 +180,7 @@ public sealed class HttpAuditTests(AuditServer audit) : IClassFixture<AuditServe
                 "/v1/agent/connect/authorize", "/v1/coordinate/update", "/v1/discovery-chain/", "/v1/internal/acl/authorize",
                 "/v1/internal/agent/dns", "/v1/internal/agent/sync", "/v1/internal/federation/dns", "/v1/internal/federation/greet",
                 "/v1/internal/federation/query", "/v1/internal/federation/rollout-forecast", "/v1/internal/federation/rollout-sample",
-                "/v1/internal/federation/status", "/v1/internal/federation/trust",
+                "/v1/internal/federation/status", "/v1/internal/federation/tokens", "/v1/internal/federation/trust",
                 "/v1/mesh/intentions/rehearse", "/v1/session/renew/", "/v3/kv/lease/leases", "/v3/kv/lease/timetolive", "/v3/kv/range",
                 "/v3/lease/keepalive", "/v3/lease/leases", "/v3/lease/timetolive", "/v3/watch",
             ],

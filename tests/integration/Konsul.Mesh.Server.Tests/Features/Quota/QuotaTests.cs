@@ -118,11 +118,13 @@ public sealed class QuotaTests
 
         var write = await SendAsync("PUT", "/v1/secret/data/other", """{"data":{"password":"p"}}""");
         var hide = await SendAsync("DELETE", "/v1/secret/data/db");
+        var rescue = await SendAsync("PUT", "/v1/acl/token", """{"Policies":[{"Name":"global-management"}]}""");
         var etcdPut = await SendAsync("POST", "/v3/kv/put", """{"key":"YQ==","value":"Yg=="}""");
         var etcdDelete = await SendAsync("POST", "/v3/kv/deleterange", """{"key":"c21hbGwvMA=="}""");
 
         Assert.Equal(HttpStatusCode.InsufficientStorage, write.Status);
         Assert.Equal(HttpStatusCode.NoContent, hide.Status);
+        Assert.Equal(HttpStatusCode.OK, rescue.Status);
         Assert.Contains("database space exceeded", etcdPut.Text, StringComparison.Ordinal);
         Assert.Contains("deleted", etcdDelete.Text, StringComparison.Ordinal);
 
@@ -166,7 +168,7 @@ public sealed class QuotaTests
         await Task.WhenAll(Enumerable.Range(0, 3).Select(i => cluster.StartAsync(i, s => i == 2 ? Limited(s) : s)));
 
         await FillWithKeysAsync(cluster[0]);
-        Assert.Contains("the quota is that of node-2", (await cluster[1].GetAsync("/v1/mesh/check")).Text, StringComparison.Ordinal);
+        Assert.Contains("which is that of node-2", (await cluster[1].GetAsync("/v1/mesh/check")).Text, StringComparison.Ordinal);
         await cluster.StopAsync(2);
         await cluster.StartAsync(2);
 

@@ -73,8 +73,7 @@ public sealed class SnapshotArchiveTests : IDisposable
     {
         using var archive = new MemoryStream();
         var cancellation = TestContext.Current.CancellationToken;
-        await using var captured = await StateArchive.CaptureAsync(new StateStore().View, 1, "test", _scratch, cancellation);
-        await captured.WriteArchiveAsync(archive, cancellation);
+        await StateArchive.WriteAsync(new StateStore().View, 1, "test", archive, cancellation);
         return archive.ToArray();
     }
 
