@@ -69,7 +69,7 @@ internal sealed class StorageFindings(StorageStatus storage)
             _ when storage.UsesReserve => Finding.Error(
                 $"The data disk{On(DiskPurpose.Data)} is full, so the server writes to its reserve. Unless a majority of the servers has "
                 + "room, the cluster takes only deletions and what keeps the mesh running.",
-                "Delete keys and then run `konsulctl kv purge --recurse PREFIX`, or free space on that volume; no restart is needed."),
+                "Delete keys and then run `konsulctl kv purge --recurse PREFIX/`, or free space on that volume; no restart is needed."),
             _ when storage.SlowSyncMs > 0 => Finding.Warning(
                 $"The data disk{On(DiskPurpose.Data)} takes {Finding.Round(TimeSpan.FromMilliseconds(storage.SlowSyncMs))} for each write.",
                 "Look for a throttled volume, or move the data directory to a faster disk that nothing else writes to."),

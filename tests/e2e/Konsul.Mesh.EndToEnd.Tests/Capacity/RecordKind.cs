@@ -51,7 +51,7 @@ internal sealed record RecordKind(
             "/v1/acl/policies", Field("Name"), ById("/v1/acl/policy/", "ID")),
         new(
             "sessions",
-            name => ("/v1/session/create", new { Name = $"{name}/{new string('n', 10_000)}", NodeChecks = Array.Empty<string>() }),
+            name => ("/v1/session/create", new { Name = $"{name}/{new string('n', 490)}", NodeChecks = Array.Empty<string>() }),
             "/v1/session/list", Field("Name"), session => (HttpMethod.Put, $"/v1/session/destroy/{Field("ID")(session)}", null)),
         new(
             "queries",
