@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
 using Konsul.Mesh.Raft.Host.Peers.Network;
@@ -45,6 +46,8 @@ internal static class MessageReceiver
     }
 
     /// <returns>Whether the peer ended the stream on purpose.</returns>
+    // Under the JIT, replacing this loop by optimized code would stop the stream for seconds, and cause an election.
+    [MethodImpl(MethodImplOptions.NoOptimization)]
     private static bool Receive(PeerContext context, PeerSession session, CancellationToken cancellationToken)
     {
         var peer = session.Peer;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Konsul.Mesh.Raft.Host.Peers.Codec;
 using Konsul.Mesh.Raft.Host.Peers.Handshake;
 using Konsul.Mesh.Raft.Host.Peers.Network;
@@ -160,6 +161,8 @@ internal sealed class MessageSender(PeerContext context, ulong node, PeerAddress
     }
 
     /// <returns>Why it ended.</returns>
+    // Under the JIT, replacing this loop by optimized code would stop the stream for seconds, and cause an election.
+    [MethodImpl(MethodImplOptions.NoOptimization)]
     private string Write(PeerSession session, SessionSuccessor successor, CancellationToken ended)
     {
         using var writer = new FrameWriter(session.Stream, context.Time, context.Options.SendTimeout);
