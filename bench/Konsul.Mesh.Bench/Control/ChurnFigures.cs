@@ -17,7 +17,7 @@ internal sealed class ChurnFigures(PartRun run, SimulatedMesh mesh, Func<int, Ca
 {
     private const int SteadyServices = 2;
     private const int Periods = 8;
-    private const int ServicesPerPeriod = 500;
+    private const int ServicesPerPeriod = 1000;
     private const int ServicesAtOnce = 8;
     private const int LimitMebibytes = 512;
 
