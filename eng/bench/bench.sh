@@ -3,7 +3,7 @@
 # bench.sh [pairs|figures|all|cluster|control|restore|sidecar|proxyless|library|rollout|wan]
 #   pairs (default): ROUNDS=5 DURATION=2 WARMUP=1 (seconds) PAIRS="konsul haproxy-tuned ..." LOADS="mix ..." PROFILE=folder COUNT=folder (bench/README.md)
 #   figures: CHANGES=10; all: pairs and figures
-#   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="footprint comparison failover followers transfer state"
+#   cluster: KILLS=50 SIGNALS="KILL TERM" KEYS=1000000 VALUE_BYTES=1000 PARTS="footprint comparison failover followers transfer capacity state"
 #   control: INSTANCES=10000 WATCHERS=10000 CHANGES=10 FEW_SIDECARS=500 SIDECARS=10000 MINUTES=20
 #     PARTS="catalog watchers dns traffic one-service apply agents registration edge secrets audit directory services subscribe sidecars"
 #   sidecar: INSTANCES=10000 CONNECTIONS=10000 CHANGES=10 PARTS="latency stream ..." (bench/README.md lists them)
