@@ -51,7 +51,7 @@ public sealed class ApiContext(HttpContext http, ApiRoute route, string paramete
     /// <summary>The calling server's datacenter; empty unless the route requires a server.</summary>
     public string Peer { get; set; } = "";
 
-    /// <summary>The node of the agent that forwarded the request. It replaces the server's as the default node, and grants nothing.</summary>
+    /// <summary>The node of the agent that forwarded the request. It replaces the server's as the default, and grants nothing.</summary>
     public string? AgentNode => Http.Request.Headers[AgentHeader].ToString() is { Length: > 0 } node ? node : null;
 
     /// <summary>The peer whose imports are read; empty for this catalog.</summary>

@@ -106,12 +106,15 @@ internal sealed class EtcdWatcher(ReplicatedState state, EtcdStore store, EtcdHi
         return range.LastChange(state.View.Kv, ns) < since ? now : null;
     }
 
-    private static bool IsFiltered(WatchCreateRequest request, KvEntry? after) => request.Filters.Contains(after is null ? FilterType.Nodelete : FilterType.Noput);
+    private static bool IsFiltered(WatchCreateRequest request, KvEntry? after) =>
+        request.Filters.Contains(after is null ? FilterType.Nodelete : FilterType.Noput);
 
     private static Event ToEvent(KvEntry? before, KvEntry? after, bool previous, ulong revision) => new()
     {
         Type = after is null ? Event.Types.EventType.Delete : Event.Types.EventType.Put,
-        Kv = after is not null ? EtcdMessages.Entry(after) : new KeyValue { Key = ByteString.CopyFromUtf8(before!.Key), ModRevision = (long)revision },
+        Kv = after is not null
+            ? EtcdMessages.Entry(after)
+            : new KeyValue { Key = ByteString.CopyFromUtf8(before!.Key), ModRevision = (long)revision },
         PrevKv = previous && before is not null ? EtcdMessages.Entry(before) : null,
     };
 
