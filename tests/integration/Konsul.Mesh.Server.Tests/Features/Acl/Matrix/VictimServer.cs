@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Text;
 using Konsul.Mesh.Discovery.Configuration;
 using Konsul.Mesh.Discovery.Translation;
@@ -116,7 +117,11 @@ internal sealed class VictimServer : IAsyncDisposable
              "Meta":{"konsul-version":"mark-catalog","konsul-guard":"30m"} },
              "Check":{"CheckID":"held","Name":"held","ServiceID":"till","Status":"critical","Output":"{{GuardedVersions.HeldOutput}}"} }
             """);
-        await Acl.MustAsync("POST", "/v1/mesh/versions?service=shop/till&version=mark-catalog&action=abort");
+
+        // The abort conflicts if the leader begins the version's trial at the same moment.
+        const string Abort = "/v1/mesh/versions?service=shop/till&version=mark-catalog&action=abort";
+        if ((await Acl.AsAsync(AclServer.Root, "POST", Abort, null)).Status == HttpStatusCode.Conflict)
+            await Acl.MustAsync("POST", Abort);
         await PutAsync("/v1/config?revision-name=opening&", """
             {"Kind":"service-defaults","Name":"till","Protocol":"http","Meta":{"m":"mark-config"}}
             """);
