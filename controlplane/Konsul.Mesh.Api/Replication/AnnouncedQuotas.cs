@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
@@ -16,5 +15,5 @@ public static class AnnouncedQuotas
     /// <returns>Null for a server that has announced none.</returns>
     public static long? Of(StateView view, string server) => (long?)view.Kv.Get(KeyOf(server))?.Flags;
 
-    private static string KeyOf(string server) => NamespacedKey.Of(NamespacedKey.System, $"quotas/{server}");
+    private static string KeyOf(string server) => RunningRecords.Quotas + server;
 }

@@ -2,7 +2,6 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Kv;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Api.Replication;
@@ -45,25 +44,4 @@ public static class GlobalKeys
     /// <summary>Every copy, under its original key.</summary>
     public static IEnumerable<(string Key, KvEntry Entry)> AllCopies(StateView view) =>
         view.Kv.ListNamespaces(Copies).Select(Original).Select(entry => (NamespacedKey.Of(entry.Namespace, entry.Key), entry));
-
-    /// <summary>Applies commands in batches that stay well below the log's limit for an entry.</summary>
-    public static async Task ApplyAsync(ReplicatedState state, IEnumerable<Command> commands, CancellationToken cancellation)
-    {
-        var (batch, bytes) = (new List<Command>(), 0);
-        foreach (var command in commands.Append(null))
-        {
-            var size = command is KvSet set
-                ? set.Value.Length + (6 * set.Key.Length)
-                : command is KvDelete delete ? 6 * delete.Key.Length : 0;
-            if (batch.Count > 0 && (command is null || batch.Count == 256 || bytes + size > 256 << 10))
-            {
-                await state.ProposeAsync(new Batch { Commands = [.. batch] }, cancellation);
-                (batch, bytes) = ([], 0);
-            }
-
-            if (command is not null)
-                batch.Add(command);
-            bytes += size;
-        }
-    }
 }

@@ -16,16 +16,18 @@ public sealed class StateQuota
 {
     private readonly ReplicatedState _state;
     private readonly Lock _gate = new();
-    private volatile StateUsage _baseline = StateUsage.Empty;
-    private long _lastLimit;
+    private volatile Baseline? _baseline;
     private long _inFlight;
     private TaskCompletionSource? _released;
 
     /// <param name="own">What this server can hold.</param>
     public StateQuota(ReplicatedState state, long own)
     {
-        (_state, Own, _lastLimit) = (state, own, own);
+        (_state, Own) = (state, own);
         state.Changed += FollowBaseline;
+
+        // Until its first write is applied, a server may still be replaying a state that grew under a larger quota.
+        state.Committed += _ => _baseline ??= new(Smallest().Bytes, state.View.Usage);
     }
 
     public long Own { get; }
@@ -42,13 +44,8 @@ public sealed class StateQuota
                 smallest = (quota, server.Name);
         }
 
-        if (Interlocked.Exchange(ref _lastLimit, smallest.Bytes) != smallest.Bytes)
-            RenewReserve();
         return smallest;
     }
-
-    /// <summary>Counts the reserve from the present state, which may have grown under a larger quota.</summary>
-    public void RenewReserve() => _baseline = _state.View.Usage;
 
     /// <summary>Holds room for a write until <see cref="Release"/>. It waits if the writes in flight decide whether there is any.</summary>
     /// <returns>False if there is no room.</returns>
@@ -61,7 +58,9 @@ public sealed class StateQuota
             lock (_gate)
             {
                 var view = _state.View;
-                var rules = new QuotaRules(quota, view.Usage, _baseline);
+                if (_baseline is not null && _baseline.Quota != quota)
+                    _baseline = new(quota, view.Usage);
+                var rules = new QuotaRules(quota, view.Usage, _baseline?.Usage ?? view.Usage);
 
                 // Each of the other servers may have as much in flight as this one.
                 if (rules.Admits(priority, growth, _inFlight * Math.Max(view.Cluster.ServerCount, 1)))
@@ -106,7 +105,10 @@ public sealed class StateQuota
     private void FollowBaseline(StateChange change)
     {
         var usage = change.After.Usage;
-        if (change.Restored || usage.Live <= Volatile.Read(ref _lastLimit))
-            _baseline = usage;
+        if (_baseline is { } baseline && (change.Restored || usage.Live <= baseline.Quota))
+            _baseline = baseline with { Usage = usage };
     }
+
+    /// <summary>What the reserve is counted from: the state when it was last within this quota, or when that was set.</summary>
+    private sealed record Baseline(long Quota, StateUsage Usage);
 }

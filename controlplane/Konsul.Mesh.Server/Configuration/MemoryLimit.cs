@@ -1,3 +1,5 @@
+using Konsul.Mesh.Api.InFlight;
+
 namespace Konsul.Mesh.Server.Configuration;
 
 /// <summary>The memory that a server may use, and the quota that follows from it.</summary>
@@ -14,7 +16,7 @@ internal readonly record struct MemoryLimit(long Bytes)
 
     public static MemoryLimit OfProcess()
     {
-        var available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        var available = InFlightLimits.OfProcess.Heap;
         var isLimited = GC.GetConfigurationVariables().GetValueOrDefault("GCHeapHardLimit") is long and > 0;
         return new(isLimited ? available / 3 * 4 : available);
     }

@@ -1,4 +1,3 @@
-using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Sessions;
 using Konsul.Mesh.State.Collections;
 using Konsul.Mesh.State.Deadlines;
@@ -14,14 +13,6 @@ namespace Konsul.Mesh.State.Restores;
 /// </summary>
 internal sealed class KeyMerge(StateDraft draft, TableSet live, TableSet saved, SnapshotOrigin origin)
 {
-    /// <summary>The servers' records of running things: deregistered instances, their quotas, and the addresses of datacenters.</summary>
-    private static readonly string[] RunningPrefixes =
-    [
-        NamespacedKey.Of(NamespacedKey.Internal, "deregistered/"),
-        NamespacedKey.Of(NamespacedKey.System, "quotas/"),
-        NamespacedKey.Of(NamespacedKey.System, "datacenters/"),
-    ];
-
     public void Run()
     {
         MergeLockDelays();
@@ -68,17 +59,6 @@ internal sealed class KeyMerge(StateDraft draft, TableSet live, TableSet saved, 
         ? tables.Get<SessionTables>().Sessions.GetValueOrDefault(KvTables.Holding(key, row.Session).First)
         : null;
 
-    private static bool IsRunningRecord(string key)
-    {
-        foreach (var prefix in RunningPrefixes)
-        {
-            if (key.StartsWith(prefix, StringComparison.Ordinal))
-                return true;
-        }
-
-        return false;
-    }
-
     private void MergeLockDelays()
     {
         var liveDelays = live.Get<DeadlineTable>().Rows.Values;
@@ -90,7 +70,7 @@ internal sealed class KeyMerge(StateDraft draft, TableSet live, TableSet saved, 
     /// <returns>Null if the key does not exist after the restore.</returns>
     private KvRow? Merge(string key, KvRow? now, KvRow? then)
     {
-        if (origin != SnapshotOrigin.OtherMesh && IsRunningRecord(key))
+        if (origin != SnapshotOrigin.OtherMesh && RunningRecords.Contains(key))
             return now is null && origin == SnapshotOrigin.Ahead ? then : KeepLive(key, now);
 
         var lockIndex = Math.Max(LockIndexOf(now), LockIndexOf(then));

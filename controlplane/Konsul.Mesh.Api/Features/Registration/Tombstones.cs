@@ -19,7 +19,7 @@ public static class Tombstones
     private static readonly TimeSpan Ttl = TimeSpan.FromHours(72);
 
     /// <summary>The start of every tombstone's key.</summary>
-    public static string Prefix { get; } = NamespacedKey.Of(NamespacedKey.Internal, "deregistered/");
+    public static string Prefix => RunningRecords.DeregisteredInstances;
 
     public static bool Exists(StateView view, string node, string serviceId, ulong since) =>
         since > 0 && view.Kv.Get(KeyOf(node, serviceId))?.ModifyIndex > since;

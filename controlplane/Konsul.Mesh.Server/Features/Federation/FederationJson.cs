@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Konsul.Mesh.Server.Replication;
+using Konsul.Mesh.State.Kv;
 
 namespace Konsul.Mesh.Server.Features.Federation;
 
@@ -16,7 +17,7 @@ internal sealed partial class FederationJson : JsonSerializerContext
 {
     public static RecordStore<PrimaryClaim> Primary => field ??= new("primary", Default.PrimaryClaim);
 
-    public static RecordStore<StoredDatacenter> Datacenters => field ??= new("datacenters/", Default.StoredDatacenter);
+    public static RecordStore<StoredDatacenter> Datacenters => field ??= new(RunningRecords.Datacenters, Default.StoredDatacenter);
 
     public static RecordStore<ReplicationProgress> Progress => field ??= new("replication/progress", Default.ReplicationProgress);
 

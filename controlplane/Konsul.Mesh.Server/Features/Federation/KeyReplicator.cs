@@ -30,7 +30,7 @@ internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient clie
         if (role.Latest.Name != primary)
             return;
         lag.Received();
-        await GlobalKeys.ApplyAsync(state, Commands(changes), cancellation);
+        await state.ProposeInBatchesAsync(Commands(changes), cancellation);
         foreach (var change in changes.Changed)
             (_versions[change.Key], Index) = (change.Index, change.Index);
         if (changes.Versions is { } all)

@@ -28,7 +28,7 @@ internal sealed class PrimaryFence(ReplicatedState state, PrimaryRole role, stri
         if (role.Source is null)
         {
             var copies = GlobalKeys.AllCopies(view).Select(copy => new KvDelete { Key = GlobalKeys.CopyOf(copy.Key) });
-            await GlobalKeys.ApplyAsync(state, claimed?.Name == role.Own ? copies : [], cancellation);
+            await state.ProposeInBatchesAsync(claimed?.Name == role.Own ? copies : [], cancellation);
 
             // The first deletion is a guard: the batch does nothing if the key has been written again.
             var orphans = GlobalKeys.Marked(view).Where(key => view.Kv.Get(key) is null).Take(128).SelectMany(

@@ -33,7 +33,6 @@ internal sealed class QuotaModule
                 SizeText.Of(settings.Memory.Quota), settings.Memory, MemoryLimit.For(settings.Quota - 1));
         }
 
-        _server.Quota.RenewReserve();
         Repeat("Cannot compact the history", new HistoryCompactor(_server.State, _server.Quota).RunAsync);
         Repeat("Cannot delete old tombstones", new TombstoneLimit(_server.State, _server.Quota).RunAsync);
         Repeat("Cannot take a snapshot of the smaller state", _snapshots.RunAsync);

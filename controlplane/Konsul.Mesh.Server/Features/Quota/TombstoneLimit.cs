@@ -25,6 +25,6 @@ internal sealed class TombstoneLimit(ReplicatedState state, StateQuota quota)
         var oldestFirst = view.Kv.List(Tombstones.Prefix).OrderBy(entry => entry.ModifyIndex).ToList();
         var deletions = oldestFirst.Take((oldestFirst.Count + 3) / 4)
             .Select(entry => new KvDelete { Key = NamespacedKey.Of(entry.Namespace, entry.Key) });
-        return GlobalKeys.ApplyAsync(state, deletions, cancellation);
+        return state.ProposeInBatchesAsync(deletions, cancellation);
     }
 }

@@ -27,9 +27,6 @@ internal static class OwnRegistration
     public static async Task EnsureAsync(
         ReplicatedState state, ServerIdentity identity, ServerMember member, CancellationToken cancellationToken)
     {
-        // Replaying a state that is beyond a lowered quota uses up the reserve, and a server must always be able to start.
-        state.Quota?.RenewReserve();
-
         Command[] records = [new RegisterServer { Server = member }, Of(identity), AnnouncedQuotas.Announce(member.Name, identity.Quota)];
         await state.ProposeAsync(new Batch { Commands = [.. records] }, cancellationToken);
         if (!state.View.Catalog.AssignsVirtualAddresses)

@@ -10,10 +10,13 @@ internal sealed class RestoreMemory(ReplicatedState state) : StateMemory
 {
     private readonly (long Bytes, string Server) _quota = state.Quota!.Smallest();
 
-    /// <summary>A state that is beyond the quota, perhaps because that was lowered, can still be saved and restored.</summary>
-    private readonly long _currentSize = state.View.Usage.Total;
+    /// <summary>
+    /// A state that is beyond the quota, perhaps because that was lowered, can still be saved and restored. The extra MiB is for sessions
+    /// and other records that have expired since it was saved.
+    /// </summary>
+    private readonly long _sizeOfOwnSnapshot = state.View.Usage.Total + SizeText.MiB;
 
-    public override bool Fits(long stateSize) => stateSize <= Math.Max(QuotaRules.Ceiling(_quota.Bytes), _currentSize + SizeText.MiB);
+    public override bool Fits(long stateSize) => stateSize <= Math.Max(QuotaRules.Ceiling(_quota.Bytes), _sizeOfOwnSnapshot);
 
     public override PagedValue? PageOut(ReadOnlySpan<byte> value, long stateSize) => state.Store.Memory.PageOut(value, stateSize);
 

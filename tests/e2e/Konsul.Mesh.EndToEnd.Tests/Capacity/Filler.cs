@@ -47,7 +47,7 @@ internal sealed class Filler(CappedCluster cluster, RecordKind kind)
         await Parallel.ForEachAsync(deletions.Index(), new ParallelOptions { MaxDegreeOfParallelism = Clients }, async (deletion, _) =>
         {
             var (status, text) = await cluster.SendAsync(deletion.Index, deletion.Item.Method, deletion.Item.Path, deletion.Item.Body);
-            Assert.True(status == HttpStatusCode.OK, $"deleting {kind.Name}: {status} {text}");
+            Assert.True(status is HttpStatusCode.OK or HttpStatusCode.NoContent, $"deleting {kind.Name}: {status} {text}");
         });
     }
 
@@ -58,7 +58,12 @@ internal sealed class Filler(CappedCluster cluster, RecordKind kind)
             yield break;
         if (!response.IsSuccessStatusCode)
             Assert.Fail($"listing {kind.Name}: {response.StatusCode} {await response.Content.ReadAsStringAsync()}");
-        await foreach (var element in JsonSerializer.DeserializeAsyncEnumerable<JsonElement>(await response.Content.ReadAsStreamAsync()))
+
+        var body = await response.Content.ReadAsStreamAsync();
+        var elements = kind.Unwrap is { } unwrap
+            ? unwrap(await JsonSerializer.DeserializeAsync<JsonElement>(body)).EnumerateArray().ToAsyncEnumerable()
+            : JsonSerializer.DeserializeAsyncEnumerable<JsonElement>(body);
+        await foreach (var element in elements)
             yield return element;
     }
 }

@@ -57,7 +57,17 @@ internal sealed record RecordKind(
             "queries",
             name => ("/v1/query", new { Name = name, Service = new { Service = "api", Tags = Words(500) } }),
             "/v1/query", Field("Name"), ById("/v1/query/", "ID")),
+        new(
+            "secrets",
+            name => ($"/v1/secret/data/{name}", new { data = new { key = ValueOf(name, 20_000) } }),
+            "/v1/secret/metadata/?list=true", name => name.GetString()!, name => (HttpMethod.Delete, $"/v1/secret/metadata/{name}", null))
+        {
+            Unwrap = response => response.GetProperty("data").GetProperty("keys"),
+        },
     ];
+
+    /// <summary>Finds the list in a response that is not one itself.</summary>
+    public Func<JsonElement, JsonElement>? Unwrap { get; init; }
 
     /// <summary>Incompressible, and different for each key.</summary>
     public static byte[] ValueOf(string key, int length)

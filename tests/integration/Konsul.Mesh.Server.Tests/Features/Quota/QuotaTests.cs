@@ -1,11 +1,15 @@
 using System.Net;
 using Konsul.Mesh.Api.Features.Registration;
+using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Hosting.Lifecycle;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Tests.Features.Diagnostics;
 using Konsul.Mesh.Server.Tests.Functional;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Usage;
 using Konsul.Mesh.TestKit;
@@ -220,6 +224,24 @@ public sealed class QuotaTests
         }
 
         Directory.Delete(Path.GetDirectoryName(directory)!, recursive: true);
+    }
+
+    [Fact]
+    public async Task Reserve_WhileALargerStateIsReplayed_StaysWhole()
+    {
+        var state = new ReplicatedState(new StateStore(), "n1", null!, TimeProvider.System);
+        var quota = new StateQuota(state, Quota);
+        var registration = new Growth(1000, Consumer.OfService("consul"));
+        for (var index = 1UL; index <= 20; index++)
+        {
+            var instance = new ServiceInstance { Node = "n2", Id = $"web-{index}", Name = "web", Tags = [Large] };
+            state.Store.ApplyDecoded(index, new Register { Node = new Node { Name = "n2", Address = "10.0.0.2" }, Services = [instance] });
+
+            Assert.True(await quota.TryReserveAsync(WritePriority.Essential, registration, TestContext.Current.CancellationToken));
+            quota.Release(registration);
+        }
+
+        Assert.True(state.View.Usage.Live > 3 * Quota);
     }
 
     [Fact]
