@@ -18,6 +18,8 @@ public sealed class RecordingMachine : IReplicatedStateMachine
 
     public Action<string>? OnApply { get; set; }
 
+    public bool DefersSnapshot { get; set; }
+
     public int Restores { get; private set; }
 
     /// <summary>Makes the state diverge from other machines that applied the same commands.</summary>

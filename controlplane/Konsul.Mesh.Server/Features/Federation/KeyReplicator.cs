@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
+using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
+using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
 
@@ -23,14 +25,11 @@ internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient clie
     public async Task ReplicateAsync(string primary, ReplicationLag lag, CancellationToken cancellation)
     {
         var known = _needsVersions ? "versions" : $"digest={KeyChanges.DigestOf(_versions)}";
-        var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?after={Index}&{known}");
-        using var response = await client.PollAsync(primary, target, IReplicator.Wait, cancellation);
-        var body = await DatacenterClient.ReadAsync(response, cancellation);
-        var changes = JsonSerializer.Deserialize(body, FederationJson.Default.KeyChanges) ?? throw new InvalidDataException("No changes.");
+        var changes = await FetchAsync(primary, Index, known, cancellation);
         if (role.Latest.Name != primary)
             return;
         lag.Received();
-        await state.ProposeInBatchesAsync(Commands(changes), cancellation);
+        await ApplyAsync(primary, changes, cancellation);
         foreach (var change in changes.Changed)
             (_versions[change.Key], Index) = (change.Index, change.Index);
         if (changes.Versions is { } all)
@@ -41,6 +40,30 @@ internal sealed class KeyReplicator(ReplicatedState state, DatacenterClient clie
             lag.Applied();
         else if (changes.Versions is not null)
             Reset(); // The primary has restored a snapshot, whose keys have older indexes.
+    }
+
+    private async Task<KeyChanges> FetchAsync(string primary, ulong after, string known, CancellationToken cancellation)
+    {
+        var target = string.Create(CultureInfo.InvariantCulture, $"{Path}?after={after}&{known}");
+        using var response = await client.PollAsync(primary, target, IReplicator.Wait, cancellation);
+        var body = await DatacenterClient.ReadAsync(response, cancellation);
+        return JsonSerializer.Deserialize(body, FederationJson.Default.KeyChanges) ?? throw new InvalidDataException("No changes.");
+    }
+
+    private async Task ApplyAsync(string primary, KeyChanges changes, CancellationToken cancellation)
+    {
+        try
+        {
+            await state.ProposeInBatchesAsync(Commands(changes), cancellation);
+        }
+        catch (ApiException e) when (e.Code == ApiErrorCode.QuotaExceeded)
+        {
+            // Deletions must not wait behind a value that does not fit, because they may be what makes room for it.
+            var onlyNames = await FetchAsync(primary, after: ulong.MaxValue, "versions", cancellation);
+            if (role.Latest.Name == primary)
+                await state.ProposeInBatchesAsync(Commands(onlyNames), cancellation);
+            throw;
+        }
     }
 
     private IEnumerable<Command> Commands(KeyChanges changes)

@@ -8,11 +8,16 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Capacity;
 
-/// <summary>Three servers with ACLs, each in a cgroup with the chart's memory limit.</summary>
+/// <summary>Three servers with ACLs that do not run as root, each in a cgroup with the chart's memory limit.</summary>
 internal sealed class CappedCluster : IAsyncDisposable
 {
     public const int Size = 3;
     private const int ChartMebibytes = 512;
+
+    /// <summary>The capability only opens root's folders, which hold the programs and the data.</summary>
+    private const string AsNobody =
+        "setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_override --ambient-caps +dac_override";
+
     private const string Token = "0b5f6a1e-3c1d-4f0e-9a57-6f1d2c3b4a59";
 
     private readonly TemporaryFolder _folder = new();
@@ -36,7 +41,7 @@ internal sealed class CappedCluster : IAsyncDisposable
         }
 
         var launcher = _folder.File("konsul-server");
-        await File.WriteAllTextAsync(launcher, $"#!/bin/sh\neval \"$JOIN_CGROUP\" && exec '{Programs.Server}' \"$@\"\n");
+        await File.WriteAllTextAsync(launcher, $"#!/bin/sh\neval \"$JOIN_CGROUP\" && exec {AsNobody} '{Programs.Server}' \"$@\"\n");
         File.SetUnixFileMode(launcher, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         Servers = await ClusterProcesses.StartAsync(new ClusterPlan
         {

@@ -173,6 +173,24 @@ public sealed class ConsensusLogTests
     }
 
     [Fact]
+    public async Task Snapshot_ThatIsDue_WaitsWhileTheMachineDefersIt()
+    {
+        await using var cluster = new TestCluster(1, snapshotEvery: 5);
+        var server = cluster.Servers[0];
+        server.Machine.DefersSnapshot = true;
+        for (var i = 0; i < 50; i++)
+        {
+            await TestCluster.ProposeAsync(server, $"c{i}");
+        }
+
+        Assert.Equal(0, server.Log.Status.SnapshotBytes);
+        server.Machine.DefersSnapshot = false;
+        await TestCluster.ProposeAsync(server, "last");
+
+        await Eventually.TrueAsync(() => server.Log.Status.SnapshotBytes > 0, () => server.Log.Status);
+    }
+
+    [Fact]
     public async Task Restart_AfterSnapshots_RestoresAndReplaysTheRest()
     {
         await using var cluster = new TestCluster(1, snapshotEvery: 25);

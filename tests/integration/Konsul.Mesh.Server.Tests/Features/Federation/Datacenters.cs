@@ -7,16 +7,16 @@ using Konsul.Mesh.TestKit;
 namespace Konsul.Mesh.Server.Tests.Features.Federation;
 
 /// <summary>Directly federated servers of dc1, dc2 and so on, which can be stopped and started again on the same ports.</summary>
-internal sealed class Datacenters : IAsyncDisposable
+internal sealed class Datacenters(Func<ServerSettings, ServerSettings> change) : IAsyncDisposable
 {
     private readonly Dictionary<int, TestServer> _running = [];
     private readonly Dictionary<int, (string Directory, int Port)> _places = [];
 
     public TestServer this[int number] => _running[number];
 
-    public static async Task<Datacenters> StartAsync(int count)
+    public static async Task<Datacenters> StartAsync(int count, Func<ServerSettings, ServerSettings>? change = null)
     {
-        var all = new Datacenters();
+        var all = new Datacenters(change ?? (settings => settings));
         foreach (var number in Enumerable.Range(1, count))
             await all.StartOneAsync(number);
         foreach (var number in Enumerable.Range(1, count))
@@ -32,7 +32,7 @@ internal sealed class Datacenters : IAsyncDisposable
     public async Task StartOneAsync(int number)
     {
         _places.TryAdd(number, (TestServer.NewDirectory(), FreePorts.Next()));
-        _running[number] = await TestServer.StartAsync(directory: _places[number].Directory, change: Configure);
+        _running[number] = await TestServer.StartAsync(directory: _places[number].Directory, change: settings => change(Configure(settings)));
 
         ServerSettings Configure(ServerSettings settings) => settings with
         {

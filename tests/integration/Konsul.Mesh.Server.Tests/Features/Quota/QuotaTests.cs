@@ -13,13 +13,13 @@ using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.State.Usage;
 using Konsul.Mesh.TestKit;
+using static Konsul.Mesh.Server.Tests.Features.Quota.QuotaFiller;
 
 namespace Konsul.Mesh.Server.Tests.Features.Quota;
 
 public sealed class QuotaTests
 {
     private const long Quota = 4 << 20;
-    private static readonly string Large = new('x', 100_000);
 
     [Fact]
     public async Task Write_BeyondTheQuota_IsRefusedBeforeTheLog_UntilKeysAreDeleted()
@@ -268,20 +268,4 @@ public sealed class QuotaTests
 
     private static async Task<string> CheckAsync(TestServer server) =>
         CheckText.Of((await server.GetAsync("/v1/mesh/check")).Json, "state-size");
-
-    private static Task<int> FillWithKeysAsync(TestServer server) => FillAsync(server, i => $"/v1/kv/app/{i}", _ => Large);
-
-    /// <returns>How many records were accepted.</returns>
-    private static async Task<int> FillAsync(TestServer server, Func<int, string> path, Func<int, string> body)
-    {
-        for (var i = 0; i < 1000; i++)
-        {
-            var reply = await server.PutAsync(path(i), body(i));
-            if (reply.Status == HttpStatusCode.InsufficientStorage)
-                return i;
-            Assert.True(reply.Status == HttpStatusCode.OK, reply.Text);
-        }
-
-        throw new InvalidOperationException("The quota was never reached.");
-    }
 }
