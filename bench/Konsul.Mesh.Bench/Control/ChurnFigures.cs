@@ -17,9 +17,12 @@ internal sealed class ChurnFigures(PartRun run, SimulatedMesh mesh, Func<int, Ca
 {
     private const int SteadyServices = 2;
     private const int Periods = 8;
-    private const int ServicesPerPeriod = 1000;
+    private const int ServicesPerPeriod = 750;
     private const int ServicesAtOnce = 8;
     private const int LimitMebibytes = 512;
+
+    /// <summary>History and tombstones may grow to the quota. A small one is reached early, so that any later growth is a leak.</summary>
+    private const string QuotaMebibytes = "32";
 
     public static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, CancellationToken cancel)
     {
@@ -28,7 +31,11 @@ internal sealed class ChurnFigures(PartRun run, SimulatedMesh mesh, Func<int, Ca
         using var mesh = new SimulatedMesh(SteadyServices);
         await using var cluster = await KonsulCluster.StartAsync(
             cgroup.Bin, folder, new RequestFiles(folder), run.Time, cancel, servers: 1,
-            flags: ["--acl-enabled", "--initial-management-token", mesh.ManagementToken, "--csr-max-per-second", "0"]);
+            flags:
+            [
+                "--acl-enabled", "--initial-management-token", mesh.ManagementToken, "--csr-max-per-second", "0",
+                "--state-quota-mib", QuotaMebibytes,
+            ]);
         mesh.Api = cluster.Api(0);
         await mesh.CreateAsync(cancel);
 
