@@ -32,7 +32,7 @@ internal sealed class Datacenters(Func<ServerSettings, ServerSettings> change) :
     public async Task StartOneAsync(int number)
     {
         _places.TryAdd(number, (TestServer.NewDirectory(), FreePorts.Next()));
-        _running[number] = await TestServer.StartAsync(directory: _places[number].Directory, change: settings => change(Configure(settings)));
+        _running[number] = await TestServer.StartAsync(directory: _places[number].Directory, change: s => change(Configure(s)));
 
         ServerSettings Configure(ServerSettings settings) => settings with
         {

@@ -10,7 +10,7 @@ using static Konsul.Mesh.Server.Tests.Features.Quota.QuotaFiller;
 
 namespace Konsul.Mesh.Server.Tests.Features.Quota;
 
-/// <summary>A server takes the changes of an agent or of the primary together. One that does not fit must not hold back the others.</summary>
+/// <summary>An agent or the primary sends changes together. One that does not fit must not hold back the others.</summary>
 public sealed class RelayedWriteTests
 {
     private const long Quota = 4 << 20;
