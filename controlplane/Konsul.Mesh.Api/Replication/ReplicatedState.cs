@@ -2,6 +2,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Contracts.Errors;
 using Konsul.Mesh.Log;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
@@ -92,6 +93,8 @@ public sealed class ReplicatedState(StateStore store, string nodeName, LogMetric
     public async Task<ApplyResult> TryProposeAsync(Command command, CancellationToken cancellationToken, StateView? authorizedIn = null)
     {
         await Features.RequireAsync(command, cancellationToken);
+        if (command.WithoutTrialEvidence() is { } reduced && !Features.IsEnabled(ServerFeatures.TrialEvidence))
+            command = reduced;
         if (command is ConfigCommand change)
         {
             var stamp = (change.Stamp ?? new()) with { Time = time.GetUtcNow() };

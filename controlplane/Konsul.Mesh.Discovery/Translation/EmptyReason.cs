@@ -33,10 +33,10 @@ public static class EmptyReason
         var (catalog, isVisible) = (view.Catalog, sees ?? (static _ => true));
         var proxies = EndpointsTranslator.Instances(view, target.Service).Where(isVisible).ToList();
         if ((sees is null || proxies.Count > 0) && Destinations.Contains(view, target.Service)) return NoGateway;
-        var hasUnselected = proxies.RemoveAll(catalog.IsUnselected) > 0;
+        var hasUnselected = proxies.RemoveAll(one => catalog.StandingOf(one) == Standing.Unselected) > 0;
         if (proxies.Count == 0)
         {
-            var hasInstances = catalog.Instances(target.Service).Any(i => isVisible(i) && !catalog.IsUnselected(i));
+            var hasInstances = catalog.Instances(target.Service).Any(i => isVisible(i) && catalog.StandingOf(i) != Standing.Unselected);
             return hasInstances ? (sees is null ? NoSidecar : NoReadableSidecar)
                 : hasUnselected ? NotSelected
                 : sees is null ? NotRegistered : Unreadable;
@@ -50,11 +50,11 @@ public static class EmptyReason
 
         if (!target.IsWhole && EndpointsTranslator.Of(view, proxies).Any(EndpointsTranslator.IsHealthy))
             return EmptySubset;
-        if (proxies.Exists(catalog.IsHeld))
+        if (proxies.Exists(one => catalog.StandingOf(one) == Standing.Held))
             return Held;
         return proxies.TrueForAll(IsDisconnected) ? SidecarsDown : proxies.TrueForAll(IsCritical) ? Unhealthy : NoPort;
 
-        bool IsDisconnected(ServiceInstance proxy) => catalog.IsSilent(proxy)
+        bool IsDisconnected(ServiceInstance proxy) => catalog.StandingOf(proxy) == Standing.Silent
             || catalog.ChecksOf(proxy.Node, proxy.Id).Any(c => c is { Type: LivenessChecks.SidecarType, Status: CheckStatus.Critical });
 
         bool IsCritical(ServiceInstance proxy) => catalog.StatusOf(proxy.Node, proxy.Id) == CheckStatus.Critical

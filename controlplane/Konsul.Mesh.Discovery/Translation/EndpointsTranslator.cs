@@ -137,7 +137,7 @@ internal static class EndpointsTranslator
     {
         var destination = instance.Proxy?.DestinationServiceId ?? "";
         var status = Status(view.Catalog, instance, destination, isSilent: false);
-        var isSilent = status == CheckStatus.Critical && view.Catalog.IsSilent(instance);
+        var isSilent = status == CheckStatus.Critical && view.Catalog.StandingOf(instance) == Standing.Silent;
         status = isSilent ? Status(view.Catalog, instance, destination, isSilent) : status;
         var hasDefaultWeights = instance.WeightWhen(CheckStatus.Passing) == 1 && instance.WeightWhen(CheckStatus.Warning) == 1;
         var weighted = hasDefaultWeights && destination.Length > 0

@@ -184,7 +184,7 @@ internal sealed class QueryResolver
         // A DNS client cannot eject an address, so it gets silent instances only when there is no other.
         if (endpoints.Count == 0)
         {
-            endpoints.AddRange(instances.Where(lookup.Sees).Where(catalog.IsSilent)
+            endpoints.AddRange(instances.Where(lookup.Sees).Where(one => catalog.StandingOf(one) == Standing.Silent)
                 .Select(i => new DnsEndpoint(catalog.Node(i.Node)!, i, Math.Clamp(i.WeightWhen(CheckStatus.Passing), 0, ushort.MaxValue))));
         }
 

@@ -176,7 +176,7 @@ internal sealed class PodTranslator
             return GuardedVersions.HeldOutput;
         if (isCallable && !_pod.HasClosedGate())
             return null;
-        return _pod.DeletionTimestamp() is not null ? "The pod is terminating" : "The pod is not ready";
+        return _pod.DeletionTimestamp() is not null ? KubernetesCatalog.Terminating : "The pod is not ready";
     }
 
     private CatalogNode Node()

@@ -89,7 +89,7 @@ internal static class CatalogCommands
             if (draft.Catalog.Checks.TryGetValue(new(update.Node, update.CheckId), out var check))
             {
                 found++;
-                writer.PutCheck(check with { Status = update.Status, Output = update.Output });
+                writer.PutCheck(check with { Status = update.Status, Output = update.Output, StatedCause = update.Cause });
             }
         }
 
@@ -163,7 +163,9 @@ internal static class CatalogCommands
             }
 
             var old = draft.Catalog.Checks.GetValueOrDefault(new(node, check.CheckId));
-            writer.PutCheck(command.KeepCheckStatus && old is not null ? check with { Status = old.Status, Output = old.Output } : check);
+            writer.PutCheck(command.KeepCheckStatus && old is not null
+                ? check with { Status = old.Status, Output = old.Output, StatedCause = old.StatedCause }
+                : check);
         }
 
         return null;

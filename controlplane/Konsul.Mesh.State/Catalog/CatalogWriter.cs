@@ -116,7 +116,7 @@ internal sealed class CatalogWriter(StateDraft draft)
     {
         var old = Tables.Checks.GetValueOrDefault(new(check.Node, check.CheckId));
         var instance = check.ServiceId.Length == 0 ? null : Tables.Instances.GetValueOrDefault(new(check.Node, check.ServiceId));
-        check = check with
+        check = check.WithoutImpliedCause() with
         {
             ServiceName = instance?.Name ?? "",
             ServiceTags = instance?.Tags ?? [],

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.State.Catalog;
@@ -11,4 +12,8 @@ public sealed record CheckUpdate
     public required CheckStatus Status { get; init; }
 
     public string Output { get; init; } = "";
+
+    /// <summary>Null for the one that the check's type and the output imply.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public CheckCause? Cause { get; init; }
 }

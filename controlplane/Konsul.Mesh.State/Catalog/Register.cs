@@ -28,4 +28,8 @@ public sealed record Register : Command
     public bool KeepCheckStatus { get; init; }
 
     public override WritePriority Priority() => WritePriority.Essential;
+
+    public override Command? WithoutTrialEvidence() => Checks.Any(check => check.StatedCause is not null)
+        ? this with { Checks = [.. Checks.Select(check => check with { StatedCause = null })] }
+        : null;
 }

@@ -8,8 +8,12 @@ public sealed record UpdateChecks : Command
 {
     public required ImmutableArray<CheckUpdate> Updates { get; init; }
 
-    /// <summary>The statuses alone, which take no room.</summary>
+    /// <summary>The statuses and causes alone, which take next to no room.</summary>
     public UpdateChecks WithoutOutputs() => new() { Updates = [.. Updates.Select(update => update with { Output = "" })] };
 
     public override WritePriority Priority() => WritePriority.Essential;
+
+    public override Command? WithoutTrialEvidence() => Updates.Any(update => update.Cause is not null)
+        ? this with { Updates = [.. Updates.Select(update => update with { Cause = null })] }
+        : null;
 }

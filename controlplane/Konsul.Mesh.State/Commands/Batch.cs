@@ -10,4 +10,8 @@ public sealed record Batch : Command
     public required ImmutableArray<Command> Commands { get; init; }
 
     public override WritePriority Priority() => Commands.IsEmpty ? WritePriority.Ordinary : Commands.Min(command => command.Priority());
+
+    public override Command? WithoutTrialEvidence() => Commands.Any(command => command.WithoutTrialEvidence() is not null)
+        ? this with { Commands = [.. Commands.Select(command => command.WithoutTrialEvidence() ?? command)] }
+        : null;
 }

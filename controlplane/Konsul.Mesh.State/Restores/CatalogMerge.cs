@@ -130,7 +130,7 @@ internal sealed class CatalogMerge
 
             var isServerLiveness = check.CheckId == LivenessChecks.NodeCheckId && _savedOwners.IsServer(node);
             var isOutdated = _origin == SnapshotOrigin.Past && (isServerLiveness || _savedOwners.IsRun(check));
-            _writer.PutCheck(isOutdated ? check with { Status = CheckStatus.Critical, Output = NotCheckedYet } : check);
+            _writer.PutCheck(isOutdated ? check with { Status = CheckStatus.Critical, Output = NotCheckedYet, StatedCause = null } : check);
         }
     }
 

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Model.Catalog;
 
 /// <summary>How an instance of a guarded deployment appears in the catalog (docs/guides/deployments.md).</summary>
 /// <remarks>
-/// An instance is <i>held</i> while it has a critical check with <see cref="HeldOutput"/>. Everything that does not know of guards
+/// An instance is <i>held</i> while it has a check with the cause <see cref="CheckCause.Held"/>. Whatever does not know of guards
 /// therefore keeps away from it. The controller writes that check for a pod, and the servers for an instance that registers itself.
 /// </remarks>
 public static class GuardedVersions
@@ -15,7 +15,7 @@ public static class GuardedVersions
     /// <summary>Instance metadata that asks for a trial: its duration, such as "2m".</summary>
     public const string GuardKey = "konsul-guard";
 
-    /// <summary>Stored checks are classified by this output, so its text must not change.</summary>
+    /// <summary>It implies the cause of a hold, so its text must not change.</summary>
     public const string HeldOutput = "The instance is held until its version has passed its trial";
 
     /// <summary>Followed by the instance's ID, the ID of the check by which the servers hold it.</summary>
@@ -45,7 +45,7 @@ public static class GuardedVersions
             ? TimeSpan.FromTicks(Math.Min(duration.Ticks, MaxDuration.Ticks))
             : DefaultDuration;
 
-    public static bool IsHold(this HealthCheck check) => check is { Status: CheckStatus.Critical, Output: HeldOutput };
+    public static bool IsHold(this HealthCheck check) => check.Cause() == CheckCause.Held;
 
     /// <returns>Why it is no valid name of a version; null if it is one.</returns>
     public static string? CheckVersion(string version) =>

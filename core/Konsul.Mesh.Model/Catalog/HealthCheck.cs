@@ -18,6 +18,10 @@ public sealed record HealthCheck
 
     public string Output { get; init; } = "";
 
+    /// <summary>Set by whoever writes the status. Read it with <see cref="CheckCauses.Cause"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public CheckCause? StatedCause { get; init; }
+
     public string ServiceId { get; init; } = "";
 
     public string ServiceName { get; init; } = "";

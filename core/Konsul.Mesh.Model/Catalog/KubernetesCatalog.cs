@@ -54,6 +54,9 @@ public static class KubernetesCatalog
     /// <summary>Followed by a name, the output of a check that is critical only to keep a Service's calls away from the pod.</summary>
     public const string NotAnEndpoint = "The pod is not an endpoint of Service ";
 
+    /// <summary>The output of a pod's check once the pod is being deleted.</summary>
+    public const string Terminating = "The pod is terminating";
+
     /// <summary>Follows the name of a Gateway in that of its service.</summary>
     public const string GatewaySuffix = "-konsul";
 

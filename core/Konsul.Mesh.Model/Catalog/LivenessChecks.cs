@@ -15,7 +15,7 @@ public static class LivenessChecks
     /// <summary>Followed by the service id, the id of the check by which a self-registering proxy reports on its app.</summary>
     public const string AppCheckPrefix = "konsul-app:";
 
-    // Stored checks are classified by the outputs below, so their texts must not change.
+    // The outputs below imply a cause (see CheckCauses), so their texts must not change.
 
     /// <summary>Consul's output for a failed node.</summary>
     public const string NodeGone = "Agent not live or unreachable";

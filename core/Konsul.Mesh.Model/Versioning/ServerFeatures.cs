@@ -14,6 +14,9 @@ public static class ServerFeatures
     /// <summary>A restore that keeps what is running and lowers no fencing token.</summary>
     public const string LiveRestore = "live_restore";
 
+    /// <summary>A check's stated cause, the count of cut calls in a baseline, and a trial that is a retry or has a wider share.</summary>
+    public const string TrialEvidence = "trial_evidence";
+
     /// <summary>
     /// The features that every <see cref="SupportedVersions">supported</see> server has. Nothing here waits for them, but they are still
     /// announced, because a 0.5.0 server holds back each one until all servers do.
@@ -28,5 +31,5 @@ public static class ServerFeatures
 
     /// <summary>The features of this build.</summary>
     public static ImmutableArray<string> Current { get; } =
-        [.. Baseline.AddRange(KvPurge, HistoryCompaction, LiveRestore).Order(StringComparer.Ordinal)];
+        [.. Baseline.AddRange(KvPurge, HistoryCompaction, LiveRestore, TrialEvidence).Order(StringComparer.Ordinal)];
 }

@@ -9,17 +9,17 @@ export interface Check {
   Namespace?: string;
   Status: 'passing' | 'warning' | 'critical';
   Output: string;
+  /** Why the check is critical. It is left out if the instance itself failed it. */
+  Cause?: 'NoResponse' | 'NoHeartbeat' | 'Held' | 'Unselected' | 'Withdrawn';
   /** Empty for a check of the node itself. */
   ServiceID: string;
 }
 
 /** Such a check is critical only to keep a Service's calls away from a pod that shares its name. Nothing is wrong with the pod. */
-export const isUnselected = ({ Status, Output }: Check) =>
-  Status === 'critical' && Output.startsWith('The pod is not an endpoint of Service ');
+export const isUnselected = ({ Cause }: Check) => Cause === 'Unselected';
 
 /** Such a check is critical only to keep calls away from an instance of a guarded version that has not been released. */
-export const isHold = ({ Status, Output }: Check) =>
-  Status === 'critical' && Output === 'The instance is held until its version has passed its trial';
+export const isHold = ({ Cause }: Check) => Cause === 'Held';
 
 export const isFailingCheck = (check: Check) => check.Status !== 'passing' && !isUnselected(check) && !isHold(check);
 

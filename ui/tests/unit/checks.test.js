@@ -4,7 +4,7 @@ import { isFailingCheck } from '../../src/api/catalog';
 
 test('a pod that its Service does not select is not failing', () => {
   const checks = [
-    { Status: 'critical', Output: 'The pod is not an endpoint of Service api' },
+    { Status: 'critical', Cause: 'Unselected' },
     { Status: 'critical', Output: 'The pod is not ready' },
     { Status: 'warning', Output: '' },
     { Status: 'passing', Output: 'The pod is ready' },
@@ -13,5 +13,5 @@ test('a pod that its Service does not select is not failing', () => {
 });
 
 test('a held instance is not failing', () => {
-  assert.equal(isFailingCheck({ Status: 'critical', Output: 'The instance is held until its version has passed its trial' }), false);
+  assert.equal(isFailingCheck({ Status: 'critical', Cause: 'Held' }), false);
 });

@@ -85,7 +85,7 @@ internal static class ServiceGetCommand
     private static string StatusOf(JsonNode? entry)
     {
         var critical = entry.Items("Checks").Where(check => check.Text("Status") == "critical").ToList();
-        if (critical.Count > 0 && critical.TrueForAll(check => check.Text("Output") == GuardedVersions.HeldOutput))
+        if (critical.Count > 0 && critical.TrueForAll(check => check.Text("Cause") == nameof(CheckCause.Held)))
         {
             return "held";
         }

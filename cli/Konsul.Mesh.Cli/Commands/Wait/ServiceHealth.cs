@@ -105,7 +105,7 @@ internal sealed class ServiceHealth
 
     private static bool IsCritical(JsonNode? check) => check.Text("Status") == "critical";
 
-    private static bool IsHold(JsonNode? check) => check.Text("Output") == GuardedVersions.HeldOutput;
+    private static bool IsHold(JsonNode? check) => check.Text("Cause") == nameof(CheckCause.Held);
 
     private static JsonNode? Service(JsonNode? entry) => entry.Member("Service");
 

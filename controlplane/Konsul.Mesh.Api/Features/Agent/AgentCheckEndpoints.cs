@@ -96,7 +96,14 @@ public sealed class AgentCheckEndpoints(ReplicatedState state, AgentScope scope,
         var shown = CheckOutput.Truncate(output, check.Definition.OutputMaxSize);
         if (check.Status != status || check.Output != shown)
         {
-            var update = new CheckUpdate { Node = check.Node, CheckId = check.CheckId, Status = status, Output = shown };
+            var update = new CheckUpdate
+            {
+                Node = check.Node,
+                CheckId = check.CheckId,
+                Status = status,
+                Output = shown,
+                Cause = CheckCause.Reported,
+            };
             await state.WriteAsync(context.Access, new UpdateChecks { Updates = [update] }, context.Aborted);
         }
 

@@ -30,6 +30,8 @@ public static class CheckResponse
         writer.WriteString("Status", StatusWord(check.Status));
         writer.WriteString("Notes", check.Notes);
         writer.WriteString("Output", check.Output);
+        if (check.Cause() is { } cause and not CheckCause.Reported)
+            writer.WriteString("Cause", cause.ToString());
         writer.WriteString("ServiceID", check.ServiceId);
         writer.WriteString("ServiceName", check.ServiceName);
         writer.WriteStrings("ServiceTags", check.ServiceTags);

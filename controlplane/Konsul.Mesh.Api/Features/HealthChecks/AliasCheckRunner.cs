@@ -17,9 +17,12 @@ internal static class AliasCheckRunner
         {
             if (check.Type != CheckKind.Alias)
                 continue;
-            var (status, output) = Follow(catalog, check);
+            var (status, output, cause) = Follow(catalog, check);
             if (status != check.Status)
-                yield return new CheckUpdate { Node = check.Node, CheckId = check.CheckId, Status = status, Output = CheckOutput.Truncate(output, 0) };
+            {
+                var shown = CheckOutput.Truncate(output, 0);
+                yield return new CheckUpdate { Node = check.Node, CheckId = check.CheckId, Status = status, Output = shown, Cause = cause };
+            }
         }
     }
 
@@ -46,7 +49,14 @@ internal static class AliasCheckRunner
         {
             null => new ProbeResult(CheckStatus.Passing, "No checks found."),
             { Status: CheckStatus.Passing } => new ProbeResult(CheckStatus.Passing, "All checks passing."),
-            var worst => new ProbeResult(worst.Status, $"Aliased check \"{worst.Name}\" is {CheckResponse.StatusWord(worst.Status)}: {worst.Output}"),
+            var worst => new ProbeResult(
+                worst.Status,
+                $"Aliased check \"{worst.Name}\" is {CheckResponse.StatusWord(worst.Status)}: {worst.Output}",
+                CauseFrom(worst)),
         };
     }
+
+    /// <summary>A lack of contact carries over to the alias. The other causes are about the target alone.</summary>
+    private static CheckCause CauseFrom(HealthCheck target) =>
+        target.Cause() is (CheckCause.NoResponse or CheckCause.NoHeartbeat) and var cause ? cause : CheckCause.Reported;
 }

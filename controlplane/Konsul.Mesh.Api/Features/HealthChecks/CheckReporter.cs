@@ -11,14 +11,15 @@ namespace Konsul.Mesh.Api.Features.HealthChecks;
 /// <summary>Writes check results to the log. Each method returns false if the log did not take the write.</summary>
 public sealed class CheckReporter(ReplicatedState state, ILogger<CheckReporter> log)
 {
-    public Task<bool> ReportAsync(HealthCheck check, CheckStatus status, string output, CancellationToken cancellationToken) =>
+    public Task<bool> ReportAsync(HealthCheck check, CheckStatus status, string output, CheckCause cause, CancellationToken cancellation) =>
         ReportAsync([new CheckUpdate
         {
             Node = check.Node,
             CheckId = check.CheckId,
             Status = status,
             Output = CheckOutput.Truncate(output, check.Definition.OutputMaxSize),
-        }], cancellationToken);
+            Cause = cause,
+        }], cancellation);
 
     public async Task<bool> ReportAsync(IReadOnlyList<CheckUpdate> updates, CancellationToken cancellationToken)
     {

@@ -34,7 +34,7 @@ internal sealed class GrpcProbe : IProbe
         }
         catch (RpcException e) when (!cancellationToken.IsCancellationRequested)
         {
-            return new ProbeResult(CheckStatus.Critical, $"gRPC check {definition.Grpc}: {e.Status.StatusCode}: {e.Status.Detail}");
+            return ProbeResult.Failed($"gRPC check {definition.Grpc}: {e.Status.StatusCode}: {e.Status.Detail}", e.Status.DebugException);
         }
         catch (RpcException e)
         {

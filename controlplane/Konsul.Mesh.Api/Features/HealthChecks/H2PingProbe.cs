@@ -50,7 +50,7 @@ internal sealed class H2PingProbe : IProbe
         }
         catch (Exception e) when (e is SocketException or ArgumentException or IOException or AuthenticationException)
         {
-            return Failed(target, TlsFailure.ReasonOf(e));
+            return Failed(target, TlsFailure.ReasonOf(e), e);
         }
     }
 
@@ -75,5 +75,6 @@ internal sealed class H2PingProbe : IProbe
         return Failed(target, "no response to the ping");
     }
 
-    private static ProbeResult Failed(TargetAddress target, string reason) => new(CheckStatus.Critical, $"HTTP/2 ping {target}: {reason}");
+    private static ProbeResult Failed(TargetAddress target, string reason, Exception? error = null) =>
+        ProbeResult.Failed($"HTTP/2 ping {target}: {reason}", error);
 }

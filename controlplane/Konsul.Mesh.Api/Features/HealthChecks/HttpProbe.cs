@@ -26,7 +26,7 @@ internal sealed class HttpProbe : IProbe
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidOperationException or FormatException or NotSupportedException)
         {
-            return new ProbeResult(CheckStatus.Critical, $"{Method(definition)} {Url(definition)}: {TlsFailure.ReasonOf(e)}");
+            return ProbeResult.Failed($"{Method(definition)} {Url(definition)}: {TlsFailure.ReasonOf(e)}", e);
         }
     }
 

@@ -105,7 +105,7 @@ internal sealed class ProbeRunner(
         }
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
         {
-            return new ProbeResult(CheckStatus.Critical, $"{LivenessChecks.TimedOut} {DurationText.Format(timeout)}");
+            return new(CheckStatus.Critical, $"{LivenessChecks.TimedOut} {DurationText.Format(timeout)}", CheckCause.NoResponse);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -120,7 +120,7 @@ internal sealed class ProbeRunner(
         if (state.Thresholds.Next(result.Status) is not { } status || (status == state.Check.Status && !IsNews(state, result)))
             return Task.CompletedTask;
         state.ReportedAt = time.GetTimestamp();
-        return reporter.ReportAsync(state.Check, status, result.Output, stopping);
+        return reporter.ReportAsync(state.Check, status, result.Output, result.Cause, stopping);
     }
 
     private bool IsNews(ProbeState state, ProbeResult result) => state.Check.Output.Length == 0

@@ -30,7 +30,7 @@ internal sealed class TcpProbe(Func<HealthCheck, int> portOf) : IProbe
         }
         catch (Exception e) when (e is SocketException or ArgumentException or IOException or AuthenticationException)
         {
-            return new ProbeResult(CheckStatus.Critical, $"TCP connect {target}: {TlsFailure.ReasonOf(e)}");
+            return ProbeResult.Failed($"TCP connect {target}: {TlsFailure.ReasonOf(e)}", e);
         }
     }
 }

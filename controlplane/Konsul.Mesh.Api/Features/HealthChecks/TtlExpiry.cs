@@ -63,7 +63,7 @@ public sealed class TtlExpiry(
         var output = $"{LivenessChecks.TtlExpired}: no report for {DurationText.Format(now.Definition.Ttl)}. Last output: {now.Output}";
 
         // A whole TTL again, since whatever failed this write may also have failed the service's reports.
-        if (!await reporter.ReportAsync(now, CheckStatus.Critical, output, stopping))
+        if (!await reporter.ReportAsync(now, CheckStatus.Critical, output, CheckCause.NoResponse, stopping))
             scheduler.SetIfAbsent(Key(check), now.Definition.Ttl, () => _ = ExpireAsync(check));
     }
 

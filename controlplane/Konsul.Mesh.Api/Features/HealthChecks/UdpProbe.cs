@@ -34,7 +34,7 @@ internal sealed class UdpProbe(TimeProvider time) : IProbe
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            return new ProbeResult(CheckStatus.Critical, $"UDP connect {target}: {e.Message}");
+            return ProbeResult.Failed($"UDP connect {target}: {e.Message}", e);
         }
     }
 }

@@ -35,7 +35,7 @@ internal static class VersionHolds
 
         // An instance that is upgraded in place replaces its own record.
         remaining.RemoveAll(instance => services.Any(own => (own.Node, own.Id) == (instance.Node, instance.Id)));
-        return remaining.Exists(other => other.Version() != version && (catalog.IsServing(other) || catalog.IsSilent(other)));
+        return remaining.Exists(other => other.Version() != version && (catalog.StandingOf(other) == Standing.Serving || catalog.StandingOf(other) == Standing.Silent));
     }
 
     private static HealthCheck CheckOf(ServiceInstance service) => new()
@@ -48,5 +48,6 @@ internal static class VersionHolds
         ServiceName = service.Name,
         Status = CheckStatus.Critical,
         Output = GuardedVersions.HeldOutput,
+        StatedCause = CheckCause.Held,
     };
 }

@@ -107,7 +107,7 @@ public sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeat
             {
                 Node = new Node { Name = check.Node, Address = "" },
                 SkipNodeUpdate = true,
-                Checks = [check with { Status = status, Output = output, Definition = definition }],
+                Checks = [check with { Status = status, Output = output, StatedCause = CheckCause.Reported, Definition = definition }],
             };
 
             // If the instance was removed meanwhile, the next heartbeat finds out why.

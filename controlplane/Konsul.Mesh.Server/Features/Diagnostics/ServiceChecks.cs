@@ -67,17 +67,17 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
 
     public IEnumerable<Finding> Health() => Each(_proxies.UnreachableApp).Concat(
         from instance in facts.View.Catalog.AllInstances
-        where instance.Kind != ServiceKind.ConnectProxy && !facts.View.Catalog.IsUnselected(instance)
+        where instance.Kind != ServiceKind.ConnectProxy && facts.View.Catalog.StandingOf(instance) != Standing.Unselected
         group instance by instance.QualifiedName into service
         where service.Key != Model.Names.ServerService && includes(service.Key)
         let critical = service.Where(i => facts.View.Catalog.StatusOf(i.Node, i.Id) == CheckStatus.Critical)
-        let failing = critical.Where(i => !facts.View.Catalog.IsHeld(i)).ToList()
+        let failing = critical.Where(i => facts.View.Catalog.StandingOf(i) != Standing.Held).ToList()
         where failing.Count > 0
         let refusal = facts.Refusals.Behind(service.Key).FirstOrDefault()
         select new Finding(
             Outcome.Warning, $"{failing.Count} of {service.Count()} instances fail a health check.",
             refusal is not null ? $"{refusal.Message} {refusal.Fix}"
-                : failing.Exists(facts.View.Catalog.IsSilent)
+                : failing.Exists(one => facts.View.Catalog.StandingOf(one) == Standing.Silent)
                 ? "Check their network path to the servers: a silent instance may still serve calls. Deregister it only if it is gone."
                 : "Start or repair them. If they are gone, run `konsulctl service deregister ID --node NODE`.")
         { Subject = service.Key, Details = _paths.FailingChecks(failing) });

@@ -40,6 +40,12 @@ internal sealed class AgentLiveness(TimeProvider time)
         return (critical, reaped);
     }
 
-    private static CheckUpdate Gone(HealthCheck check) =>
-        new() { Node = check.Node, CheckId = check.CheckId, Status = CheckStatus.Critical, Output = LivenessChecks.NodeGone };
+    private static CheckUpdate Gone(HealthCheck check) => new()
+    {
+        Node = check.Node,
+        CheckId = check.CheckId,
+        Status = CheckStatus.Critical,
+        Output = LivenessChecks.NodeGone,
+        Cause = CheckCause.NoHeartbeat,
+    };
 }

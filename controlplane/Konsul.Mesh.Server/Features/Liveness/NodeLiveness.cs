@@ -21,6 +21,7 @@ internal static class NodeLiveness
                     CheckId = check.CheckId,
                     Status = wanted,
                     Output = wanted == CheckStatus.Passing ? OwnRegistration.Alive : LivenessChecks.NodeGone,
+                    Cause = CheckCause.NoHeartbeat,
                 };
             }
         }

@@ -104,8 +104,14 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
         _heard = heard;
     }
 
-    private static CheckUpdate NoHeartbeat(HealthCheck check) =>
-        new() { Node = check.Node, CheckId = check.CheckId, Status = CheckStatus.Critical, Output = LivenessChecks.NoHeartbeat };
+    private static CheckUpdate NoHeartbeat(HealthCheck check) => new()
+    {
+        Node = check.Node,
+        CheckId = check.CheckId,
+        Status = CheckStatus.Critical,
+        Output = LivenessChecks.NoHeartbeat,
+        Cause = CheckCause.NoHeartbeat,
+    };
 
     /// <summary>Only a registration that 0.1.0 stored has a DeregisterCriticalServiceAfter of its own.</summary>
     private static TimeSpan ReapDelay(CatalogView catalog, HealthCheck check) =>

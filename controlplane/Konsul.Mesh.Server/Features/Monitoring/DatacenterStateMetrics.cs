@@ -87,7 +87,7 @@ internal sealed class DatacenterStateMetrics : IDisposable
             var isNamed = series <= MaxNamedSeries && visible?.Service(service) == true;
             var counts = isNamed ? new int[Statuses.Length] : unnamed;
             var instances = catalog.Instances(service).Where(IsInstance).ToList();
-            foreach (var instance in instances.Where(i => !catalog.IsUnselected(i)))
+            foreach (var instance in instances.Where(i => catalog.StandingOf(i) != Standing.Unselected))
                 counts[(int)catalog.StatusOf(instance.Node, instance.Id)]++;
             if (isNamed && instances.Count > 0)
                 series += Observe(sink, counts, QualifiedName.NameOf(service), QualifiedName.NamespaceOf(service));

@@ -92,7 +92,14 @@ internal sealed class AgentRegistry(ReplicatedState state, Heartbeats heartbeats
             .. from result in request.Updates ?? []
                where result is not null && own.Checks.ContainsKey(result.Id)
                let output = CheckOutput.Truncate(result.Output, 0)
-               select new CheckUpdate { Node = request.Node, CheckId = result.Id, Status = result.Status, Output = output },
+               select new CheckUpdate
+               {
+                   Node = request.Node,
+                   CheckId = result.Id,
+                   Status = result.Status,
+                   Output = output,
+                   Cause = CheckCause.Reported,
+               },
         ];
         if (!updates.IsEmpty)
             yield return new UpdateChecks { Updates = updates };

@@ -12,7 +12,7 @@ internal sealed record RegisteredVersion(CatalogView Catalog, string Service, st
 {
     /// <summary>The names under which callers reach it.</summary>
     public ImmutableArray<string> Services =>
-        [.. Records.Where(record => !Catalog.IsUnselected(record)).Select(ServiceOf).Distinct().Order(StringComparer.Ordinal)];
+        [.. Records.Where(record => Catalog.StandingOf(record) != Standing.Unselected).Select(ServiceOf).Distinct().Order(StringComparer.Ordinal)];
 
     public int Instances => Records.DistinctBy(record => (record.Node, PodRecords.IsOnPod(Catalog, record) ? null : record.Id)).Count();
 
@@ -22,23 +22,24 @@ internal sealed record RegisteredVersion(CatalogView Catalog, string Service, st
     public TimeSpan Duration => Records.MaxBy(record => record.CreateIndex)!.TrialDuration();
 
     /// <summary>Whether an instance is ready for a trial.</summary>
-    public bool IsHeld => Records.Any(Catalog.IsHeld);
+    public bool IsHeld => Records.Any(one => Catalog.StandingOf(one) == Standing.Held);
 
     /// <summary>Whether an instance has come up without a hold. One without any check has only lost its own.</summary>
-    public bool IsServing => Records.Any(record => Catalog.IsServing(record) && Catalog.ChecksOnly(record.Node, record.Id).Any());
+    public bool IsServing => Records.Any(record => Catalog.StandingOf(record) == Standing.Serving && Catalog.ChecksOnly(record.Node, record.Id).Any());
 
     /// <summary>The instances that serve instead of it, or would if they were healthy.</summary>
     public IEnumerable<ServiceInstance> Others =>
-        Services.SelectMany(service => Catalog.OtherVersions(service, Name)).Where(other => !Catalog.IsUnselected(other));
+        Services.SelectMany(service => Catalog.ConnectEndpoints(service))
+            .Where(other => other.Version() != Name && !Catalog.HasHold(other)).Where(other => Catalog.StandingOf(other) != Standing.Unselected);
 
-    public bool AreOthersServing => Others.Any(Catalog.IsServing);
+    public bool AreOthersServing => Others.Any(one => Catalog.StandingOf(one) == Standing.Serving);
 
-    public bool AreOthersSilent => Others.Any(Catalog.IsSilent);
+    public bool AreOthersSilent => Others.Any(one => Catalog.StandingOf(one) == Standing.Silent);
 
     /// <summary>The other versions of the same identity that serve.</summary>
     public ImmutableArray<string> ServingVersions =>
     [
-        .. Others.Where(other => Catalog.IsServing(other) && IdentityOf(Catalog, other) == Service)
+        .. Others.Where(other => Catalog.StandingOf(other) == Standing.Serving && IdentityOf(Catalog, other) == Service)
             .Select(other => other.Version()).OfType<string>().Distinct().Order(StringComparer.Ordinal),
     ];
 

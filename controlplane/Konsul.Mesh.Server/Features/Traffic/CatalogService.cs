@@ -42,12 +42,12 @@ internal sealed record CatalogService(int Instances, int Healthy, int Meshed, st
     private static CatalogService Of(CatalogView catalog, List<ServiceInstance> all)
     {
         // Pods that their Service does not select count only if there is nothing else, and then as the healthy callers that they are.
-        var selected = all.FindAll(i => !catalog.IsUnselected(i));
+        var selected = all.FindAll(i => catalog.StandingOf(i) != Standing.Unselected);
         all = selected.Count > 0 ? selected : all;
         var own = all.FindAll(i => i.Kind != ServiceKind.ConnectProxy) is { Count: > 0 } apps ? apps : all;
         var meshed = all.Count(i => i.Kind != ServiceKind.Typical || (i.ConnectNative && !i.IsProxyless()));
         var isGateway = all.Exists(i => i.Kind is not (ServiceKind.Typical or ServiceKind.ConnectProxy));
-        var released = own.FindAll(i => !catalog.IsHeld(i));
+        var released = own.FindAll(i => catalog.StandingOf(i) != Standing.Held);
         var statuses = released.ConvertAll(i => selected.Count > 0 ? catalog.StatusOf(i.Node, i.Id) : CheckStatus.Passing);
         return Of(statuses, meshed, isGateway) with { Instances = own.Count, Held = own.Count - released.Count };
     }

@@ -79,7 +79,7 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
     /// <summary>The servers do not record since when a version waits, so the cause decides whether that is a fault.</summary>
     private Finding Waiting(HeldVersion version)
     {
-        if (!version.Proxies.Exists(facts.View.Catalog.IsHeld))
+        if (!version.Proxies.Exists(one => facts.View.Catalog.StandingOf(one) == Standing.Held))
         {
             return Finding.Warning(
                 $"The trial of {version.Name} cannot begin, because none of its instances is healthy.",
@@ -110,7 +110,7 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
     /// <summary>By version. A pod has a record for each port of a Service, and its healthiest one stands for it.</summary>
     private ILookup<string, ServiceInstance> HeldProxies(string identity) => GuardedProxiesOf(identity)
         .Where(facts.View.Catalog.HasHold)
-        .OrderByDescending(facts.View.Catalog.IsHeld)
+        .OrderByDescending(one => facts.View.Catalog.StandingOf(one) == Standing.Held)
         .DistinctBy(proxy => (proxy.Node, PodRecords.IsOnPod(facts.View.Catalog, proxy) ? "" : proxy.Id))
         .ToLookup(proxy => proxy.Version()!);
 

@@ -77,7 +77,7 @@ internal sealed class PathFindings(MeshFacts facts)
     /// <summary>The critical checks of some instances, with their output.</summary>
     public List<string> FailingChecks(IEnumerable<ServiceInstance> instances) =>
     [
-        .. (from instance in instances.Where(i => facts.Sees.Instance(i) && !facts.View.Catalog.IsUnselected(i))
+        .. (from instance in instances.Where(i => facts.Sees.Instance(i) && facts.View.Catalog.StandingOf(i) != Standing.Unselected)
             let checks = facts.View.Catalog.ChecksOf(instance.Node, instance.Id)
             let hasAgent = checks.Any(check => check.CheckId == LivenessChecks.NodeCheckId)
             from check in checks

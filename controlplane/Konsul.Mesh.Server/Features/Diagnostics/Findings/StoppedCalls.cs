@@ -67,7 +67,7 @@ internal sealed class StoppedCalls(MeshFacts facts, TrafficSnapshot traffic)
 
     /// <summary>The streams of a frozen proxy stay open for longer than its heartbeats count.</summary>
     private bool IsSilent(ServiceInstance proxy) =>
-        facts.View.Catalog.IsSilent(proxy) || (facts.StreamOf(proxy) is null && facts.ReportOf(proxy) is null);
+        facts.View.Catalog.StandingOf(proxy) == Standing.Silent || (facts.StreamOf(proxy) is null && facts.ReportOf(proxy) is null);
 
     private bool IsReporting(ServiceInstance proxy) => facts.ReportOf(proxy) is not null && !IsSilent(proxy);
 }

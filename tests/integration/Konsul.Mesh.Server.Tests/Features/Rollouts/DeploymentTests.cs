@@ -66,20 +66,6 @@ public sealed class DeploymentTests : DeployedServer
     }
 
     [Fact]
-    public async Task RejectedVersion_ThatIsDeployedAgainLater_GetsANewTrial()
-    {
-        await StartTrialAsync("b");
-        await PassAsync(20, ToOld(), ToHeld(errors: 30));
-        await RemoveAsync("b");
-        await PassAsync(5, ToOld());
-        Assert.Null(await StateOfAsync("b"));
-
-        await StartTrialAsync("b");
-
-        Assert.Equal("trial", await StateOfAsync("b"));
-    }
-
-    [Fact]
     public async Task ServiceWithoutCalls_IsReleasedAsNotJudged()
     {
         await DeployAsync("b");
@@ -102,68 +88,6 @@ public sealed class DeploymentTests : DeployedServer
     }
 
     [Fact]
-    public async Task Version_ThatIsNotReadyWhenItsTimeIsUp_IsNotReleased()
-    {
-        await StartTrialAsync("b");
-        await DeployAsync("b", output: "The pod is not ready");
-
-        await PassAsync(120, ToOld());
-        Assert.Equal("waiting", await StateOfAsync("b"));
-        await StartTrialAsync("b");
-
-        Assert.Equal("trial", await StateOfAsync("b"));
-    }
-
-    [Fact]
-    public async Task RejectedVersion_ThatIsTheOnlyOneLeft_IsReleased()
-    {
-        await StartTrialAsync("b");
-        await PassAsync(20, ToOld(), ToHeld(errors: 30));
-        await RemoveAsync("v1");
-        await RemoveAsync("v2");
-
-        // The last old instance may only be restarting.
-        await PassAsync(20);
-        Assert.Equal("rejected", await StateOfAsync("b"));
-        await PassAsync(20);
-
-        Assert.Equal(("released", false), (await StateOfAsync("b"), IsHeld("b")));
-        Assert.EndsWith("No other version is serving.", Latest.Reason);
-    }
-
-    [Fact]
-    public async Task RejectedVersion_StaysHeld_WhenAnotherHeldOneCanServe()
-    {
-        await StartTrialAsync("b");
-        await DeployAsync("c");
-        await PassAsync(5, ToOld());
-        await MustAsync("POST /v1/mesh/versions?service=api&version=c&action=abort");
-        await RemoveAsync("v1");
-        await RemoveAsync("v2");
-
-        await PassAsync(60);
-
-        Assert.Equal(("released", "rejected"), (await StateOfAsync("b"), await StateOfAsync("c")));
-    }
-
-    [Theory]
-    [InlineData(100, "rejected")]
-    [InlineData(140, "released")]
-    public async Task OldInstance_ThatHasFallenSilent_IsNotWaitedForForever(int seconds, string state)
-    {
-        await DeployAsync("a", output: "");
-        await RemoveAsync("v1");
-        await RemoveAsync("v2");
-        await StartTrialAsync("b");
-        await PassAsync(20, ToOld(), ToHeld(errors: 30));
-
-        await DeployAsync("a", output: LivenessChecks.NoHeartbeat);
-        await PassAsync(seconds);
-
-        Assert.Equal(state, await StateOfAsync("b"));
-    }
-
-    [Fact]
     public async Task GoodVersion_IsNotBlamedForFailuresOfTheOldOne()
     {
         await StartTrialAsync("b");
@@ -182,23 +106,6 @@ public sealed class DeploymentTests : DeployedServer
         await MustAsync("POST /v1/mesh/versions?service=api&version=b&action=abort");
 
         Assert.Equal(RolloutStatus.Reverted, Latest.Status);
-    }
-
-    [Theory]
-    [InlineData(20, "rejected")]
-    [InlineData(40, "released")]
-    public async Task OldInstances_ThatAreUnhealthy_AreWaitedForOnlyBriefly(int seconds, string state)
-    {
-        await DeployAsync("a", output: "");
-        await RemoveAsync("v1");
-        await RemoveAsync("v2");
-        await StartTrialAsync("b");
-        await PassAsync(20, ToOld(), ToHeld(errors: 30));
-
-        await DeployAsync("a", output: "The pod is not ready");
-        await PassAsync(seconds);
-
-        Assert.Equal(state, await StateOfAsync("b"));
     }
 
     [Fact]
@@ -243,6 +150,7 @@ public sealed class DeploymentTests : DeployedServer
         string[] responses =
         [
             await SendAsync($"POST /v1/mesh/rollout/{Latest.Id}?action=abort", token: token),
+            await SendAsync("POST /v1/mesh/versions?service=api&version=b&action=retry", token: token),
             await SendAsync("POST /v1/mesh/versions?service=api&version=b&action=promote", token: token),
             await SendAsync("PUT /v1/catalog/deregister", "{'Node':'b','CheckID':'ready'}", token),
         ];

@@ -25,6 +25,8 @@ public abstract class GuardedServer : IAsyncLifetime
 
     protected AclServer Acl { get; } = new();
 
+    protected ManualTimeProvider Time => _time;
+
     protected StateView View => Acl.Server.Server.State;
 
     protected Rollout Current => View.Rollouts.Find(_id)!;
@@ -92,6 +94,14 @@ public abstract class GuardedServer : IAsyncLifetime
                 Acl.Server.Server.Traffic.Report(own.Key, _sequences[own.Key] = _sequences.GetValueOrDefault(own.Key) + 1, own);
             await Acl.Server.Server.Rollouts.RunOnceAsync(default);
         }
+    }
+
+    /// <summary>Reports what the app on a node has received in the last interval, as the .NET library does.</summary>
+    protected void ReportReceived(string node, params EdgeReport[] edges)
+    {
+        var sequence = _sequences[$"on {node}"] = _sequences.GetValueOrDefault($"on {node}") + 1;
+        var interval = new TrafficInterval { Run = 1, Sequence = sequence, DurationMs = 5000, IncludesOutcomes = true, Edges = { edges } };
+        Acl.Server.Server.Traffic.Record(node, "api", "api", new ProxyReport { Intervals = { interval } });
     }
 
     /// <summary>Lets time pass with these calls in each report of 20 s.</summary>
