@@ -44,6 +44,13 @@ public sealed class KonsulMeshOptions
         set => Settings[nameof(Guard)] = value;
     }
 
+    /// <summary>With <c>hold</c>, a version that had too few calls to be judged stays held. The default is <c>release</c>.</summary>
+    public string? GuardUnjudged
+    {
+        get => Get(nameof(GuardUnjudged));
+        set => Settings[nameof(GuardUnjudged)] = value;
+    }
+
     /// <summary>The gRPC addresses of the servers, separated by commas. The default is <c>127.0.0.1:8503</c>.</summary>
     public string? Server
     {

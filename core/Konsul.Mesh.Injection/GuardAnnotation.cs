@@ -10,6 +10,9 @@ public sealed record GuardAnnotation(string? Duration = null, string? Error = nu
     /// <summary>Also the type of the readiness gate, and of the condition, that hold a pod.</summary>
     public const string Key = "konsul.io/guard";
 
+    /// <summary>On a pod template, what becomes of a version that had too few calls to be judged: "release" or "hold".</summary>
+    public const string UnjudgedKey = "konsul.io/guard-unjudged";
+
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan DefaultDuration = TimeSpan.FromSeconds(60);
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Injection;
@@ -30,7 +31,7 @@ internal sealed record PodSettings(
         Annotations.ProxyCpuLimit, Annotations.ProxyMemoryRequest, Annotations.ProxyMemoryLimit, Annotations.Secrets,
         Annotations.HookToken, Annotations.Proxyless, Annotations.SpiffeSocket, Annotations.Library, Annotations.LibraryContainer,
         Annotations.CaptureForbiddenBy, Annotations.RequestIdleTimeout, Annotations.AppSourceAddress, GuardAnnotation.Key,
-        .. SecretVolume.Settings,
+        GuardAnnotation.UnjudgedKey, .. SecretVolume.Settings,
     ];
 
     /// <summary>The sidecar's user ID.</summary>
@@ -62,6 +63,13 @@ internal sealed record PodSettings(
             CheckPorts(pod, LibraryPorts, "the library");
         if (pod.Annotation(Annotations.MutualTlsMode) is { } mode)
             InjectorConfig.OneOf(Annotations.MutualTlsMode, mode, ["strict", "permissive"]);
+        if (pod.Annotation(GuardAnnotation.UnjudgedKey) is { } unjudged)
+        {
+            InjectorConfig.OneOf(GuardAnnotation.UnjudgedKey, unjudged, [GuardedVersions.ReleaseUnjudged, GuardedVersions.HoldUnjudged]);
+            if (GuardAnnotation.Parse(pod.Annotation(GuardAnnotation.Key)) is null)
+                warnings.Add($"{GuardAnnotation.UnjudgedKey} has no effect without {GuardAnnotation.Key}");
+        }
+
         if (pod.Annotation(Annotations.UnlistedPorts) is { } unlisted && AnnotationValues.Switch(unlisted) is null)
             throw AnnotationValues.Invalid(Annotations.UnlistedPorts, unlisted, "must be true or false");
 

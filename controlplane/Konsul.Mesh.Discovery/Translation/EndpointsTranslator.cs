@@ -93,6 +93,14 @@ internal static class EndpointsTranslator
            },
     ];
 
+    /// <summary>
+    /// The endpoints that other datacenters and peers are told of. Those know nothing of trials, so they get the held ones only if there is
+    /// no other, and as silent ones: any failover target of theirs comes first.
+    /// </summary>
+    public static IEnumerable<Endpoint> Exportable(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(e => !e.IsDirectOnly)
+        ? endpoints.Where(e => !e.IsDirectOnly)
+        : endpoints.Where(e => e.IsHeld).Select(e => e with { IsDirectOnly = false, IsHeld = false, TrialPercent = 0, IsSilent = true });
+
     public static bool IsHealthy(Endpoint endpoint) => endpoint is { IsDirectOnly: false, IsSilent: false };
 
     /// <param name="endpointCache">Only valid without a subset filter or direct dialing.</param>
@@ -191,8 +199,8 @@ internal static class EndpointsTranslator
     private static Endpoint Held(StateView view, ServiceInstance instance, Endpoint endpoint)
     {
         var identity = PodRecords.IdentityOf(view.Catalog, instance, instance.Proxy?.DestinationServiceName ?? instance.QualifiedName);
-        var isOnTrial = view.Rollouts.TrialOf(identity, instance.Version()!) is not null;
-        return endpoint with { IsDirectOnly = true, IsHeld = true, TrialPercent = isOnTrial ? GuardedVersions.MaxTrialPercent : 0 };
+        var trial = view.Rollouts.TrialOf(identity, instance.Version()!);
+        return endpoint with { IsDirectOnly = true, IsHeld = true, TrialPercent = trial?.Plan.Percent ?? 0 };
     }
 
     /// <summary>The worst status of an instance and its app, apart from a hold. For a silent one, the worst that was reported.</summary>

@@ -2,11 +2,13 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.PeeringV1;
+
 using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 
 namespace Konsul.Mesh.Discovery.Translation;
@@ -18,10 +20,13 @@ public static class ExportTranslator
     public static SharedService Share(StateView view, string service)
     {
         var catalog = view.Catalog;
+        var lastResort = catalog.LastResortAmong(catalog.Instances(service)).Select(held => (held.Node, held.Id)).ToHashSet();
         var instances =
             from instance in catalog.Instances(service)
             where instance.Kind != ServiceKind.ConnectProxy
-            let status = catalog.StatusOf(instance.Node, instance.Id)
+            let status = lastResort.Contains((instance.Node, instance.Id))
+                ? CheckStatus.Warning
+                : catalog.StatusOf(instance.Node, instance.Id)
             orderby status
             select new SharedInstance
             {
@@ -35,8 +40,8 @@ public static class ExportTranslator
                 Meta = { instance.Meta },
             };
 
-        var endpoints = EndpointsOf(view, service)
-            .Where(e => !e.IsDirectOnly).OrderBy(e => e.IsSilent).Select(e => e with { Pod = null, DirectPort = 0, SecondaryAddress = "" });
+        var endpoints = EndpointsTranslator.Exportable(EndpointsOf(view, service))
+            .OrderBy(e => e.IsSilent).Select(e => e with { Pod = null, DirectPort = 0, SecondaryAddress = "" });
         var proxy = catalog.ConnectInstances(service).Select(i => i.Proxy).FirstOrDefault(p => p is { Protocol: not ServiceProtocol.Auto });
         return new SharedService
         {

@@ -181,17 +181,22 @@ internal sealed class QueryResolver
             endpoints.Add(new DnsEndpoint(node, instance, Math.Clamp(weight, 0, ushort.MaxValue)));
         }
 
-        // A DNS client cannot eject an address, so it gets silent instances only when there is no other.
+        // A DNS client cannot eject an address, so it gets silent instances only when there is no other. They may have crashed, so the
+        // held ones follow them.
+        var hasHeld = false;
         if (endpoints.Count == 0)
         {
-            endpoints.AddRange(instances.Where(lookup.Sees).Where(one => catalog.StandingOf(one) == Standing.Silent)
+            var visible = instances.Where(lookup.Sees).ToList();
+            var held = catalog.LastResortAmong(visible).ToList();
+            hasHeld = held.Count > 0;
+            endpoints.AddRange(visible.Where(i => catalog.StandingOf(i) == Standing.Silent).Concat(held)
                 .Select(i => new DnsEndpoint(catalog.Node(i.Node)!, i, Math.Clamp(i.WeightWhen(CheckStatus.Passing), 0, ushort.MaxValue))));
         }
 
         // A service without usable instances is NXDOMAIN.
         if (endpoints.Count == 0)
             return new(Answers.Answer.NoName(lookup.Zone), stamp);
-        var answer = _endpoints.Answer(lookup, endpoints, ttl, keepOrder: false);
+        var answer = _endpoints.Answer(lookup, endpoints, ttl, keepOrder: hasHeld);
 
         // An in-zone CNAME target can change independently of the service.
         return new(answer, answer.Records.Any(r => r.Type == RecordType.Cname && r.TargetRecords.Length > 0) ? Everything(lookup) : stamp);

@@ -10,6 +10,9 @@ internal sealed class PodAnnotations(V1Pod pod, Action<SyncWarning> warn)
 {
     /// <summary>The catalog takes 64 keys of at most 128 characters; the controller needs at least two.</summary>
     private const int MaxLabels = 62;
+
+    /// <summary>A guard has up to four keys of its own in an instance's metadata.</summary>
+    private const int MaxLabelsWithGuard = 60;
     private const int MaxKeyLength = 128;
     private const string Strict = "strict";
     private const string Permissive = "permissive";
@@ -70,7 +73,7 @@ internal sealed class PodAnnotations(V1Pod pod, Action<SyncWarning> warn)
             .Where(label => label.Key.Length <= MaxKeyLength && !label.Key.StartsWith("konsul", StringComparison.OrdinalIgnoreCase))
             .OrderBy(label => label.Key, StringComparer.Ordinal)
             .Select(label => KeyValuePair.Create(label.Key.Replace('/', '_'), label.Value))
-            .DistinctBy(label => label.Key).Take(MaxLabels).ToDictionary());
+            .DistinctBy(label => label.Key).Take(pod.Guard() is null ? MaxLabels : MaxLabelsWithGuard).ToDictionary());
 
     private string? ModeOf(IMetadata<V1ObjectMeta>? item)
     {

@@ -45,7 +45,7 @@ internal sealed class PodTranslator
     /// <summary>A pod whose gate opens goes straight from held to ready, ahead of the kubelet.</summary>
     private bool IsReady => (_pod.IsReady() && _pod.DeletionTimestamp() is null) || (_pod.AwaitsKubelet() && !_inputs.Node.IsLost());
 
-    private bool IsHeld => _pod.HasClosedGate() && _pod.HasReadyContainers() && !_inputs.Node.IsLost();
+    private bool IsHeld => _pod.AwaitsRelease() && _pod.HasReadyContainers() && !_inputs.Node.IsLost();
 
     private bool IsPermissive => _annotations.MutualTlsMode(_services, _inputs.Namespace) == "permissive";
 
@@ -168,13 +168,13 @@ internal sealed class PodTranslator
         }
     }
 
-    /// <summary>Whatever a slice says, a pod with a closed gate is never healthy. That would release its version.</summary>
+    /// <summary>Whatever a slice says, a pod that awaits its release is never healthy. That would release its version.</summary>
     private string? Problem(bool ready)
     {
         var isCallable = ready && _addresses.Count > 0;
         if (isCallable && IsHeld)
             return GuardedVersions.HeldOutput;
-        if (isCallable && !_pod.HasClosedGate())
+        if (isCallable && !_pod.AwaitsRelease())
             return null;
         return _pod.DeletionTimestamp() is not null ? KubernetesCatalog.Terminating : "The pod is not ready";
     }

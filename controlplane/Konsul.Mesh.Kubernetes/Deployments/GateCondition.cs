@@ -15,6 +15,9 @@ internal enum GateReason
     ServersUnavailable,
     Released,
     NotJudged,
+
+    /// <summary>The gate is open, but the version is not released. See <see cref="GuardFacts.LastResortReason"/>.</summary>
+    LastResort,
 }
 
 /// <summary>The condition that opens a pod's readiness gate, or says why it stays closed.</summary>
@@ -22,7 +25,9 @@ internal enum GateReason
 /// <param name="Details">The rest, whose figures may change with every call.</param>
 internal sealed record GateCondition(GateReason Reason, string Summary, string Details = "")
 {
-    public bool IsOpen => Reason is GateReason.Released or GateReason.NotJudged;
+    public bool IsRelease => Reason is GateReason.Released or GateReason.NotJudged;
+
+    public bool IsOpen => IsRelease || Reason == GateReason.LastResort;
 
     public string Message => $"{Summary} {Details}".TrimEnd();
 
@@ -35,10 +40,19 @@ internal sealed record GateCondition(GateReason Reason, string Summary, string D
     public static GateCondition NotJudged(string version, string cause) =>
         new(GateReason.NotJudged, $"Version {version} was released without being judged: {cause}.");
 
-    /// <summary>Whether a pod with a closed gate needs it. An outage of the servers does not erase the evidence of a rejection.</summary>
+    /// <summary>The condition that opens the gate in place of this closed one, while no other pod is left.</summary>
+    public GateCondition AsLastResort(string version)
+    {
+        var isRejected = Reason == GateReason.Rejected;
+        var summary = $"Version {version} {(isRejected ? "was rejected" : "has not been released")}, but serves as the last resort "
+            + "because its Deployment has no other pods.";
+        return new(GateReason.LastResort, summary, isRejected ? Details : "");
+    }
+
+    /// <summary>Whether a pod that awaits its release needs it. An outage of the servers leaves the evidence of a rejection.</summary>
     public bool IsNewsFor(V1Pod pod)
     {
-        if (IsOpen || Read(pod) is not { } written)
+        if (IsRelease || Read(pod) is not { } written)
             return true;
         if (Reason == GateReason.ServersUnavailable && written.Reason == GateReason.Rejected)
             return false;
@@ -54,9 +68,9 @@ internal sealed record GateCondition(GateReason Reason, string Summary, string D
         if (pod.Condition(GuardAnnotation.Key)?.Status != status)
             condition["lastTransitionTime"] = now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
-        // The cache may lag behind a gate that has opened, which must never close again.
+        // The cache may lag behind a release, which must never be undone.
         var preconditions = new JsonObject { ["uid"] = pod.Uid() };
-        if (!IsOpen)
+        if (!IsRelease)
             preconditions["resourceVersion"] = pod.ResourceVersion();
         return new JsonObject { ["metadata"] = preconditions, ["status"] = new JsonObject { ["conditions"] = new JsonArray(condition) } };
     }

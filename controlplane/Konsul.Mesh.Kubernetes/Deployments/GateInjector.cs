@@ -1,17 +1,17 @@
 using System.Text.Json.Nodes;
-using k8s;
-using k8s.Models;
-using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Webhooks;
+using Konsul.Mesh.Model.Catalog;
+using k8s;
+using k8s.Models;
 
 namespace Konsul.Mesh.Kubernetes.Deployments;
 
 /// <summary>
-/// Gives the readiness gate to the pods of a version that has not been released, while another version serves. The cache alone decides
-/// about the pods of a running version, so those can be replaced and scaled without the servers.
+/// Gives the readiness gate to the pods of a version that <see cref="LastVersion"/> holds. The cache alone decides about the pods of a
+/// version that is running, so those can be replaced and scaled without the servers.
 /// </summary>
 internal sealed class GateInjector(ClusterCache cache, VersionClient versions) : IPodGuard
 {
@@ -40,12 +40,10 @@ internal sealed class GateInjector(ClusterCache cache, VersionClient versions) :
         if (others.ReleasedPodOf(version) is not null)
             return false;
 
-        // A drain replaces the old and the held pods at once. A pod without a gate would then release its version, even a rejected one.
-        if (!others.IsServing && !others.IsHolding(version))
-            return false;
-
-        // Only the servers remember a released version that has no pods. If they do not answer, its gate opens once they do.
-        var answer = await versions.GlanceAsync(Guardability.IdentityOf(pod), version, cancellation);
-        return answer.Version?.State != VersionState.Released;
+        // Only the servers remember the verdict on a version that has no pods. Without their answer it may have been rejected, so the
+        // pod gets the gate. That opens once they answer, or when nothing else is left to serve.
+        var answer = await versions.GlanceAsync(Guardability.IdentityOf(pod)!, version, cancellation);
+        var rivals = others.IsServing ? OtherInstances.Serving : OtherInstances.None;
+        return answer.IsUnavailable || LastVersion.RoleOf(answer.Verdict, others.IsHolding(version), rivals) != VersionRole.Serving;
     }
 }

@@ -6,7 +6,7 @@ using Konsul.Mesh.Kubernetes.Catalog;
 
 namespace Konsul.Mesh.Kubernetes.Deployments;
 
-/// <summary>Writes the condition of closed gates, and announces a verdict on the pods and on their Deployment.</summary>
+/// <summary>Writes the condition of gates that await a release, and announces a verdict on the pods and on their Deployment.</summary>
 internal sealed class GateWriter(IKubernetes client, DeploymentReader deployments, Action<SyncWarning> record, TimeProvider time)
 {
     /// <param name="pods">Of one version.</param>
@@ -33,6 +33,7 @@ internal sealed class GateWriter(IKubernetes client, DeploymentReader deployment
         GateReason.Released => "VersionReleased",
         GateReason.NotJudged => "VersionNotJudged",
         GateReason.Rejected => "VersionRejected",
+        GateReason.LastResort => "VersionLastResort",
         _ => null,
     };
 

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Microsoft.Extensions.Logging;
@@ -54,13 +53,8 @@ internal sealed class GuardAudit(
             return;
         }
 
-        foreach (var warning in deployment is null ? [] : WorkloadGuard.Warnings(deployment.Manifest))
-            Warn("GuardLimited", warning);
-        foreach (var service in Guardability.ServicesOf(pod, cache).Where(service => service.Spec.PublishNotReadyAddresses == true))
-        {
-            Warn("GuardLimited", $"Service {service.Name()} has publishNotReadyAddresses, so kube-proxy and the cluster's DNS send calls "
-                + "to pods that are held or rejected");
-        }
+        foreach (var limit in Guardability.Limits(pod, deployment, cache))
+            Warn("GuardLimited", limit);
 
         // An event is posted only once, so the version's name makes each release repeat the warning.
         void Warn(string reason, string text)

@@ -27,8 +27,20 @@ internal static class Guardability
             : $"{Key} has no effect on pods that no Service selects, because there are no calls to judge";
     }
 
-    /// <summary>The qualified identity of a pod that has no obstacle.</summary>
-    public static string IdentityOf(V1Pod pod) => QualifiedName.Of(pod.Namespace(), NameOf(pod)!);
+    /// <summary>What makes the guard of a pod without an obstacle protect less than it should.</summary>
+    /// <param name="deployment">Null if it could not be read.</param>
+    public static IEnumerable<string> Limits(V1Pod pod, StoredDeployment? deployment, ClusterCache cache)
+    {
+        var ofServices =
+            from service in ServicesOf(pod, cache)
+            where service.Spec.PublishNotReadyAddresses == true
+            select $"Service {service.Name()} has publishNotReadyAddresses, so kube-proxy and the cluster's DNS send calls "
+                + "to pods that are held or rejected";
+        return deployment is null ? ofServices : WorkloadGuard.Warnings(deployment.Manifest).Concat(ofServices);
+    }
+
+    /// <summary>The qualified identity of a pod. One that has no obstacle has one.</summary>
+    public static string? IdentityOf(V1Pod pod) => NameOf(pod) is { } name ? QualifiedName.Of(pod.Namespace(), name) : null;
 
     public static IEnumerable<V1Service> ServicesOf(V1Pod pod, ClusterCache cache) =>
         cache.Services.InNamespace(pod.Namespace()).Where(service => service.Selects(pod) && service.TcpPorts().Any());

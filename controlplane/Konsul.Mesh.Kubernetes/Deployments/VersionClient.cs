@@ -3,6 +3,7 @@ using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Kubernetes.Runtime;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Net;
 using Microsoft.Extensions.Logging;
 
@@ -10,7 +11,18 @@ namespace Konsul.Mesh.Kubernetes.Deployments;
 
 /// <summary>What the servers say about a version.</summary>
 /// <param name="Version">Null if they do not know it, or did not say.</param>
-internal sealed record VersionAnswer(GuardedVersion? Version = null, bool IsUnavailable = false);
+internal sealed record VersionAnswer(GuardedVersion? Version = null, bool IsUnavailable = false)
+{
+    public VersionVerdict Verdict => Version?.State switch
+    {
+        VersionState.Released => VersionVerdict.Released,
+        VersionState.Rejected => VersionVerdict.Rejected,
+        _ => VersionVerdict.None,
+    };
+
+    /// <summary>Whether the servers know the version's pods and do not need them. Another Deployment may serve the same calls.</summary>
+    public bool IsDispensable => Version is { Instances: > 0, LastResort: false };
+}
 
 /// <summary>Asks the servers about guarded versions. A failure is an answer too, because no caller may depend on them.</summary>
 internal sealed class VersionClient(ServerClient server, TimeProvider time, ILogger log)

@@ -14,7 +14,7 @@ internal static class VersionTranslator
     {
         { IsUnavailable: true } => new(GateReason.ServersUnavailable, $"Version {version} stays held until the mesh's servers answer."),
         { Version: { State: VersionState.Released } found } => Released(version, found.Rollout),
-        { Version: { State: VersionState.Rejected } found } => Rejected(version, found.Rollout, ns),
+        { Version: { State: VersionState.Rejected } found } => Rejected(found, ns),
         { Version: { State: VersionState.Trial, Rollout: { } rollout } } => OnTrial(version, rollout, ns),
         { Version.Rollout: { Status: RolloutStatusName.Superseded } ended } =>
             new(GateReason.Waiting, $"Version {version} waits: rollout {ended.Id} ended without a verdict.", ended.Reason),
@@ -32,26 +32,29 @@ internal static class VersionTranslator
         _ => new(GateReason.Released, $"Version {version} has been released."),
     };
 
-    private static GateCondition Rejected(string version, RolloutReport? rollout, string ns)
+    private static GateCondition Rejected(GuardedVersion found, string ns)
     {
+        // After a retry that was postponed, the latest rollout is not the one that rejected the version.
+        var (version, rollout) = (found.Version, found.Rollout is { Status: RolloutStatusName.Superseded } ? null : found.Rollout);
         var cause = rollout?.Status switch
         {
             null => "",
             RolloutStatusName.Aborted => $": rollout {rollout.Id} was aborted on request",
-            RolloutStatusName.Inconclusive => $": rollout {rollout.Id} found signs of harm",
+            RolloutStatusName.Inconclusive => $": rollout {rollout.Id} was inconclusive",
             _ => $": rollout {rollout.Id} found a regression",
         };
         string[] details =
         [
             .. rollout is null ? [] : EvidenceOf(rollout, ns),
-            "Its pods get no calls. Roll the Deployment back, or release another version.",
+            "Its pods get calls only as a last resort. Roll the Deployment back, or deploy another version.",
+            $"For a new trial, run: konsulctl rollout retry {found.Service} --service-version {version}",
         ];
         return new(GateReason.Rejected, $"Version {version} was rejected{cause}.", string.Join(' ', details));
     }
 
-    /// <summary>Of a rollout's reasons, only that of an inconclusive one has evidence.</summary>
+    /// <summary>Without a regression of the calls, the reason has the evidence: a doubt, or the health of the pods.</summary>
     private static IEnumerable<string> EvidenceOf(RolloutReport rollout, string ns) =>
-        rollout.Status == RolloutStatusName.Inconclusive ? [rollout.Reason] : RolloutTranslator.Regressions(rollout, ns);
+        rollout.Evidence.Any(evidence => evidence.Regressed) ? RolloutTranslator.Regressions(rollout, ns) : [rollout.Reason];
 
     private static GateCondition OnTrial(string version, RolloutReport rollout, string ns)
     {

@@ -33,6 +33,8 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
 
     public required StalledResourceChecker StalledResources { get; init; }
 
+    public required GuardChecker Guards { get; init; }
+
     public required ComponentChecker Components { get; init; }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -74,7 +76,7 @@ internal sealed class PlatformInspector(IKubernetes client, ReportPublisher publ
                 PlatformFinding?[] findings =
                 [
                     webhooks, .. ofNetwork, UserIds.Run(), .. refusedPods(), .. Components.Run(), .. Gateways.Run(),
-                    .. StalledResources.Run(),
+                    .. StalledResources.Run(), .. await Guards.RunAsync(cancellationToken),
                 ];
                 await publisher.PublishAsync(findings.OfType<PlatformFinding>(), cancellationToken);
             }

@@ -45,7 +45,7 @@ internal static class PodReconcilers
                 ],
                 Reporters = [resources],
             },
-            new GateReconciler(cache, new VersionClient(server, time, guards), gates, time, guards),
+            new GateReconciler(cache, new VersionClient(server, time, guards), deployments, gates, time, guards),
             new GuardAudit(cache, deployments, events.Record, time, guards),
             new RootsPublisher(cache.Namespaces, meshed, settings.Namespace, client, server, time, trust),
             new RedisSecretPublisher(cache, meshed, settings.Namespace, () => injector.Current, client, time, trust),
@@ -60,6 +60,7 @@ internal static class PodReconcilers
                 UserIds = new UserIdChecker(cache, settings.Namespace),
                 RefusedPods = new RefusedPodChecker(cache.Pods, settings.Namespace, meshed.Contains),
                 StalledResources = new StalledResourceChecker(cache),
+                Guards = new GuardChecker(cache, deployments, time),
                 Components = new ComponentChecker(context.Logging.Conditions, cache.Pods, settings.Namespace, time),
             },
         ];

@@ -22,6 +22,28 @@ public static class Standings
     public static bool HasHold(this CatalogView catalog, ServiceInstance instance) =>
         instance.IsGuarded() && catalog.CriticalChecksOf(instance).Exists(check => check.IsHold());
 
+    /// <summary>The best state among the instances that would serve instead of a guarded version.</summary>
+    public static OtherInstances BestStateOf(this CatalogView catalog, IEnumerable<ServiceInstance> others) => others
+        .Select(other => catalog.StandingOf(other) switch
+        {
+            Standing.Serving => OtherInstances.Serving,
+            Standing.Silent => OtherInstances.Silent,
+            Standing.Failing => OtherInstances.Away,
+            _ => OtherInstances.None,
+        })
+        .DefaultIfEmpty(OtherInstances.None)
+        .Max();
+
+    /// <summary>
+    /// The held ones among some instances, of those services that have no serving instance at all. A client that knows nothing of guards
+    /// gets them in place of an empty answer. A tag or a filter does not make a version the last resort.
+    /// </summary>
+    public static IEnumerable<ServiceInstance> LastResortAmong(this CatalogView catalog, IEnumerable<ServiceInstance> candidates) =>
+        candidates.Where(instance => instance.IsGuarded() && catalog.StandingOf(instance) == Standing.Held)
+            .GroupBy(instance => instance.QualifiedName)
+            .Where(held => catalog.BestStateOf(catalog.Instances(held.Key)) != OtherInstances.Serving)
+            .SelectMany(held => held);
+
     /// <summary>Those of the instance, of its node and, for a sidecar, of its app.</summary>
     public static List<HealthCheck> CriticalChecksOf(this CatalogView catalog, ServiceInstance instance)
     {

@@ -13,7 +13,7 @@ public abstract record Command
 
     /// <summary>
     /// The command without the fields of <see cref="ServerFeatures.TrialEvidence"/>, which it can do without until every server has
-    /// that feature. Null if it has none of them.
+    /// that feature. Null if it is known to have none of them.
     /// </summary>
     public virtual Command? WithoutTrialEvidence() => null;
 }

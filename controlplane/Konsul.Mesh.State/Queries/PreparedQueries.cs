@@ -78,7 +78,7 @@ public static class PreparedQueries
 
     private static List<QueryInstance> Find(CatalogView catalog, QueryService service, QueryRequest request)
     {
-        var found = new List<QueryInstance>();
+        var (found, failing) = (new List<QueryInstance>(), new List<ServiceInstance>());
         var name = CatalogName.Qualify(service.Namespace, service.Service);
         var instances = request.Connect || service.Connect ? catalog.ConnectEndpoints(name) : catalog.Instances(name);
         foreach (var instance in instances.Where(request.IsVisible))
@@ -93,7 +93,18 @@ public static class PreparedQueries
                 {
                     found.Add(new QueryInstance(node, instance, checks));
                 }
+                else
+                {
+                    failing.Add(instance);
+                }
             }
+        }
+
+        // Another datacenter's released instances are better than this one's held ones.
+        if (found.Count == 0 && service.Failover is null)
+        {
+            var held = catalog.LastResortAmong(failing);
+            found.AddRange(held.Select(i => new QueryInstance(catalog.Node(i.Node)!, i, catalog.ChecksOf(i.Node, i.Id))));
         }
 
         return found;

@@ -14,16 +14,18 @@ internal static class DeploymentCommands
     public static ApplyResult Apply(StateDraft draft, SetDeployment command)
     {
         var (table, rollout) = (draft.Tables.Get<RolloutTable>(), command.Rollout);
-        if (rollout.Deployment is not { } plan || !rollout.Entries.IsEmpty)
+        if (Trial.Of(rollout) is not { Plan: var plan } trial)
             return ApplyResult.Fail(ApplyFailure.Invalid, "The rollout is no deployment.");
         if (Conflict(table, rollout, plan) is { } conflict)
             return ApplyResult.Fail(ApplyFailure.Conflict, conflict);
 
         var versions = plan.Serving.Aggregate(table.VersionsOf(plan.Service), (all, serving) => all.Release(serving));
-        if (rollout.IsRestored)
-            versions = versions.Reject(plan.Version);
-        else if (rollout.Status is not (RolloutStatus.Running or RolloutStatus.Superseded))
-            versions = versions.Release(plan.Version);
+        versions = trial.Verdict switch
+        {
+            TrialVerdict.Released or TrialVerdict.Unjudged => versions.Release(plan.Version),
+            TrialVerdict.Rejected => versions.Reject(plan.Version),
+            TrialVerdict.Postponed or null => versions,
+        };
 
         var catalog = new CatalogView(draft.Catalog);
         table = table.With(rollout with { ModifyIndex = draft.Index }).With(versions);
@@ -61,7 +63,9 @@ internal static class DeploymentCommands
         var versions = table.VersionsOf(plan.Service);
         if (versions.Released.Contains(plan.Version))
             return $"The version {plan.Version} has been released.";
-        if (table.TrialOf(plan.Service, plan.Version) is not null || (rollout.IsRunning && versions.Rejected.Contains(plan.Version)))
+
+        var ignoresRejection = rollout.IsRunning && !plan.IsRetry && versions.Rejected.Contains(plan.Version);
+        if (table.TrialOf(plan.Service, plan.Version) is not null || ignoresRejection)
             return $"The version {plan.Version} is on trial, or has been rejected.";
         return !rollout.IsRunning || table.HasRoomFor(rollout) ? null : "Too many rollouts are running.";
     }

@@ -2,7 +2,7 @@ using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.Rollouts;
 
-/// <summary>Lets a rejected version that has no instances left get a new trial when it is deployed again.</summary>
+/// <summary>Forgets that a version was rejected. Only the logs that 0.5.0 wrote have it.</summary>
 public sealed record ForgetRejection : Command
 {
     public required string Service { get; init; }

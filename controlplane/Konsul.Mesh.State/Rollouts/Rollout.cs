@@ -72,6 +72,12 @@ public sealed record Rollout
     public Rollout SupersededBy(RolloutEntry written, DateTimeOffset now) =>
         Ended(RolloutStatus.Superseded, $"{written} was written again, so nothing was restored.", now);
 
+    /// <inheritdoc cref="Commands.Command.WithoutTrialEvidence"/>
+    internal Rollout WithoutTrialEvidence() => this with
+    {
+        Deployment = Deployment is null ? null : Deployment with { IsRetry = false, WidenedPercent = 0 },
+    };
+
     /// <summary>Drops what only a running rollout needs.</summary>
     public Rollout Ended(RolloutStatus status, string reason, DateTimeOffset now) => this with
     {

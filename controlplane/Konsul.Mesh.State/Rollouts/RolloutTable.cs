@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Collections;
 
 namespace Konsul.Mesh.State.Rollouts;
@@ -10,6 +11,9 @@ public sealed record RolloutTable
 
     public IEnumerable<Rollout> All => Rows.Values;
 
+    /// <summary>The rollouts that judge a version, whether running or ended.</summary>
+    public IEnumerable<Trial> Trials => All.Select(Trial.Of).OfType<Trial>();
+
     public IEnumerable<ServiceVersions> AllVersions => Versions.Values;
 
     internal PersistentMap<string, ServiceVersions> Versions { get; init; } =
@@ -19,9 +23,11 @@ public sealed record RolloutTable
 
     public Rollout? Find(string id) => Rows.GetValueOrDefault(id);
 
-    /// <summary>The running rollout of a version; null if it is not on trial.</summary>
-    public Rollout? TrialOf(string service, string version) =>
-        All.FirstOrDefault(rollout => rollout is { IsRunning: true, Deployment: { } plan } && plan.Is(service, version));
+    /// <summary>The running trial of a version; null if it has none.</summary>
+    public Trial? TrialOf(string service, string version) =>
+        Trials.FirstOrDefault(trial => trial.Plan.Is(service, version) && trial.IsRunning);
+
+    public VersionVerdict VerdictOn(string service, string version) => VersionsOf(service).VerdictOn(version);
 
     public ServiceVersions VersionsOf(string service) => Versions.GetValueOrDefault(service) ?? ServiceVersions.None(service);
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Catalog;
 
 namespace Konsul.Mesh.State.Rollouts;
 
@@ -9,6 +10,11 @@ public sealed record ServiceVersions(string Service, ImmutableArray<string> Rele
     public const int MaxRemembered = 64;
 
     public static ServiceVersions None(string service) => new(service, [], []);
+
+    public VersionVerdict VerdictOn(string version) =>
+        Released.Contains(version) ? VersionVerdict.Released
+        : Rejected.Contains(version) ? VersionVerdict.Rejected
+        : VersionVerdict.None;
 
     internal ServiceVersions Release(string version) =>
         this with { Released = Append(Released, version), Rejected = Rejected.Remove(version) };

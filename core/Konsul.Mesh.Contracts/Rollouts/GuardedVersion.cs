@@ -15,8 +15,11 @@ public sealed record GuardedVersion
     [AllowedValues(VersionState.Waiting, VersionState.Trial, VersionState.Released, VersionState.Rejected)]
     public string State { get; set; } = "";
 
-    /// <summary>How many of its instances are registered. It is 0 for a released version that is only remembered.</summary>
+    /// <summary>How many of its instances are registered. It is 0 for a version whose verdict is only remembered.</summary>
     public int Instances { get; set; }
+
+    /// <summary>Whether it is not released, but takes the service's calls because no other instance serves.</summary>
+    public bool LastResort { get; set; }
 
     /// <summary>Its running or latest rollout, with the current evidence. It is null if there is none, or it has been dropped.</summary>
     public RolloutReport? Rollout { get; set; }

@@ -12,6 +12,6 @@ public static class VersionState
     /// <summary>Its instances serve like any other, and are never held again.</summary>
     public const string Released = "released";
 
-    /// <summary>Its instances stay held and get no calls. It gets a new trial once all of them are gone and one returns.</summary>
+    /// <summary>Its instances stay held, and get calls only as a last resort, until it is promoted or passes a retry.</summary>
     public const string Rejected = "rejected";
 }

@@ -60,7 +60,7 @@ public static class RolloutRoutes
 
     public static readonly MeshRoute Versions = new("GET", "/v1/mesh/versions", "listVersions")
     {
-        Summary = "Lists the guarded versions in this datacenter: those that have instances, and the last released ones of each service.",
+        Summary = "Lists the guarded versions in this datacenter: those that have instances, and the last decided ones of each service.",
         Permission = "A version is left out unless the token has `service:read` for its service.",
         Parameters =
         [
@@ -74,16 +74,17 @@ public static class RolloutRoutes
 
     public static readonly MeshRoute Decide = new("POST", "/v1/mesh/versions", "decideVersion")
     {
-        Summary = "Releases or rejects a held version without waiting for its trial. The status is 409 if the version has been released.",
+        Summary = "Releases or rejects a held version without waiting for its trial, or gives a rejected one a new trial. The status is "
+            + "409 if the version has been released, and for a retry if it is not rejected or has no ready instance.",
         Permission = "The token needs `service:write` for the version's identity, and for each service under which callers reach it.",
         Parameters =
         [
             new("service", "The identity of the version's instances.") { IsRequired = true },
             new("version", "The name of the version.") { IsRequired = true },
-            new("action", "`promote` releases the version, even after it was rejected. `abort` rejects it.")
+            new("action", "`promote` releases the version, even after it was rejected. `abort` rejects it. `retry` begins a new trial.")
             {
                 IsRequired = true,
-                Values = ["abort", "promote"],
+                Values = ["abort", "promote", "retry"],
             },
         ],
         Response = MeshJson.Default.RolloutReport,

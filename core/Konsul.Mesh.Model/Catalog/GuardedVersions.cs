@@ -1,3 +1,4 @@
+using System.Globalization;
 using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Model.Catalog;
@@ -15,6 +16,15 @@ public static class GuardedVersions
     /// <summary>Instance metadata that asks for a trial: its duration, such as "2m".</summary>
     public const string GuardKey = "konsul-guard";
 
+    /// <summary>Instance metadata: <see cref="HoldUnjudged"/> keeps a version held whose trial had too few calls.</summary>
+    public const string UnjudgedKey = "konsul-guard-unjudged";
+
+    public const string HoldUnjudged = "hold";
+    public const string ReleaseUnjudged = "release";
+
+    /// <summary>Instance metadata of a held pod: how often its app's containers have restarted. It is left out while that is 0.</summary>
+    public const string RestartsKey = "konsul-restarts";
+
     /// <summary>It implies the cause of a hold, so its text must not change.</summary>
     public const string HeldOutput = "The instance is held until its version has passed its trial";
 
@@ -24,7 +34,7 @@ public static class GuardedVersions
     /// <summary>In the response to a guarded self-registration. A 0.5.0 proxy warns if it is missing.</summary>
     public const string SupportHeader = "X-Konsul-Guards";
 
-    /// <summary>The most that held instances get of a service's calls, in percent.</summary>
+    /// <summary>The most that held instances get of a service's calls, in percent, unless affinity leaves them without any.</summary>
     public const int MaxTrialPercent = 20;
 
     public const int MaxVersionLength = 253;
@@ -44,6 +54,11 @@ public static class GuardedVersions
         GoDuration.TryParse(instance.Meta.GetValueOrDefault(GuardKey, ""), out var duration) && duration > TimeSpan.Zero
             ? TimeSpan.FromTicks(Math.Min(duration.Ticks, MaxDuration.Ticks))
             : DefaultDuration;
+
+    public static bool HoldsUnjudged(this ServiceInstance instance) => instance.Meta.GetValueOrDefault(UnjudgedKey) == HoldUnjudged;
+
+    public static int Restarts(this ServiceInstance instance) =>
+        int.TryParse(instance.Meta.GetValueOrDefault(RestartsKey), CultureInfo.InvariantCulture, out var count) ? count : 0;
 
     public static bool IsHold(this HealthCheck check) => check.Cause() == CheckCause.Held;
 

@@ -8,6 +8,7 @@ public static class PlatformCheck
     public const string Network = "kubernetes-network";
     public const string Gateways = "kubernetes-gateways";
     public const string Resources = "kubernetes-resources";
+    public const string Guards = "kubernetes-guards";
 
     /// <summary>Its findings join those of the servers, proxies and agents.</summary>
     public const string Components = "components";

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.LoadBalancing;
+
 using Endpoint = Konsul.Mesh.Model.Snapshots.Endpoint;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
@@ -16,7 +18,7 @@ internal sealed record HeldEndpoints(ClusterState Cluster, int Share)
     private const int Whole = 10_000;
 
     /// <summary>Those on trial, or all held ones while the cluster has no ready endpoint.</summary>
-    /// <returns>Them as ready endpoints, and their share, which is at most their share of all endpoints.</returns>
+    /// <returns>Them as ready endpoints, and their share, which is at most their share of all endpoints unless it was widened.</returns>
     public static (ImmutableArray<Endpoint> Endpoints, int Share) Select(ImmutableArray<Endpoint> all)
     {
         var held = all.Where(endpoint => endpoint is { IsHeld: true, IsDirectOnly: true }).ToList();
@@ -32,7 +34,9 @@ internal sealed record HeldEndpoints(ClusterState Cluster, int Share)
         if (onTrial.Count > 0)
         {
             var shareOfEndpoints = Whole * onTrial.Count / (onTrial.Count + ready);
-            share = Math.Min(onTrial[0].TrialPercent * Whole / 100, shareOfEndpoints);
+            var granted = onTrial[0].TrialPercent * Whole / 100;
+            var isWidened = onTrial[0].TrialPercent > GuardedVersions.MaxTrialPercent;
+            share = isWidened ? granted : Math.Min(granted, shareOfEndpoints);
         }
 
         return ([.. chosen.Select(endpoint => endpoint with { IsDirectOnly = false })], share);

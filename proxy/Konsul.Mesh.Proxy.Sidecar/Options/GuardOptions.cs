@@ -9,6 +9,8 @@ namespace Konsul.Mesh.Proxy.Sidecar.Options;
 /// <summary>The options by which an instance names its version and asks to be held until that has passed a trial.</summary>
 internal static class GuardOptions
 {
+    private const string Unjudged = "guard-unjudged";
+
     public static OptionSpec[] Specs =>
     [
         OptionSpec.Text("service-version", "Version of the app, such as a build number") with
@@ -17,6 +19,9 @@ internal static class GuardOptions
             Check = GuardedVersions.CheckVersion,
         },
         OptionSpec.Duration("guard", "Try a new --service-version on a share of the calls for this long, up to 30m; 0 for no guard", null),
+        OptionSpec.Choice(
+            Unjudged, "What becomes of a guarded version that had too few calls to be judged", GuardedVersions.ReleaseUnjudged,
+            GuardedVersions.ReleaseUnjudged, GuardedVersions.HoldUnjudged),
     ];
 
     /// <returns>The metadata of the instance.</returns>
@@ -25,6 +30,12 @@ internal static class GuardOptions
     {
         var meta = ImmutableDictionary<string, string>.Empty;
         var duration = values.IsSet("guard") ? values.Duration("guard") : TimeSpan.Zero;
+        var holdsUnjudged = values.Text(Unjudged) == GuardedVersions.HoldUnjudged;
+        if (holdsUnjudged && !values.IsSet("guard"))
+        {
+            throw values.Invalid(Unjudged, $"requires {values.Spelling["guard"]}");
+        }
+
         if (values.TextOrNull("service-version") is not { Length: > 0 } version)
         {
             return duration == TimeSpan.Zero ? meta : throw values.Invalid("guard", $"requires {values.Spelling["service-version"]}");
@@ -36,6 +47,12 @@ internal static class GuardOptions
         }
 
         meta = meta.Add(GuardedVersions.VersionKey, version);
-        return duration == TimeSpan.Zero ? meta : meta.Add(GuardedVersions.GuardKey, DurationText.Format(duration));
+        if (duration == TimeSpan.Zero)
+        {
+            return meta;
+        }
+
+        meta = meta.Add(GuardedVersions.GuardKey, DurationText.Format(duration));
+        return holdsUnjudged ? meta.Add(GuardedVersions.UnjudgedKey, GuardedVersions.HoldUnjudged) : meta;
     }
 }

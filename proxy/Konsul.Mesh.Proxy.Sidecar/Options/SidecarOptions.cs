@@ -18,7 +18,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Options;
 internal sealed record SidecarOptions
 {
     private static readonly string[] OfInstance =
-        ["service-port", "service-id", "service-address", "service-tags", "service-version", "guard"];
+        ["service-port", "service-id", "service-address", "service-tags", "service-version", "guard", "guard-unjudged"];
 
     private static readonly string[] OfRegistration =
         [.. OfInstance, "protocol", "upstream", "check-http", "check-interval", "check-timeout"];

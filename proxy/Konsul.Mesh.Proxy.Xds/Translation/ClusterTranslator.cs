@@ -14,6 +14,7 @@ internal sealed class ClusterTranslator(ProxySnapshot snapshot, Node client, boo
     private const string FailoverPrefix = "failover:";
     private const int EdsType = 3;
     private const int SilentRank = 3;
+    private const int HeldRank = 4;
 
     /// <summary>The name under which routes use a cluster.</summary>
     public static string EntryOf(Cluster cluster) => cluster.Failover.IsEmpty ? cluster.Name : FailoverPrefix + cluster.Name;
@@ -61,7 +62,8 @@ internal sealed class ClusterTranslator(ProxySnapshot snapshot, Node client, boo
         var canFailOver = cluster.Failover.SelectMany(EndpointsOf).Any(e => e is { IsSilent: false, IsDirectOnly: false });
         var targets =
             from endpoint in EndpointsOf(name)
-            where (endpoint.IsSilent ? !canFailOver : !endpoint.IsDirectOnly) && !endpoint.IsForOtherNode(place.Node)
+            let isLastResort = endpoint.IsSilent || endpoint.IsHeld
+            where (isLastResort ? !canFailOver : !endpoint.IsDirectOnly) && !endpoint.IsForOtherNode(place.Node)
             orderby Rank(endpoint)
             from hop in HopsOf(endpoint)
             from address in resolve(hop.Host)
@@ -83,6 +85,7 @@ internal sealed class ClusterTranslator(ProxySnapshot snapshot, Node client, boo
 
         int Rank(Endpoint endpoint) => endpoint switch
         {
+            { IsHeld: true } => HeldRank,
             { IsSilent: true } => SilentRank,
             _ => cluster.Balancing.PreferNear ? place.DistanceTo(endpoint) : 0,
         };

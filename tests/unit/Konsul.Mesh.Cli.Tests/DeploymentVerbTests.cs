@@ -22,7 +22,6 @@ public sealed class DeploymentVerbTests
             Versions =
             [
                 List(earlier),
-                List(Version("rejected", Rollout("reverted", restored: true, id: "22220000"), instances: 0)),
                 List(Version("waiting", Rollout("reverted", restored: true, id: "22220000"))),
                 List(Version("trial", Rollout("running", id: "33330000"))),
                 "500 No cluster leader",
@@ -47,7 +46,8 @@ public sealed class DeploymentVerbTests
             Rollout db120000 reverted: Because.
               regressed  Errors rose.
             The version v2 of api was rejected: its instances stay held, and the other versions take the calls.
-            Roll the deployment back. To release the version anyway, run: konsulctl rollout promote api --service-version v2
+            Roll the deployment back. For a new trial, run: konsulctl rollout retry api --service-version v2
+            To release the version anyway, run: konsulctl rollout promote api --service-version v2
 
             """, run.Error);
         Assert.Empty(cli.Requests);
@@ -71,7 +71,6 @@ public sealed class DeploymentVerbTests
 
     [Theory]
     [InlineData(null, false)]
-    [InlineData("inconclusive", false)]
     [InlineData("reverted", true)]
     public async Task Watch_OfAVersionReleasedBefore_Succeeds(string? status, bool restored)
     {
@@ -82,6 +81,42 @@ public sealed class DeploymentVerbTests
 
         Assert.Equal(0, run.Code);
         Assert.EndsWith("The version v2 of api is released.\n", run.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("2029", 2)]
+    [InlineData("2031", 0)]
+    public async Task Watch_OfAnUnjudgedVersion_GivesTwoWheneverItBegins_UnlessItIsARollback(string otherYear, int code)
+    {
+        var unjudged = Rollout("inconclusive").Insert(1, "\"EndedAt\":\"2030-01-01T00:01:00Z\",");
+        var other = Version("released", Rollout("passed").Replace("2030", otherYear, StringComparison.Ordinal), name: "v3");
+        using var cli = new ScriptedCli(None) { Versions = [List(Version("released", unjudged), other)] };
+
+        Assert.Equal(code, (await cli.RunAsync(Watch)).Code);
+    }
+
+    [Fact]
+    public async Task Watch_OfARejectedVersionThatServes_FailsAndSaysSo()
+    {
+        var lastResort = Rejected.Replace("\"Instances\"", "\"LastResort\":true,\"Instances\"", StringComparison.Ordinal);
+        using var cli = new ScriptedCli(None) { Versions = [List(lastResort)] };
+
+        var run = await cli.RunAsync(Watch);
+
+        Assert.Equal(1, run.Code);
+        Assert.Contains("was rejected, but serves as the last resort", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Retry_OfAService_TakesItsDeployedRejectedVersion_AndFollowsTheTrial()
+    {
+        var listed = List(Version("rejected", name: "v1", instances: 0), Rejected);
+        using var cli = new ScriptedCli(None, Rollout("running")) { Versions = [listed, listed, List(OnTrial), List(Rejected)] };
+
+        var run = await cli.RunAsync("rollout retry api --watch");
+
+        Assert.Equal((1, "POST /v1/mesh/versions?service=api&ns=default&version=v2&action=retry"), (run.Code, cli.Requests[^1].Line));
+        Assert.Contains("Watching rollout", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]

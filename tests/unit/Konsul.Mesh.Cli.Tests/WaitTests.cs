@@ -86,7 +86,7 @@ public sealed class WaitTests
     public async Task HeldInstance_CountsBesideAHealthyOne_AndIsShownAsHeld()
     {
         const string Held = $$"""
-            {"Node":{"Node":"n2"},"Service":{"ID":"api-2"},"Checks":[{"Status":"critical","Cause":"{{CheckCause.Held}}"}]}
+            {"Node":{"Node":"n2"},"Service":{"ID":"api-2"},"Checks":[{"Status":"critical","Cause":"{{nameof(CheckCause.Held)}}"}]}
             """;
         using var beside = new ScriptedCli(Ready, $"[{App[1..^1]},{Held}]", "[]");
         using var alone = new ScriptedCli(Ready, $"[{Held}]", "[]", "[]", "503 no cluster leader");

@@ -9,6 +9,8 @@ internal static class RolloutCommands
 {
     private static readonly Argument<string> Target = new("rollout") { Description = TargetOptions.Description };
 
+    private static readonly Option<bool> Watch = new("--watch") { Description = "Follow the trial, and exit as rollout status does" };
+
     public static Command Create(CliEnvironment environment) =>
         new("rollout", "Run canary releases and follow guarded changes and deployments")
     {
@@ -23,6 +25,10 @@ internal static class RolloutCommands
         {
             Target, TargetOptions.ServiceVersion,
         }.Runs(environment, run => EndAsync(run, "promote", RolloutStatusName.Promoted, RolloutStatusName.Passed)),
+        new Command("retry", "Give a rejected version a new trial; it is released only if it passes")
+        {
+            Target, TargetOptions.ServiceVersion, Watch,
+        }.Runs(environment, RetryAsync),
     };
 
     /// <summary>KIND/NAME of the entries that running rollouts watch; none on a Consul server, which has no rollouts.</summary>
@@ -59,11 +65,25 @@ internal static class RolloutCommands
         };
     }
 
+    private static async Task<RolloutTarget> FindAsync(Invocation run, bool includesRejected) =>
+        TargetOptions.ReadVersion(run, run.Required(Target)) is { } name
+            ? RolloutTarget.Of(await VersionsClient.GetAsync(run, name))
+            : await new RolloutFinder(run) { IncludesRejected = includesRejected }.FindAsync(run.Required(Target));
+
+    private static async Task<CommandResult> RetryAsync(Invocation run)
+    {
+        if ((await FindAsync(run, includesRejected: true)).Version is not { } version)
+            throw new CliException(CliExit.Failed, "only a rejected version can be retried; to repeat a change, apply or start it again");
+
+        var trial = await VersionsClient.DecideAsync(run, version.Name, "retry");
+        return run.Value(Watch)
+            ? (await new VersionWatcher(run, version.Name, VersionWatcher.DefaultStartTimeout).WatchAsync()).Result
+            : trial.Result;
+    }
+
     private static async Task<CommandResult> EndAsync(Invocation run, string action, params string[] expected)
     {
-        var target = TargetOptions.ReadVersion(run, run.Required(Target)) is { } name
-            ? RolloutTarget.Of(await VersionsClient.GetAsync(run, name))
-            : await new RolloutFinder(run) { IncludesRejected = action == "promote" }.FindAsync(run.Required(Target));
+        var target = await FindAsync(run, includesRejected: action == "promote");
         var rollout = target.Version is { } version
             ? await VersionsClient.DecideAsync(run, version.Name, action)
             : RolloutView.Read(await run.Api.PostAsync($"{RolloutView.PathOf(target.Id)}?action={action}", run.Cancellation));

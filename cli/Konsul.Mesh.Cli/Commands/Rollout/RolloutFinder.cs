@@ -7,8 +7,9 @@ namespace Konsul.Mesh.Cli.Commands.Rollout;
 
 /// <summary>Finds what a user means by an ID, the start of one, a service or nothing.</summary>
 /// <remarks>
-/// A service means the first of these that it has: what is running or waiting, a rejected version if that is to be promoted, and its latest
-/// rollout. Deployments are taken from this datacenter's versions, so that a command in a secondary datacenter never decides the primary's.
+/// A service means the first of these that it has: what is running or waiting, a rejected version if that is to be promoted or retried, and
+/// its latest rollout. Deployments are taken from this datacenter's versions, so that a command in a secondary datacenter never decides
+/// the primary's.
 /// </remarks>
 internal sealed class RolloutFinder(Invocation run)
 {
@@ -94,8 +95,10 @@ internal sealed class RolloutFinder(Invocation run)
         // Some service's waiting version must not make it ambiguous which rollout is the running one.
         if (service is not null || open.Count == 0)
             open.AddRange(InState(VersionState.Waiting));
+
+        // The servers remember many rejected versions, but only one that is still deployed can be meant without its name.
         if (open.Count == 0 && IncludesRejected)
-            open.AddRange(InState(VersionState.Rejected));
+            open.AddRange(InState(VersionState.Rejected).Where(rejected => rejected.Version!.Report.Instances > 0));
         if (open.Count > 0)
             return open;
 

@@ -7,8 +7,6 @@ namespace Konsul.Mesh.Cli.Commands.Rollout;
 
 internal static class RolloutStatusCommand
 {
-    private static readonly TimeSpan DefaultStartTimeout = TimeSpan.FromMinutes(10);
-
     private static readonly Argument<string?> Target = new("rollout")
     {
         Arity = ArgumentArity.ZeroOrOne,
@@ -59,7 +57,7 @@ internal static class RolloutStatusCommand
         var result = version.Result with { Data = version.Json };
 
         // A return to an earlier version has no trial, so it succeeds however that version's own trial ended.
-        return watcher.WasReleased ? result with { Code = CliExit.Ok } : result;
+        return watcher.IsRollback ? result with { Code = CliExit.Ok } : result;
     }
 
     private static async Task<CommandResult> OfRolloutAsync(Invocation run, RolloutView rollout) =>
@@ -82,7 +80,7 @@ internal static class RolloutStatusCommand
     private static TimeSpan ReadStartTimeout(Invocation run)
     {
         if (run.Value(StartTimeout) is not { } text)
-            return DefaultStartTimeout;
+            return VersionWatcher.DefaultStartTimeout;
         if (!run.Value(Watch))
             throw new CliException(CliExit.Usage, "--start-timeout requires --watch");
         if (GoDuration.TryParse(text, out var timeout) && timeout > TimeSpan.Zero)

@@ -15,6 +15,9 @@ internal sealed record RolloutView(RolloutReport Report, JsonNode Json)
 
     private const string HowToOverride = "To make the change anyway, write its entries without a guard.";
 
+    /// <summary>Whether a deployment's version takes its service's calls although it is not released.</summary>
+    public bool IsLastResort { get; init; }
+
     public string Id => TableView.Printable(Report.Id);
 
     public string ShortId => Id.Split('-')[0];
@@ -111,10 +114,13 @@ internal sealed record RolloutView(RolloutReport Report, JsonNode Json)
         }
     }
 
-    public static string[] Rejection(VersionName name) =>
+    public static string[] Rejection(VersionName name, bool isLastResort) =>
     [
-        $"The {name} was rejected: its instances stay held, and the other versions take the calls.",
-        $"Roll the deployment back. To release the version anyway, run: konsulctl rollout promote {name.Arguments}",
+        isLastResort
+            ? $"The {name} was rejected, but serves as the last resort, because no other instance does."
+            : $"The {name} was rejected: its instances stay held, and the other versions take the calls.",
+        $"Roll the deployment back. For a new trial, run: konsulctl rollout retry {name.Arguments}",
+        $"To release the version anyway, run: konsulctl rollout promote {name.Arguments}",
     ];
 
     public static string PathOf(string id) => $"{RolloutRoutes.Get.Prefix}{ApiPath.Segment(id)}";
@@ -140,6 +146,6 @@ internal sealed record RolloutView(RolloutReport Report, JsonNode Json)
     private static string KeyOf(WatchedEntry entry) => $"{entry.Kind}/{entry.Name}";
 
     private string[] FateOf(VersionName name) => Report.Restored
-        ? Rejection(name)
+        ? Rejection(name, IsLastResort)
         : [HasReleased ? $"The {name} is released." : $"The {name} was neither released nor rejected."];
 }

@@ -19,7 +19,9 @@ internal sealed record VersionView(GuardedVersion Report, JsonNode Json)
     public bool IsUndecided => State is VersionState.Waiting or VersionState.Trial;
 
     /// <summary>Its running or latest rollout, which may belong to an earlier attempt.</summary>
-    public RolloutView? LatestRollout => Report.Rollout is { } rollout ? new(rollout, Json[nameof(GuardedVersion.Rollout)]!) : null;
+    public RolloutView? LatestRollout => Report.Rollout is { } rollout
+        ? new(rollout, Json[nameof(GuardedVersion.Rollout)]!) { IsLastResort = Report.LastResort }
+        : null;
 
     /// <summary>The rollout that gave the version its present state; null if there is none.</summary>
     public RolloutView? Rollout => (State, LatestRollout) switch
@@ -34,7 +36,7 @@ internal sealed record VersionView(GuardedVersion Report, JsonNode Json)
     {
         VersionState.Waiting => [$"The {Name} is waiting for its trial, which begins once an instance is ready and no other trial runs."],
         VersionState.Released => [$"The {Name} is released."],
-        VersionState.Rejected => RolloutView.Rejection(Name),
+        VersionState.Rejected => RolloutView.Rejection(Name, Report.LastResort),
         _ => [$"The state of {Name} is {State}."],
     };
 
@@ -46,6 +48,10 @@ internal sealed record VersionView(GuardedVersion Report, JsonNode Json)
         Names = [],
         Message = TableView.PrintableLines(Outcome).TrimEnd(),
     };
+
+    /// <summary>Whether its latest rollout began after that of another version of its identity had ended.</summary>
+    public bool CameAfter(VersionView other) =>
+        Report.Service == other.Report.Service && Name != other.Name && Report.Rollout?.StartedAt > other.Report.Rollout?.EndedAt;
 
     public static List<VersionView> ReadList(ApiResponse response)
     {

@@ -10,6 +10,8 @@ namespace Konsul.Mesh.Cli.Commands.Rollout;
 /// </remarks>
 internal sealed class VersionWatcher
 {
+    public static readonly TimeSpan DefaultStartTimeout = TimeSpan.FromMinutes(10);
+
     private readonly Invocation _run;
     private readonly VersionName _name;
     private readonly TimeSpan _startTimeout;
@@ -24,8 +26,8 @@ internal sealed class VersionWatcher
         _requests = new(run, _progress);
     }
 
-    /// <summary>Whether the version had been released when the watch began.</summary>
-    public bool WasReleased { get; private set; }
+    /// <summary>Whether the version is released, and another one of its service has been deployed since.</summary>
+    public bool IsRollback { get; private set; }
 
     public async Task<VersionView> WatchAsync()
     {
@@ -51,12 +53,7 @@ internal sealed class VersionWatcher
         {
             var ofService = await _requests.SendAsync(cancellation => _run.Api.GetAsync(path, cancellation), VersionView.ReadList);
             var version = VersionsClient.Select(ofService, _name);
-
-            // Without instances a rejection is that of an earlier attempt, unless this watch has seen the trial.
-            var isFirstLook = !_requests.IsStarted;
-            if (version is { State: VersionState.Rejected, Report.Instances: 0 } && !IsWatched(version.Rollout))
-                version = null;
-            WasReleased = isFirstLook && version?.State == VersionState.Released;
+            IsRollback = version is { State: VersionState.Released } && ofService.Exists(other => other.CameAfter(version));
             _requests.IsStarted = true;
             if (version?.Rollout is { } rollout)
                 _progress.ShowPlan(rollout);

@@ -5,6 +5,7 @@ using Konsul.Mesh.Api.Http.Blocking;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
 
 namespace Konsul.Mesh.Api.Features.Catalog;
@@ -48,10 +49,20 @@ public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache respo
         IEnumerable<HealthEntry> Entries()
         {
             var catalog = view.Catalog;
-            return NearSort.Sort(context, view, ownNode, filter.Apply(catalog, source.SeenBy(context.Sees, view, name)), static i => i.Node.Name)
-                .Select(i => new HealthEntry(i, catalog.ChecksOf(i.Service.Node, i.Service.Id)))
-                .Where(e => !passing || e.Checks.All(c => c.Status == CheckStatus.Passing));
+            var instances = filter.Apply(catalog, source.SeenBy(context.Sees, view, name));
+            var all = NearSort.Sort(context, view, ownNode, instances, static i => i.Node.Name)
+                .Select(i => new HealthEntry(i, catalog.ChecksOf(i.Service.Node, i.Service.Id)));
+            return passing ? PassingOrLastResort(catalog, [.. all]) : all;
         }
+    }
+
+    private static List<HealthEntry> PassingOrLastResort(CatalogView catalog, List<HealthEntry> entries)
+    {
+        if (entries.FindAll(entry => entry.Checks.All(check => check.Status == CheckStatus.Passing)) is [_, ..] passing)
+            return passing;
+
+        var held = catalog.LastResortAmong(entries.Select(entry => entry.Instance.Service)).Select(i => (i.Node, i.Id)).ToHashSet();
+        return entries.FindAll(entry => held.Contains((entry.Instance.Service.Node, entry.Instance.Service.Id)));
     }
 
     private Task NodeAsync(ApiContext context)

@@ -25,17 +25,16 @@ internal static class VersionHolds
     private static bool MustHold(StateView view, IReadOnlyList<ServiceInstance> services)
     {
         var (catalog, app) = (view.Catalog, services[0]);
-        if (!app.IsGuarded() || app.Version() is not { } version || view.Rollouts.VersionsOf(app.QualifiedName).Released.Contains(version))
+        if (!app.IsGuarded() || app.Version() is not { } version)
             return false;
 
-        // Once a version is held, only the leader decides that it is the last one left.
-        var remaining = catalog.ConnectEndpoints(app.QualifiedName).ToList();
-        if (remaining.Exists(instance => instance.Version() == version && catalog.HasHold(instance)))
-            return true;
+        var byVersion = catalog.ConnectEndpoints(app.QualifiedName).ToLookup(instance => instance.Version() == version);
+        var hasHold = byVersion[true].Any(catalog.HasHold);
 
         // An instance that is upgraded in place replaces its own record.
-        remaining.RemoveAll(instance => services.Any(own => (own.Node, own.Id) == (instance.Node, instance.Id)));
-        return remaining.Exists(other => other.Version() != version && (catalog.StandingOf(other) == Standing.Serving || catalog.StandingOf(other) == Standing.Silent));
+        var others = byVersion[false].Where(other => !services.Any(own => (own.Node, own.Id) == (other.Node, other.Id)));
+        var verdict = view.Rollouts.VerdictOn(app.QualifiedName, version);
+        return LastVersion.RoleOf(verdict, hasHold, catalog.BestStateOf(others)) != VersionRole.Serving;
     }
 
     private static HealthCheck CheckOf(ServiceInstance service) => new()

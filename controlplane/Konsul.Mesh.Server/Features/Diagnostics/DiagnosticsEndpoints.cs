@@ -200,6 +200,7 @@ internal sealed class DiagnosticsEndpoints(
         yield return Reported(PlatformCheck.Network, "The pod network lets sidecars see Service addresses");
         yield return Reported(PlatformCheck.Gateways, "Every listener of a Gateway serves");
         yield return Reported(PlatformCheck.Resources, "No custom resource has stalled");
+        yield return Reported(PlatformCheck.Guards, "Every guarded Deployment keeps its old pods until a verdict");
 
         CheckResult Reported(string id, string description) => new("kubernetes", id, description, run(() => platforms.Reported(id)));
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Server.Features.Rollouts;
@@ -13,7 +14,7 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 /// <para>These terms recur in this folder:</para>
 /// <list type="bullet">
 /// <item>A rollout is a <i>guarded change</i>, which has one step, or a <i>canary</i>, which has a step for each weight.</item>
-/// <item>A <i>deployment</i> is a rollout too. It changes no entry, and is judged like one step of a canary.</item>
+/// <item>A <see cref="Trial"/> changes no entry. Its held instances and the others are two arms, as a canary's subsets are.</item>
 /// <item>A <see cref="CallScope"/> is the calls that one changed entry can affect. Its <i>subject</i> is that entry's name.</item>
 /// <item>A <see cref="CallGroup"/> is a slice of a scope in one datacenter: its total, or one caller, destination or route.</item>
 /// <item>A <see cref="Baseline"/> is the counts that a group is compared with: its own before the change, or the stable subset's.</item>
@@ -42,6 +43,9 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     /// <summary>Whether calls are slow, and it is too early to tell that from a cold start.</summary>
     public bool IsWarmingUp { get; private init; }
 
+    /// <summary>For a trial, how the callers' proxies divided their calls between the held instances and the others.</summary>
+    public (long New, long Old) Split { get; private init; }
+
     /// <summary>The totals, then the busiest destinations, sources and routes.</summary>
     public static ImmutableArray<Baseline> BaselinesOf(Sample before) =>
     [
@@ -57,6 +61,10 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     public static ImmutableArray<Baseline> BaselinesOfCanary(Sample before) =>
         BaselinesOf(before with { Groups = [.. before.Groups.Where(series => series.Group.Destination is null)] });
 
+    /// <summary>The service's past, without the calls to versions that were held then.</summary>
+    public static ImmutableArray<Baseline> BaselinesOfTrial(Sample before) =>
+        BaselinesOf(before with { Groups = [.. before.Groups.Where(series => GuardedVersions.SubsetBehind(series.Group.Subset) is null)] });
+
     /// <summary>
     /// <see cref="Comparisons"/> pairs each group of calls with its baseline, and <see cref="RegressionTest"/> judges each pair by each
     /// metric. The worst results become the evidence, after any proxy that newly rejects its configuration (a NACK), which is a regression
@@ -66,36 +74,48 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     public static Assessment Of(Rollout rollout, Sample sample, double seconds)
     {
         var arms = TrialArms.Of(rollout);
-        rollout = WithStableBaselines(rollout, arms, sample);
-        var comparisons = Comparisons.Of(rollout, sample);
+        var trial = rollout.Deployment is null ? null : TrialSampleOf(rollout, arms!, sample);
+        rollout = trial is null ? WithStableBaselines(rollout, arms, sample) : rollout;
+        var comparisons = trial?.Comparisons() ?? Comparisons.Of(rollout, sample);
         var results = new List<GroupResult>();
         foreach (var comparison in comparisons)
         {
             foreach (var result in RegressionTest.Compare(comparison, comparisons.Count))
-                results.Add(new GroupResult(comparison.Series.Group, AllowForDrift(arms, comparison, result)));
+            {
+                var isShared = trial is not null && comparison.SpansRelease && result.Verdict != Verdict.Healthy
+                    && SharedHarm.Explains(trial, result);
+                if (!isShared)
+                    results.Add(new GroupResult(comparison, AllowForDrift(arms, comparison, result)));
+            }
         }
 
         var newNacks = sample.Nacks.Where(nack => !rollout.KnownNacks.Contains(nack.Group.Source!));
         var judged = rollout with
         {
-            Calls = sample.Groups.Where(series => IsSummary(arms, series.Group)).Sum(series => series.Calls),
+            Calls = (trial?.New ?? sample.Groups.Where(series => IsSummary(arms, series.Group))).Sum(series => series.Calls),
             Evidence = [.. newNacks.Concat(EvidenceOf(rollout, arms, results)).Take(MaxEvidence)],
             Notes = [.. sample.Notes],
         };
 
-        var blindSpots = new BlindSpots(judged, sample, seconds);
+        var blindSpots = new BlindSpots(judged, sample, seconds, trial);
         var isDoubtful = results.Exists(r => r.Result.Verdict == Verdict.Doubtful);
-        var suspicion = isDoubtful ? "Calls are worse than usual, but not clearly because of the change." : blindSpots.SilentCaller();
+        var suspicion = isDoubtful
+            ? "Calls are worse than usual, but not clearly because of the change."
+            : trial?.UncomparedFailures() ?? blindSpots.SilentCaller();
 
         // A deployment is released for a mere lack of evidence, so its reason must be the one that keeps it held.
-        var doubt = rollout.Deployment is null ? blindSpots.First() ?? suspicion : suspicion ?? blindSpots.First();
+        var doubt = trial is null ? blindSpots.First() ?? suspicion : suspicion ?? blindSpots.First();
         return new Assessment(judged, doubt)
         {
+            Split = trial?.Split ?? default,
             IsPartial = sample.IsPartial,
             IsSuspicious = suspicion is not null,
             IsWarmingUp = results.Exists(r => r.Result is { IsWarmingUp: true, Verdict: Verdict.Doubtful }),
         };
     }
+
+    private static TrialSample TrialSampleOf(Rollout rollout, TrialArms arms, Sample sample) =>
+        new(rollout, arms, SharedHarm.WithoutOutages(new TrialSample(rollout, arms, sample.Groups), sample.Groups));
 
     /// <summary>The last step has no stable calls, and keeps those of the step before.</summary>
     private static Rollout WithStableBaselines(Rollout rollout, TrialArms? arms, Sample sample)
@@ -125,7 +145,8 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     }
 
     /// <summary>Whether a group has the calls that the step is about: all affected ones, or the new arm's.</summary>
-    private static bool IsSummary(TrialArms? arms, CallGroup group) => arms?.IsNew(group) ?? group.IsTotal;
+    private static bool IsSummary(TrialArms? arms, CallGroup group) =>
+        arms is null ? group.IsTotal : arms.IsNew(group) && string.IsNullOrEmpty(group.Source);
 
     /// <summary>The worst results first, and of equal ones the most specific. The summary appears even if it is healthy.</summary>
     private static IEnumerable<Evidence> EvidenceOf(Rollout rollout, TrialArms? arms, List<GroupResult> results)
@@ -151,11 +172,13 @@ internal sealed record Assessment(Rollout Rollout, string? Doubt)
     private static bool IsWorthShowing(RegressionTest.Result result) =>
         result.Metric.Name is CallMetric.Errors or CallMetric.Latency || result.After.Bad > 0;
 
-    private sealed record GroupResult(CallGroup Group, RegressionTest.Result Result)
+    private sealed record GroupResult(Comparison Comparison, RegressionTest.Result Result)
     {
+        public CallGroup Group => Comparison.Series.Group;
+
         public Evidence ToEvidence(TrialArms? arms)
         {
-            var reference = arms is not null && Group.Destination is not null ? $"on {arms.OldName}" : "before";
+            var reference = Comparison.IsWithOldArm ? $"on {arms!.OldName}" : "before";
             var figures = $"{Result.After} {Result.Metric.Outcome}, against {Result.Before} {reference}";
             return new(Group, Result.Metric.Name, Result.Verdict == Verdict.Regression, figures);
         }

@@ -8,7 +8,8 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 /// a caller that stops late in it is missed. A reason names no service but those of the entries.
 /// </summary>
 /// <param name="seconds">For how long the sample's calls were reported.</param>
-internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
+/// <param name="trial">Null for a rollout of config entries.</param>
+internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds, TrialSample? trial)
 {
     private const int MinCallsBefore = Assessment.MinCallsBefore;
     private const int MinCallsAfter = 100;
@@ -43,7 +44,7 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds)
     {
         if (TrialArms.Of(rollout) is { } arms)
         {
-            var stable = Comparisons.StableBaselines(rollout).Sum(baseline => baseline.Total.Calls);
+            var stable = trial?.ReferenceCalls ?? Comparisons.StableBaselines(rollout).Sum(baseline => baseline.Total.Calls);
             var period = rollout.Canary is null ? "a trial" : "a step";
             return stable >= MinCallsBefore && rollout.Calls >= MinCallsAfter ? null
                 : $"Too little traffic: {period} needs {MinCallsAfter} calls on {arms.NewName} and {MinCallsBefore} on {arms.OldName}.";

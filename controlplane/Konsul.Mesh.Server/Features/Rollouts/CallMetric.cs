@@ -20,15 +20,18 @@ internal sealed record CallMetric(string Name, string Outcome, double MinRise, F
     /// <summary>Whether it measures how long calls take. A pause or a wave of reconnects can make all calls of an interval bad.</summary>
     public bool IsDuration { get; init; }
 
+    /// <summary>Whether no caller can have wanted the outcome.</summary>
+    public bool IsFailure { get; init; }
+
     /// <summary>The order is stored in <see cref="Baseline.Dispersion"/>, so a new metric goes last.</summary>
     public static CallMetric[] AllFor(CallCounts baseline) =>
     [
-        new(Errors, "failed", 0.01, c => OfAdmitted(c, c.Errors)),
+        new(Errors, "failed", 0.01, c => OfAdmitted(c, c.Errors)) { IsFailure = true },
         new("denials", "were denied", 0.01, c => new(c.Denied, c.Calls)),
         new("client-errors", "were rejected as client errors", 0.1, c => OfAdmitted(c, c.ClientErrors)) { MinRiseBetweenSubsets = 0.02 },
         SlowerThan(baseline, quantile: 0.5, minRise: 0.4),
         SlowerThan(baseline, quantile: 0.95, minRise: 0.1),
-        new("unanswered", "got no response in time", 0.01, c => OfAdmitted(c, c.Outcomes.Unanswered)),
+        new("unanswered", "got no response in time", 0.01, c => OfAdmitted(c, c.Outcomes.Unanswered)) { IsFailure = true },
         new("unfinished", "did not end in time", 0.02, c => OfAdmitted(c, c.Outcomes.Unfinished)) { IsDuration = true },
 
         // With the errors, so that a change which adds retries to a failing service leaves this metric as it was.

@@ -73,6 +73,8 @@ internal sealed class CallSampler(
             // A change to a gateway's hosts or routes can leave its requests without a destination.
             foreach (var series in edges.Concat(traffic.Unrouted.Where(unrouted => scope.IsFrom(unrouted.Key.Source, _aliases))))
                 Add(index, series, intervalMs);
+            foreach (var series in edges.Where(series => request.IsTrial && series.Key.Inbound))
+                AddReceived(index, series, intervalMs);
             if (scope.HasWildcard)
                 continue;
 
@@ -113,7 +115,7 @@ internal sealed class CallSampler(
         }
 
         var isSteady = intervals.Count >= MinSteadyIntervals && longestPause <= MaxSteadyPause;
-        return new(group, [.. StartedCalls.Of(intervals.Values)], seconds) { IsSteady = isSteady };
+        return new(group, [.. StartedCalls.Of(intervals.Values)], seconds) { IsSteady = isSteady, Numbers = [.. intervals.Keys] };
     }
 
     private bool Counts(CallScope scope, EdgeKey edge)
@@ -189,7 +191,10 @@ internal sealed class CallSampler(
             return [total];
 
         List<CallGroup> groups = [];
-        if (view != View.WithoutDestination)
+
+        // The arms of a trial are made of the calls that a proxy divided between them. What instances receive has groups of its own.
+        var isOfArm = edge is { Inbound: false, CountedBy: CountedBy.Proxy };
+        if (request.IsTrial ? isOfArm : view != View.WithoutDestination)
             groups.Add(total with { Destination = edge.Destination, Subset = scope.HasWildcard ? "" : edge.Subset });
         if (view == View.OnlyDestination)
             return groups;
@@ -199,6 +204,32 @@ internal sealed class CallSampler(
         if (!hasOneCaller)
             groups.Add(total with { Source = edge.Source });
         return groups;
+    }
+
+    /// <summary>Adds what the held instances, or the others, have received from one source, whether or not that reports it too.</summary>
+    private void AddReceived(int index, TrafficSnapshot.Series series, long intervalMs)
+    {
+        var edge = series.Key;
+        var group = new CallGroup(datacenter, index, edge.Source, edge.Destination, edge.Subset);
+        var stats = new TrafficStats();
+        for (var record = series.Read(); record.MoveNext();)
+        {
+            // Each instance reports at its own moment. The newest reports wait, or an outage would seem to hit whoever reports first.
+            var isTooNew = record.End > _now - _reportIntervalMs;
+            if (record.Start < From || isTooNew || IsSkipped(record.Start, record.End))
+                continue;
+
+            stats.Clear();
+            record.AddTo(stats, counts: 1, open: 0, rate: 0);
+            if (stats is not { IsEmpty: true, HasOutcomes: false })
+                Accumulate(group, (record.Start - From) / intervalMs, stats);
+        }
+    }
+
+    private void Accumulate(CallGroup group, long interval, TrafficStats stats)
+    {
+        var intervals = CollectionsMarshal.GetValueRefOrAddDefault(_groups, group, out _) ??= [];
+        (intervals.GetValueOrDefault(interval) ?? (intervals[interval] = new())).Add(stats);
     }
 
     private void Add(int index, TrafficSnapshot.Series series, long intervalMs, string? route = null)
@@ -239,10 +270,7 @@ internal sealed class CallSampler(
 
             var interval = (record.Start - From) / intervalMs;
             foreach (var group in groups)
-            {
-                var intervals = CollectionsMarshal.GetValueRefOrAddDefault(_groups, group, out _) ??= [];
-                (intervals.GetValueOrDefault(interval) ?? (intervals[interval] = new())).Add(stats);
-            }
+                Accumulate(group, interval, stats);
         }
     }
 

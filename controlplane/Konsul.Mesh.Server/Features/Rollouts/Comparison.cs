@@ -8,6 +8,9 @@ internal sealed record Comparison(Sample.Series Series, Baseline Baseline, Compa
     /// <summary>Whether the baseline is from before a canary's first step. Each step is another chance for an unrelated burst.</summary>
     public bool SpansRelease { get; init; }
 
+    /// <summary>Whether the baseline is the old arm's calls of the same time, and not earlier ones.</summary>
+    public bool IsWithOldArm { get; init; } = Kind == ComparisonKind.Subsets;
+
     /// <summary>Whether some of the calls go to instances that had none before, and may need to warm up.</summary>
     public bool HasColdStart { get; init; }
 }
@@ -23,4 +26,7 @@ internal enum ComparisonKind
 
     /// <summary>Calls that may be of another mix than the baseline's. Only a severe rise in failures counts.</summary>
     OtherMix,
+
+    /// <summary>Calls that may be only probes and scrapes. Only failures count, which depend least on what is asked.</summary>
+    Failures,
 }

@@ -25,8 +25,13 @@ internal static class Comparisons
         return [.. comparisons.Select(comparison => comparison with { HasColdStart = hasColdStart })];
     }
 
-    /// <summary>With two arms, the baselines with a destination are the old arm's. The others are from before the release.</summary>
+    /// <summary>A canary's baselines with a destination are the stable subset's. The others are from before the release.</summary>
     public static IEnumerable<Baseline> StableBaselines(Rollout rollout) => rollout.Baselines.Where(b => b.Group.Destination is not null);
+
+    /// <summary>Compares the totals, callers and routes of a service that has two arms with what they were before the release.</summary>
+    public static IEnumerable<Comparison> OfWholeService(Rollout rollout, IReadOnlyList<Sample.Series> groups) =>
+        WithThePast(rollout, [.. groups.Where(series => series.Group.Destination is null)])
+            .Select(comparison => comparison with { SpansRelease = true });
 
     private static IEnumerable<Comparison> OfArms(Rollout rollout, TrialArms arms, Sample sample)
     {
@@ -35,25 +40,7 @@ internal static class Comparisons
             from old in StableBaselines(rollout).Where(old => arms.AreAlike(series.Group, old.Group))
             select new Comparison(series, old, ComparisonKind.Subsets);
 
-        // Rejecting a version for the failures of the old one would leave all calls to those.
-        if (rollout.Deployment is not null && DoesOnlyOldArmFail(arms, sample))
-            return withOld;
-
-        var wholeService = sample.Groups.Where(series => series.Group.Destination is null).ToList();
-        var withBefore = WithThePast(rollout, wholeService).Select(comparison => comparison with { SpansRelease = true });
-        return withOld.Concat(withBefore);
-    }
-
-    private static bool DoesOnlyOldArmFail(TrialArms arms, Sample sample)
-    {
-        var (ofOld, ofNew) = (FailuresOf(arms.IsOld), FailuresOf(arms.IsNew));
-        return ofOld.Rate > 2 * ofNew.Rate && Proportion.G(ofOld, ofNew) > RegressionTest.CriticalG;
-
-        Proportion FailuresOf(Func<CallGroup, bool> isOfArm)
-        {
-            var counts = CallCounts.Sum([.. sample.Groups.Where(series => isOfArm(series.Group)).SelectMany(series => series.Intervals)]);
-            return new(counts.Errors + counts.Outcomes.Retried + counts.Outcomes.Unanswered, counts.Calls);
-        }
+        return withOld.Concat(OfWholeService(rollout, sample.Groups));
     }
 
     /// <summary>Whether a change sends calls to a service or subset that had none. A wildcard's baselines lack the quieter ones.</summary>

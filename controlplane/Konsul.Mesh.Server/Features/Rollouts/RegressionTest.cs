@@ -29,9 +29,9 @@ internal static class RegressionTest
     public const double CriticalG = 16;
 
     /// <summary>Two standard deviations keep a change from passing.</summary>
-    private const double DoubtfulG = 4;
+    public const double DoubtfulG = 4;
 
-    private const int MinBadCalls = 5;
+    public const int MinBadCalls = 5;
 
     /// <summary>30 s at the default report interval.</summary>
     private const int WarmUpIntervals = 6;
@@ -110,6 +110,9 @@ internal static class RegressionTest
         var before = comparison.Baseline.Total;
         if (metric.Of(before).Calls == 0 || metric.Of(after).Calls == 0)
             return false;
+
+        if (comparison.Kind == ComparisonKind.Failures)
+            return metric.IsFailure;
 
         // Calls that failed at once take longer when they succeed.
         var repaired = CallMetric.Failed(before) - CallMetric.Failed(after);

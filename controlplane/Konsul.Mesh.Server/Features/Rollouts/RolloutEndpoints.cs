@@ -99,9 +99,9 @@ internal sealed class RolloutEndpoints(
     {
         await _state.BarrierAsync(context.Aborted);
         var rollout = Find(context, _state.View, context.Parameter);
-        if (rollout.Deployment is not null)
+        if (Trial.Of(rollout) is { } trial)
         {
-            await deployments.EndAsync(context, rollout);
+            await deployments.EndAsync(context, trial);
             return;
         }
 

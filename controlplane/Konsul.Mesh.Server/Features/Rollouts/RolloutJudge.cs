@@ -10,23 +10,26 @@ internal sealed class RolloutJudge(ServerContext server, TrafficStore traffic, S
     /// <summary>After an outage of this length, or the restore of an old snapshot, the baseline no longer describes the traffic.</summary>
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(30);
 
+    public StepClock Clock { get; } = new(server.Time);
+
     public async Task<Assessment> AssessAsync(Rollout rollout, CancellationToken cancellation)
     {
         // Two intervals have no counts in the sample: the one in which the step began, and the current one.
         var sampled = StepAge(rollout) - (2 * traffic.Settings.ReportInterval);
-        var assessment = Assessment.Of(rollout, await samples.CurrentStepAsync(rollout, cancellation), sampled.TotalSeconds);
+        var sample = await samples.CurrentStepAsync(rollout, Clock.AgeOf(rollout), cancellation);
+        var assessment = Assessment.Of(rollout, sample, sampled.TotalSeconds);
         return hiddenEffects.DoubtAbout(rollout) is { } doubt ? assessment with { Doubt = doubt } : assessment;
     }
 
     public bool IsOverdue(Rollout rollout) =>
-        server.Time.GetUtcNow() - rollout.StepStartedAt > (rollout.Duration * RolloutSteps.MaxProlongation) + MaxDelay;
+        Clock.StoredAgeOf(rollout) > (rollout.Duration * RolloutSteps.MaxProlongation) + MaxDelay;
 
     /// <summary>For how long the step's calls have been reported.</summary>
     /// <param name="tenure">For how long this server has been the leader.</param>
     public TimeSpan Watched(Rollout rollout, TimeSpan tenure)
     {
         // A new leader may revert at once, but its step cannot end until the old leader's proxies have had time to report to it.
-        var ledWholeStep = tenure >= server.Time.GetUtcNow() - rollout.StepStartedAt;
+        var ledWholeStep = tenure >= Clock.AgeOf(rollout);
         var hasAllReports = ledWholeStep || tenure >= traffic.Settings.Silence;
 
         // The calls of the current interval have not been reported yet.
@@ -35,5 +38,5 @@ internal sealed class RolloutJudge(ServerContext server, TrafficStore traffic, S
 
     /// <summary>The time since the step began. It starts again if all servers have restarted and so lost its traffic.</summary>
     private TimeSpan StepAge(Rollout rollout) =>
-        TimeSpan.FromMilliseconds(traffic.Now - Math.Max(traffic.Since, rollout.StepStartedAt.ToUnixTimeMilliseconds()));
+        TimeSpan.FromMilliseconds(Math.Min(traffic.Now - traffic.Since, Clock.AgeOf(rollout).TotalMilliseconds));
 }

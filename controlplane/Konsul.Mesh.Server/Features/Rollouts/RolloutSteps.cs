@@ -16,7 +16,7 @@ internal static class RolloutSteps
     public const int MaxProlongation = 5;
 
     /// <summary>How much longer than its duration a step may wait to see whether slow instances were only warming up.</summary>
-    private static readonly TimeSpan MaxWaitForWarmUp = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan MaxWaitForWarmUp = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// A regression ends a rollout at any time. Everything else waits until the step has been watched for its duration, which
@@ -37,7 +37,7 @@ internal static class RolloutSteps
             return Restore(rollout, RolloutStatus.Reverted, reason, now);
         }
 
-        if (!IsDue(assessment, watched))
+        if (!IsDue(assessment, watched, ProlongationOf(assessment)))
             return null;
         if (assessment.Doubt is { } doubt)
             return Inconclusive(rollout, doubt, now);
@@ -49,11 +49,12 @@ internal static class RolloutSteps
     }
 
     /// <summary>Whether a step without a regression has been watched for long enough.</summary>
-    public static bool IsDue(Assessment assessment, TimeSpan watched)
+    /// <param name="prolongation">How many times its duration the step is to last.</param>
+    public static bool IsDue(Assessment assessment, TimeSpan watched, int prolongation)
     {
         var duration = assessment.Rollout.Duration;
         var awaitsWarmUp = assessment.IsWarmingUp && watched < duration + MaxWaitForWarmUp;
-        return watched >= duration * ProlongationOf(assessment) && !awaitsWarmUp;
+        return watched >= duration * prolongation && !awaitsWarmUp;
     }
 
     public static SetRollout Inconclusive(Rollout rollout, string reason, DateTimeOffset now) => rollout.RevertsInconclusive
@@ -117,14 +118,10 @@ internal static class RolloutSteps
     public static RevisionStamp StampOf(Rollout rollout) =>
         rollout.Stamp with { Reason = rollout.Canary is { } plan ? $"canary at {plan.Weight}%" : "guarded change" };
 
-    /// <summary>
-    /// A canary waits for any doubt to clear. A deployment does so once if it has calls, because a pipeline with a deadline waits for it.
-    /// A guarded change waits only for a missing datacenter, and once.
-    /// </summary>
+    /// <summary>A canary waits for any doubt to clear. A guarded change waits only for a missing datacenter, and once.</summary>
     private static int ProlongationOf(Assessment assessment) => assessment switch
     {
         { Doubt: not null, Rollout.Canary: not null } => MaxProlongation,
-        { Doubt: not null, Rollout: { Deployment: not null, Calls: > 0 } } => 2,
         { IsPartial: true } => 2,
         _ => 1,
     };

@@ -16,6 +16,7 @@ internal sealed class RolloutSupervisor(
 
     public Task RunOnceAsync(CancellationToken cancellation)
     {
+        judge.Clock.Look(server.State.View.Rollouts.All);
         if (_tenure.Elapsed() is not { } tenure)
             return Task.CompletedTask;
         var running = server.State.View.Rollouts.All.Where(rollout => rollout is { IsRunning: true, Deployment: null });

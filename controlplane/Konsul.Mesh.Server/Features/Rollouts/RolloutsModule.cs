@@ -5,6 +5,7 @@ using Konsul.Mesh.Server.Composition;
 using Konsul.Mesh.Server.Features.ConfigEntries;
 using Konsul.Mesh.Server.Features.Federation;
 using Konsul.Mesh.Server.Features.Traffic;
+using Konsul.Mesh.Server.Features.Versions;
 using Konsul.Mesh.Server.Replication;
 using Konsul.Mesh.Server.Scheduling;
 
@@ -24,11 +25,12 @@ internal sealed class RolloutsModule
         var planner = new RolloutPlanner(server, samples, forecasts, emptySubsets);
         var judge = Judge = new RolloutJudge(server, traffic, samples, new HiddenEffects(server, traffic, emptySubsets));
         var versions = new RegisteredVersions();
-        var deployments = new DeploymentSupervisor(server, versions, samples, judge);
+        var trials = new TrialPlanner(server, samples);
+        var deployments = new DeploymentSupervisor(server, versions, trials, judge);
         (_server, Supervisor) = (server, new RolloutSupervisor(server, judge, forecasts, deployments, api));
 
         var progress = new ProgressCache(judge, server.Time);
-        var deploymentRoutes = new DeploymentEndpoints(server, versions, progress);
+        var deploymentRoutes = new DeploymentEndpoints(server, versions, trials, progress);
         server.Map(samples, forecasts, deploymentRoutes, new RolloutEndpoints(server, planner, emptySubsets, progress, deploymentRoutes));
         server.PeerCalls.Add(PeerCallKind.ListDialed, _ => dialed.OnCall());
         server.PeerCalls.Add(PeerCallKind.ListNacks, _ => samples.OwnNacks().ToByteArray());

@@ -25,6 +25,10 @@ internal sealed record Sample(IReadOnlyList<Sample.Series> Groups, IReadOnlyList
         /// <summary>Whether the calls have come without a pause since the first one.</summary>
         public bool IsSteady { get; init; }
 
+        /// <summary>The number of each interval since the start of the period, by which series line up. Known only locally.</summary>
+        [JsonIgnore]
+        public IReadOnlyList<long> Numbers { get; init; } = [];
+
         public long Calls => Intervals.Sum(interval => interval.Calls);
 
         public Baseline Summarize() => RegressionTest.Summarize(Group, Intervals, Seconds) with { IsSteady = IsSteady };

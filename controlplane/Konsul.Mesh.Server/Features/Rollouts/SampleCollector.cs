@@ -42,11 +42,16 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
 
     /// <param name="after">The state with the change, whose intentions say which callers count.</param>
     public Task<Sample> BeforeAsync(Rollout rollout, StateView after, CancellationToken cancellation) =>
-        CollectAsync(rollout, RequestOf(rollout, (long)BaselinePeriod.TotalMilliseconds), after, cancellation);
+        CollectAsync(rollout, RequestOf(rollout, (long)BaselinePeriod.TotalMilliseconds, AgeOf(rollout)), after, cancellation);
 
-    public Task<Sample> CurrentStepAsync(Rollout rollout, CancellationToken cancellation) => CollectAsync(
-        rollout, RequestOf(rollout, AgeMs(rollout.StepStartedAt)) with { ChangeAgeMs = AgeMs(rollout.StartedAt - DatacenterTimeout) },
-        server.State.View, cancellation);
+    /// <param name="age">Of the step.</param>
+    public Task<Sample> CurrentStepAsync(Rollout rollout, TimeSpan age, CancellationToken cancellation)
+    {
+        var wholeAge = age + (rollout.StepStartedAt - rollout.StartedAt).Duration();
+        var request = RequestOf(rollout, (long)age.TotalMilliseconds, wholeAge);
+        var changeAgeMs = (long)(wholeAge + DatacenterTimeout).TotalMilliseconds;
+        return CollectAsync(rollout, request with { ChangeAgeMs = changeAgeMs }, server.State.View, cancellation);
+    }
 
     /// <summary>This server's streams that rejected their last update, for a few proxies of each service.</summary>
     public ServerStatus OwnNacks()
@@ -59,14 +64,20 @@ internal sealed class SampleCollector(ServerContext server, TrafficStore traffic
         return new() { NowMs = traffic.Now, Streams = { streams.SelectMany(service => service.Take(4)) } };
     }
 
-    private long AgeMs(DateTimeOffset time) => Math.Max(0, traffic.Now - time.ToUnixTimeMilliseconds());
+    private TimeSpan AgeOf(Rollout planned) => server.Time.GetUtcNow() - planned.StartedAt;
 
-    private SampleRequest RequestOf(Rollout rollout, long ageMs)
+    /// <param name="age">Of the whole rollout. Earlier times count back from its start, so a later jump of the clock moves none.</param>
+    private SampleRequest RequestOf(Rollout rollout, long ageMs, TimeSpan age)
     {
         var undone = UndoneChanges.Before(rollout, server.State.View, rollout.StartedAt - BaselinePeriod);
         return new(
             rollout.Scopes, rollout.PredictedDenials.Length < MaxPredicted ? rollout.PredictedDenials : null, ageMs,
-            [.. undone.Select(period => new SampleRequest.Period(AgeMs(period.Start), AgeMs(period.End)))]);
+            [.. undone.Select(period => new SampleRequest.Period(AgeMs(period.Start), AgeMs(period.End)))])
+        {
+            IsTrial = rollout.Deployment is not null,
+        };
+
+        long AgeMs(DateTimeOffset time) => (long)(age + (rollout.StartedAt - time)).TotalMilliseconds;
     }
 
     private async Task<Sample> CollectAsync(Rollout rollout, SampleRequest request, StateView view, CancellationToken cancellation)

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Server.Features.Rollouts;
@@ -14,6 +15,10 @@ internal sealed record SampleRequest(
 
     /// <summary>Asks for <see cref="Sample.Observed"/> instead.</summary>
     public bool IsRehearsal { get; init; }
+
+    /// <summary>Asks for the groups of a <see cref="TrialSample"/>. A trial samples only its own datacenter.</summary>
+    [JsonIgnore]
+    public bool IsTrial { get; init; }
 
     internal sealed record Period(long StartAgeMs, long EndAgeMs);
 }

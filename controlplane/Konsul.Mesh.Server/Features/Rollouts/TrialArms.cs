@@ -43,7 +43,7 @@ internal abstract record TrialArms(string NewName, string OldName)
         public override bool AreAlike(CallGroup ofNew, CallGroup ofOld) => ofNew.Datacenter == ofOld.Datacenter;
     }
 
-    /// <summary>Each port and each of the user's own subsets is compared by itself, because their calls differ.</summary>
+    /// <summary>Each port, subset and source of received calls is compared by itself, because their calls differ.</summary>
     private sealed record HeldAndOthers(DeploymentPlan Plan) : TrialArms(Plan.Version, "the other instances")
     {
         public override bool IsNew(CallGroup group) => IsToService(group) && GuardedVersions.SubsetBehind(group.Subset) is not null;
@@ -53,6 +53,7 @@ internal abstract record TrialArms(string NewName, string OldName)
         public override bool AreAlike(CallGroup ofNew, CallGroup ofOld) =>
             ofNew with { Subset = GuardedVersions.SubsetBehind(ofNew.Subset)! } == ofOld;
 
-        private bool IsToService(CallGroup group) => group.Destination is { } service && Plan.Services.Contains(service);
+        private bool IsToService(CallGroup group) =>
+            group.Destination is { } service && (service == Plan.Service || Plan.Services.Contains(service));
     }
 }

@@ -97,16 +97,7 @@ internal sealed class TrafficReplicator(TrafficStore store, ReplicatedState stat
         foreach (var item in part)
         {
             (next, bytes) = (next + 1, bytes + item.CalculateSize());
-            if (item is StoredEdge edge)
-                page.Edges.Add(edge);
-            else if (item is TrackedProxy proxy)
-                page.Proxies.Add(proxy);
-            else if (item is StoredBreakdown row)
-                page.Breakdowns.Add(row);
-            else if (item is StoredGap { Kind: GapKind.NoBreakdown } gap)
-                page.BreakdownGaps.Add(gap);
-            else
-                page.Gaps.Add((StoredGap)item);
+            TrafficState.AddTo(page, item);
         }
 
         if (next < export.Items.Count)

@@ -119,6 +119,31 @@ internal sealed class TrafficState
         return items;
     }
 
+    /// <param name="item">One that <see cref="Export"/> gave.</param>
+    public static void AddTo(TrafficCopyPage page, IMessage item)
+    {
+        if (item is StoredEdge edge)
+            page.Edges.Add(edge);
+        else if (item is TrackedProxy proxy)
+            page.Proxies.Add(proxy);
+        else if (item is StoredBreakdown row)
+            page.Breakdowns.Add(row);
+        else if (item is StoredGap { Kind: GapKind.NoBreakdown } gap)
+            page.BreakdownGaps.Add(gap);
+        else
+            page.Gaps.Add((StoredGap)item);
+    }
+
+    /// <summary>A copy in which everything happened this much later, for a clock that has jumped.</summary>
+    public TrafficState Shifted(long offset, long now)
+    {
+        var page = new TrafficCopyPage { SinceMs = Since, NowMs = now - offset, IncludesBreakdowns = true };
+        Export().ForEach(item => AddTo(page, item));
+        var copy = new TrafficState(_settings, Since + offset);
+        copy.Import(page, offset);
+        return copy;
+    }
+
     /// <param name="page">From another server.</param>
     /// <param name="offset">This server's clock minus that server's.</param>
     public void Import(TrafficCopyPage page, long offset)

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Konsul.Mesh.Contracts.Traffic;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.State;
 using Konsul.Mesh.Wire.Mapping;
@@ -13,6 +14,7 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
     private readonly Lock _lock = new();
     private readonly TrafficOutbox _outbox = new(settings.MemoryBytes / 16);
     private readonly Dictionary<string, long> _unreachable = [];
+    private readonly SteadyClock _clock = new(time);
     private TrafficState _state = new(settings, time.GetUtcNow().ToUnixTimeMilliseconds());
     private long _sweptAt;
 
@@ -20,7 +22,8 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
     public ReportPace Pace { get; init; } = new(settings, static () => false, time);
 
-    public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
+    /// <summary>When the wall clock jumps, this follows at the next <see cref="Maintain"/>, together with every stored time.</summary>
+    public long Now => _clock.NowMs;
 
     public long Since => Locked(() => _state.Since);
 
@@ -44,6 +47,11 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         var hasPeers = view().Cluster.Servers.Skip(1).Any();
         foreach (var interval in report.Intervals)
             ReportValidator.Limit(interval, service, standsFor);
+        if (IsHeld(node, proxyId, service))
+        {
+            foreach (var received in report.Intervals.SelectMany(interval => interval.Edges).Where(edge => edge.Inbound))
+                received.Subset = GuardedVersions.HeldSubset("");
+        }
         lock (_lock)
         {
             foreach (var interval in report.Intervals.DefaultIfEmpty().Where(i => i is not null || status is not null))
@@ -152,6 +160,8 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
         Pace.RemoveExpired();
         lock (_lock)
         {
+            if (_clock.Synchronize() is not 0 and var jump)
+                _state = _state.Shifted(jump, Now);
             var now = Now;
             _state.Ledger.Maintain(view().Catalog, services: null, now);
             _outbox.RemoveExpired(now);
@@ -231,6 +241,14 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
             GapKind.ServerUnreachable => $"Reports sent to server {service} may be missing: it was unreachable",
             _ => $"Some traffic of {service} was not recorded: too many or invalid edges, or --traffic-memory-mib is too low",
         };
+    }
+
+    /// <summary>What a held instance receives is kept apart, so that a trial can compare it with what the others receive.</summary>
+    private bool IsHeld(string node, string proxyId, string service)
+    {
+        var state = view();
+        return state.Catalog.Instance(node, proxyId) is { } proxy && proxy.IsGuarded()
+            && state.Rollouts.VerdictOn(service, proxy.Version()!) != VersionVerdict.Released;
     }
 
     private List<ReportingProxy> Reporting(IEnumerable<TrackedProxy> proxies) =>

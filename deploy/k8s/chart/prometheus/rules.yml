@@ -309,6 +309,29 @@ groups:
           summary: Datacenter {{ $labels.dc }} is behind {{ $labels.primary }} by {{ $value | humanizeDuration }} more than its lag limit.
           fix: Changes to intentions, config entries, ACLs and global keys are not reaching it. The log of its leader says why.
 
+  - name: konsul-deployments
+    rules:
+      - alert: KonsulVersionRejected
+        expr: max by (datacenter, service_namespace, service_name) (konsul_deployment_held_versions{state="rejected"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A guarded version of {{ or $labels.service_name "a service" }} was rejected, and its instances are still held.
+          fix: '`konsulctl check` shows the evidence. Roll the deployment back, or run `konsulctl rollout retry`.'
+      - alert: KonsulRejectedVersionServing
+        expr: max by (datacenter, service_namespace, service_name) (konsul_deployment_held_versions{state="last_resort"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A rejected version of {{ or $labels.service_name "a service" }} takes its calls, because no other instance serves.
+          fix: '`konsulctl check` names it. Bring the old instances back, or roll the deployment back.'
+      - alert: KonsulVersionUnjudged
+        expr: sum by (datacenter) (increase(konsul_deployment_verdicts_total{verdict="unjudged"}[15m])) > 0
+        labels: {severity: info}
+        annotations:
+          summary: A guarded version was released without being judged, because it had too few calls.
+          fix: '`konsulctl rollout list` names it. Lengthen its guard, or let unjudged versions stay held.'
+
   - name: konsul-fleet
     rules:
       - alert: KonsulTargetDown

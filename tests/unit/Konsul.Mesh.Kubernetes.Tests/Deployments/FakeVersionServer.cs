@@ -29,6 +29,10 @@ internal sealed class FakeVersionServer : HttpMessageHandler
         new() { Service = service, Version = version, State = state, Rollout = rollout },
     ];
 
+    /// <summary>Says that the versions have an instance, and whether any other instance serves.</summary>
+    public void SetLastResort(bool isLastResort) =>
+        _versions = [.. _versions.Select(version => version with { Instances = 1, LastResort = isLastResort })];
+
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _queries);

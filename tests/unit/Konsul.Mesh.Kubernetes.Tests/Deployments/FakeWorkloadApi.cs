@@ -16,8 +16,11 @@ internal sealed class FakeWorkloadApi(ClusterCache cache) : DelegatingHandler
     /// <summary>Null if the controller may not read it.</summary>
     public JsonObject? Deployment { get; set; } = JsonNode.Parse("""
         {"kind": "Deployment", "metadata": {"name": "api", "uid": "uid-deployment"},
-         "spec": {"template": {"metadata": {"annotations": {"konsul.io/guard": "2m"}}}}}
+         "spec": {"selector": {"matchLabels": {"app": "api"}}, "template": {"metadata": {"annotations": {"konsul.io/guard": "2m"}}}}}
         """)!.AsObject();
+
+    /// <summary>The replicas that each of its ReplicaSets wants.</summary>
+    public Dictionary<string, int> ReplicaSets { get; } = new() { ["api-v1"] = 1, ["api-v2"] = 1 };
 
     /// <summary>The bodies of the patches that were applied.</summary>
     public ConcurrentQueue<JsonNode> Patches { get; } = [];
@@ -36,10 +39,23 @@ internal sealed class FakeWorkloadApi(ClusterCache cache) : DelegatingHandler
         var (status, body) = (request.Method.Method, request.RequestUri!.AbsolutePath.Split('/')) switch
         {
             ("GET", [.., "prod", "deployments", "api"]) => (Deployment is null ? HttpStatusCode.Forbidden : HttpStatusCode.OK, Deployment),
+            ("GET", [.., "prod", "replicasets"]) => (HttpStatusCode.OK, ListReplicaSets(request.RequestUri)),
             ("PATCH", [.., "prod", "pods", var name, "status"]) => (await PatchAsync(name, request.Content!, cancellationToken), null),
             _ => throw new InvalidOperationException($"unexpected {request.Method} {request.RequestUri}"),
         };
         return new HttpResponseMessage(status) { RequestMessage = request, Content = new StringContent(body?.ToJsonString() ?? "{}") };
+    }
+
+    /// <summary>Another Deployment's ReplicaSet has the same labels.</summary>
+    private JsonObject ListReplicaSets(Uri uri)
+    {
+        Assert.Contains("labelSelector=app=api", Uri.UnescapeDataString(uri.Query), StringComparison.Ordinal);
+        var items = ReplicaSets.Select(set => Item(set.Key, set.Value, "uid-deployment")).Append(Item("api-canary-v1", 1, "uid-other"));
+        return new() { ["items"] = new JsonArray([.. items]) };
+
+        static JsonNode Item(string name, int replicas, string owner) => JsonNode.Parse($$"""
+            {"metadata": {"name": "{{name}}", "ownerReferences": [{"uid": "{{owner}}"}]}, "spec": {"replicas": {{replicas}} } }
+            """)!;
     }
 
     private async Task<HttpStatusCode> PatchAsync(string name, HttpContent content, CancellationToken cancellationToken)

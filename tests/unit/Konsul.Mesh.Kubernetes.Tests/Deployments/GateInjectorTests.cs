@@ -18,11 +18,22 @@ public sealed class GateInjectorTests : IDisposable
     public void Dispose() => _mesh.Dispose();
 
     [Fact]
-    public async Task FirstInstallationAndItsScaling_GetNoGateAndAskNoServer()
+    public async Task FirstInstallationAndItsScaling_GetNoGateAndAskTheServersOnce()
     {
         Assert.False(await _mesh.CreateAsync("api-v1-a"));
         Assert.False(await _mesh.CreateAsync("api-v1-b"));
-        Assert.Equal(0, _mesh.Servers.Queries);
+        Assert.Equal(1, _mesh.Servers.Queries);
+    }
+
+    [Theory]
+    [InlineData(Servers.Up)]
+    [InlineData(Servers.Down)]
+    public async Task RejectedVersion_IsGatedEvenIfItIsTheOnlyOne(Servers servers)
+    {
+        _mesh.Servers.Set("api-v2", VersionState.Rejected);
+        _mesh.Servers.State = servers;
+
+        Assert.True(await _mesh.CreateAsync("api-v2-a"));
     }
 
     [Theory]

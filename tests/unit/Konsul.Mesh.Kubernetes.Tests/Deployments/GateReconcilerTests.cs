@@ -138,7 +138,6 @@ public sealed class GateReconcilerTests : IAsyncLifetime
 
         Assert.False(await _mesh.CreateAsync("api-v1-b"));
         _mesh.Api.Update("api-v1-b", pod => pod.Status.Conditions = []);
-        _mesh.Time.Advance(2 * GateReconciler.ReplacementTime);
         await _mesh.ReconcileAsync();
 
         Assert.Equal("False Trial", _mesh.GateOf(New));
@@ -157,19 +156,90 @@ public sealed class GateReconcilerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task NoReleasedPodLeft_OpensTheNewestVersionWithoutTheServers()
+    public async Task NoOtherPodWanted_OpensTheNewestVersionWithoutTheServers()
     {
         await _mesh.CreateAsync("api-v3-a");
         _mesh.Servers.State = Servers.Down;
         _mesh.Terminate(Old);
+        _mesh.Api.ReplicaSets["api-v1"] = 0;
 
         await _mesh.ReconcileAsync();
-        _mesh.Time.Advance(GateReconciler.ReplacementTime);
-        await _mesh.ReconcileAsync();
         await _mesh.ReconcileAsync();
 
-        Assert.Equal(("False ServersUnavailable", "True NotJudged"), (_mesh.GateOf(New), _mesh.GateOf("api-v3-a")));
-        Assert.EndsWith("no released pod of its Deployment is left.", _mesh.MessageOf("api-v3-a"), StringComparison.Ordinal);
+        Assert.Equal(("False ServersUnavailable", "True LastResort"), (_mesh.GateOf(New), _mesh.GateOf("api-v3-a")));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task RejectedVersion_StaysClosed_WhileTheOldPodsCanReturn(bool mayRead)
+    {
+        await ReportAsync(VersionState.Rejected, Rollout(RolloutStatusName.Reverted));
+        _mesh.Servers.SetLastResort(true);
+        _mesh.Cache.Pods.Remove(_mesh.Pod(Old));
+        _mesh.Api.Deployment = mayRead ? _mesh.Api.Deployment : null;
+
+        _mesh.Time.Advance(TimeSpan.FromHours(1));
+        await _mesh.ReconcileAsync();
+
+        Assert.Equal("False Rejected", _mesh.GateOf(New));
+    }
+
+    [Fact]
+    public async Task RejectedVersion_ThatIsScaledToZeroAndBack_ServesAsTheLastResortUntilAnOldPodIsReady()
+    {
+        await ReportAsync(VersionState.Rejected, Rollout(RolloutStatusName.Reverted, Finding("prod/web")));
+        Array.ForEach([Old, New], name => _mesh.Cache.Pods.Remove(_mesh.Pod(name)));
+        _mesh.Api.ReplicaSets["api-v1"] = 0;
+        _mesh.Events.Clear();
+
+        Assert.True(await _mesh.CreateAsync(New));
+        _mesh.Servers.SetLastResort(true);
+        await _mesh.ReconcileAsync();
+        Assert.Equal("True LastResort", _mesh.GateOf(New));
+        Assert.StartsWith("Version api-v2 was rejected, but serves as the last resort", _mesh.MessageOf(New), StringComparison.Ordinal);
+
+        // A rollback.
+        _mesh.Servers.Set("api-v1", VersionState.Released);
+        _mesh.Api.ReplicaSets["api-v1"] = 1;
+        Assert.False(await _mesh.CreateAsync(Old));
+        _mesh.Api.Update(Old, pod => pod.Condition("Ready")!.Status = "False");
+        await _mesh.ReconcileAsync();
+        _mesh.Servers.State = Servers.Down;
+        await _mesh.ReconcileAsync();
+        Assert.Equal(["Warning VersionLastResort Pod/api-v2-a", "Warning VersionLastResort Deployment/api"], _mesh.EventLines);
+
+        _mesh.Servers.State = Servers.Up;
+        _mesh.Api.Update(Old, pod => pod.Condition("Ready")!.Status = "True");
+        await _mesh.ReconcileAsync();
+        Assert.Equal("False Rejected", _mesh.GateOf(New));
+    }
+
+    [Fact]
+    public async Task RejectedVersion_StaysClosed_WhileAnotherDeploymentServesItsCalls()
+    {
+        await ReportAsync(VersionState.Rejected, Rollout(RolloutStatusName.Reverted));
+        _mesh.Servers.SetLastResort(false);
+        _mesh.Terminate(Old);
+        _mesh.Api.ReplicaSets["api-v1"] = 0;
+
+        await _mesh.ReconcileAsync();
+
+        Assert.Equal("False Rejected", _mesh.GateOf(New));
+    }
+
+    [Fact]
+    public async Task Rejection_OutlastsADeletedServiceAndAPodWithoutAGate()
+    {
+        await ReportAsync(VersionState.Rejected, Rollout(RolloutStatusName.Reverted) with { Reason = "It restarted." });
+
+        _mesh.Cache.Services.Remove(ClusterObjects.Service());
+        await _mesh.ReconcileAsync();
+        _mesh.Cache.Pods.Upsert(GuardHarness.Replica("api-v2-b"));
+        await _mesh.ReconcileAsync();
+
+        Assert.Equal("False Rejected", _mesh.GateOf(New));
+        Assert.Matches("It restarted.*konsulctl rollout retry prod/api --service-version api-v2$", _mesh.MessageOf(New));
     }
 
     [Fact]

@@ -41,6 +41,8 @@ internal sealed class GuardHarness : IDisposable
 
     public VersionClient Versions { get; }
 
+    public DeploymentReader Deployments => new(_client, NullLogger.Instance);
+
     public GateReconciler Reconciler { get; set; }
 
     public IEnumerable<string> EventLines =>
@@ -66,12 +68,10 @@ internal sealed class GuardHarness : IDisposable
 
     public static JsonObject JsonOf(V1Pod pod) => JsonNode.Parse(KubernetesJson.Serialize(pod))!.AsObject();
 
-    public GateReconciler NewReconciler() => new(
-        Cache, Versions, new GateWriter(_client, new DeploymentReader(_client, NullLogger.Instance), Events.Enqueue, Time), Time,
-        NullLogger.Instance);
+    public GateReconciler NewReconciler() =>
+        new(Cache, Versions, Deployments, new GateWriter(_client, Deployments, Events.Enqueue, Time), Time, NullLogger.Instance);
 
-    public GuardAudit NewAudit() =>
-        new(Cache, new DeploymentReader(_client, NullLogger.Instance), Events.Enqueue, Time, NullLogger.Instance);
+    public GuardAudit NewAudit() => new(Cache, Deployments, Events.Enqueue, Time, NullLogger.Instance);
 
     /// <summary>Admits a pod and starts it.</summary>
     /// <returns>Whether it got the gate.</returns>

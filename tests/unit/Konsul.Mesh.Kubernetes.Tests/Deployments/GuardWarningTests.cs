@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
-using k8s.Models;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Deployments;
+using Konsul.Mesh.Kubernetes.Platforms;
 using Konsul.Mesh.Kubernetes.Tests.Catalog;
 using Konsul.Mesh.Kubernetes.Webhooks;
 using Konsul.Mesh.TestKit;
+using k8s.Models;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Deployments;
 
@@ -80,6 +81,24 @@ public sealed class GuardWarningTests : IDisposable
 
         Assert.Equal([$"Warning {place}"], _mesh.EventLines);
         Assert.Contains(expected, _mesh.Events.Single().Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Check_NamesAStrategyThatDefeatsTheGuard_UntilItIsCorrected()
+    {
+        var checker = new GuardChecker(_mesh.Cache, _mesh.Deployments, _mesh.Time);
+        await _mesh.CreateAsync("api-v1-a");
+        await _mesh.CreateAsync("api-v1-b");
+        Assert.Empty(await checker.RunAsync(CancellationToken.None));
+
+        _mesh.Api.Deployment!["spec"]!["strategy"] = new JsonObject { ["type"] = "Recreate" };
+        _mesh.Time.Advance(GuardChecker.RereadInterval);
+        var finding = Assert.Single(await checker.RunAsync(CancellationToken.None));
+        _mesh.Api.Deployment["spec"]!.AsObject().Remove("strategy");
+
+        Assert.Equal(("Deployment prod/api", "prod"), (finding.Subject, finding.Namespace));
+        Assert.Contains("strategy Recreate", finding.Message, StringComparison.Ordinal);
+        Assert.Empty(await checker.RunAsync(CancellationToken.None));
     }
 
     [Fact]

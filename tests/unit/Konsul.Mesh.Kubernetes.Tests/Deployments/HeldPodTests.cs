@@ -57,6 +57,30 @@ public sealed class HeldPodTests
     }
 
     [Fact]
+    public void GateThatIsOpenAsALastResort_LeavesThePodHeld()
+    {
+        _pod.Status.Conditions.Add(new() { Type = GuardAnnotation.Key, Status = "True", Reason = GuardFacts.LastResortReason });
+        _pod.Condition("Ready")!.Status = "True";
+
+        Assert.Equal(IsHeld, Health(listedAsReady: true));
+    }
+
+    [Fact]
+    public void EachRecord_HasTheRestartsAndTheSettingForUnjudgedVersions_EvenWithManyLabels()
+    {
+        _pod.Annotated(GuardAnnotation.UnjudgedKey, "hold");
+        _pod.Status.ContainerStatuses = [new() { RestartCount = 2 }, new() { RestartCount = 1 }];
+        foreach (var number in Enumerable.Range(0, 70))
+            _pod.SetLabel($"b{number}", "");
+
+        var metas = Records().OfType<CatalogService>().Select(record => record.Meta).ToList();
+
+        var shown = metas.Select(meta => $"{meta[GuardedVersions.UnjudgedKey]} {meta[GuardedVersions.RestartsKey]}");
+        Assert.Equal(Enumerable.Repeat("hold 3", 4), shown);
+        Assert.All(metas, meta => Assert.InRange(meta.Count, 60, 64));
+    }
+
+    [Fact]
     public void OpeningGate_IsReadyAheadOfTheKubeletAndTheSlice()
     {
         Open();

@@ -2,6 +2,7 @@ using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Server.Features.Versions;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Rollouts;
 
@@ -18,7 +19,8 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
         [.. facts.View.Catalog.AllInstances.Where(IsGuardedProxy).Select(IdentityOf).Distinct().Where(facts.Sees.Service)];
 
     public static string HowToEnd(HeldVersion version) =>
-        $"Roll the deployment back. To release the version anyway, run {version.PromoteCommand}.";
+        $"Roll the deployment back. For a new trial, run {version.RetryCommand}. "
+        + $"To release the version anyway, run {version.PromoteCommand}.";
 
     public bool HasGuarded(Func<string, bool> includes) => Guarded.Any(includes);
 
@@ -34,27 +36,31 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
 
     /// <summary>The versions behind a name that are on trial, or were rejected after a time. Their instances may be gone.</summary>
     public IEnumerable<HeldVersion> Tried(string service, DateTimeOffset since) =>
-        from rollout in facts.View.Rollouts.All
-        let plan = rollout.Deployment
-        where plan is not null && (plan.Service == service || plan.Services.Contains(service)) && facts.Sees.Service(plan.Service)
-        where rollout.IsRunning || (rollout.IsRestored && rollout.EndedAt > since)
-        where !facts.View.Rollouts.VersionsOf(plan.Service).Released.Contains(plan.Version)
-        orderby rollout.StartedAt descending
-        select new HeldVersion(plan.Service, plan.Version, HeldProxies(plan.Service)[plan.Version].ToList(), rollout.IsRestored, rollout);
+        from trial in facts.View.Rollouts.Trials
+        let plan = trial.Plan
+        where (plan.Service == service || plan.Services.Contains(service)) && facts.Sees.Service(plan.Service)
+        where trial.IsRunning || (trial.Verdict is TrialVerdict.Rejected && trial.Stored.EndedAt > since)
+        where facts.View.Rollouts.VerdictOn(plan.Service, plan.Version) != VersionVerdict.Released
+        orderby trial.Stored.StartedAt descending
+        select new HeldVersion(plan.Service, plan.Version, HeldProxies(plan.Service)[plan.Version].ToList(), !trial.IsRunning, trial);
 
     /// <summary>A trial is no fault, and neither is a short wait for one.</summary>
     public Finding StateOf(HeldVersion version)
     {
         if (version.IsRejected)
         {
-            var when = version.Rollout?.EndedAt is { } ended ? $" {Finding.Round(facts.Now - ended)} ago" : "";
-            var message = $"The {version.Name} was rejected{when}, and still has {version.InstanceCount}.";
-            return Finding.Warning(message, HowToEnd(version)) with { Details = EvidenceOf(version) };
+            var when = version.Trial?.Stored.EndedAt is { } ended ? $" {Finding.Round(facts.Now - ended)} ago" : "";
+            var finding = IsLastResort(version)
+                ? Finding.Error(
+                    $"The {version.Name} was rejected{when}, but serves as the last resort, because no other instance does.",
+                    $"Bring the old instances back, which then take the calls again. {HowToEnd(version)}")
+                : Finding.Warning($"The {version.Name} was rejected{when}, and still has {version.InstanceCount}.", HowToEnd(version));
+            return finding with { Details = EvidenceOf(version) };
         }
 
-        if (version.Rollout is { } trial)
+        if (version.Trial is { } trial)
         {
-            var age = Finding.Round(facts.Now - trial.StartedAt);
+            var age = Finding.Round(facts.Now - trial.Stored.StartedAt);
             return Finding.Ok($"The {version.Name} has been on trial for {age}, with {version.InstanceCount}.");
         }
 
@@ -64,9 +70,9 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
     /// <summary>Why the version was rejected.</summary>
     public List<string> EvidenceOf(HeldVersion version)
     {
-        if (version.Rollout is not { IsRunning: false } rollout)
+        if (version.Trial is not { IsRunning: false } trial)
             return [];
-        var report = reportOf(rollout);
+        var report = reportOf(trial.Stored);
         var regressions = report.Evidence.Where(evidence => evidence.Regressed).Take(MaxEvidence).Select(evidence => evidence.Message);
 
         // These quote routes and versions, which must not pass for commands.
@@ -87,7 +93,7 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
         }
 
         var tenant = QualifiedName.NamespaceOf(version.Service);
-        var trials = facts.View.Rollouts.All.Where(rollout => rollout is { IsRunning: true, Deployment: not null }).ToList();
+        var trials = facts.View.Rollouts.Trials.Where(trial => trial.IsRunning).Select(trial => trial.Stored).ToList();
         if (trials.Count >= RolloutTable.MaxTotal || trials.Count(trial => trial.Tenant == tenant) >= RolloutTable.MaxPerNamespace)
         {
             return Finding.Warning(
@@ -117,15 +123,21 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
     private IEnumerable<HeldVersion> HeldVersionsOf(string identity)
     {
         var rollouts = facts.View.Rollouts;
-        var verdicts = rollouts.VersionsOf(identity);
 
         // The holds of a released version are about to be removed.
-        foreach (var proxies in HeldProxies(identity).Where(version => !verdicts.Released.Contains(version.Key)))
+        foreach (var proxies in HeldProxies(identity).Where(held => rollouts.VerdictOn(identity, held.Key) != VersionVerdict.Released))
         {
-            var isRejected = verdicts.Rejected.Contains(proxies.Key);
-            var rejections = rollouts.All.Where(rollout => rollout.IsRestored && rollout.Deployment?.Is(identity, proxies.Key) == true);
-            var rollout = isRejected ? rejections.MaxBy(rejection => rejection.ModifyIndex) : rollouts.TrialOf(identity, proxies.Key);
-            yield return new HeldVersion(identity, proxies.Key, [.. proxies], isRejected, rollout);
+            var running = rollouts.TrialOf(identity, proxies.Key);
+            var isRejected = running is null && rollouts.VerdictOn(identity, proxies.Key) == VersionVerdict.Rejected;
+            var rejections = rollouts.Trials.Where(trial => trial.Verdict is TrialVerdict.Rejected && trial.Plan.Is(identity, proxies.Key));
+            var trial = isRejected ? rejections.MaxBy(rejection => rejection.Stored.ModifyIndex) : running;
+            yield return new HeldVersion(identity, proxies.Key, [.. proxies], isRejected, trial);
         }
+    }
+
+    private bool IsLastResort(HeldVersion version)
+    {
+        var records = GuardedProxiesOf(version.Service).Where(proxy => proxy.Version() == version.Version);
+        return new RegisteredVersion(facts.View.Catalog, version.Service, version.Version, [.. records]).IsLastResort(facts.View.Rollouts);
     }
 }

@@ -6,10 +6,10 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 /// <summary>A version of a guarded deployment that has not been released.</summary>
 /// <param name="Service">The identity of its instances.</param>
 /// <param name="Proxies">Those of its instances that have a hold, each as its sidecar or library.</param>
-/// <param name="Rollout">Its trial, or the rollout that rejected it. Null if it is waiting, or that rollout has been dropped.</param>
-internal sealed record HeldVersion(string Service, string Version, List<ServiceInstance> Proxies, bool IsRejected, Rollout? Rollout)
+/// <param name="Trial">The running one, or the one that rejected it. Null if it is waiting, or that one has been dropped.</param>
+internal sealed record HeldVersion(string Service, string Version, List<ServiceInstance> Proxies, bool IsRejected, Trial? Trial)
 {
-    public bool IsOnTrial => Rollout is { IsRunning: true };
+    public bool IsOnTrial => Trial is { IsRunning: true };
 
     /// <summary>A user's text must not pass for advice, whose commands stand in backticks.</summary>
     public string Name => $"version \"{Version.Replace('`', '\'').Replace('"', '\'')}\" of {Service}";
@@ -17,6 +17,8 @@ internal sealed record HeldVersion(string Service, string Version, List<ServiceI
     public string InstanceCount => Proxies.Count == 1 ? "1 held instance" : $"{Proxies.Count} held instances";
 
     public string PromoteCommand => $"`konsulctl rollout promote {Service} --service-version {Argument}`";
+
+    public string RetryCommand => $"`konsulctl rollout retry {Service} --service-version {Argument}`";
 
     public string AbortCommand => $"`konsulctl rollout abort {Service} --service-version {Argument}`";
 

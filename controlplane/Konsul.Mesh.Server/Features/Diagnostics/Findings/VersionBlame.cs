@@ -58,7 +58,7 @@ internal sealed record VersionBlame(string Cause, List<string> Evidence, string 
     private static VersionBlame Describe(
         MeshFacts facts, HeldVersion version, List<FailureCounts> held, List<FailureCounts> others, FailureKinds kinds)
     {
-        var state = version.IsOnTrial ? "is on trial" : $"was rejected {Finding.Round(facts.Now - version.Rollout!.EndedAt!.Value)} ago";
+        var state = version.Trial?.Stored.EndedAt is { } ended ? $"was rejected {Finding.Round(facts.Now - ended)} ago" : "is on trial";
         var cause = $"The {version.Name} {state}. In the last minute {Share(held)} calls to its held instances failed, "
             + $"against {Share(others)} to the others.";
         var fix = version.IsOnTrial

@@ -12,9 +12,10 @@ rules:
   - {apiGroups: [""], resources: [limitranges, resourcequotas], verbs: [list]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [konsul-injector], verbs: [list, watch]}
   - {apiGroups: [""], resources: [events], verbs: [create]}
-  # Guarded deployments: the condition of a pod's readiness gate, and the Deployment that gets the events.
+  # Guarded deployments: the condition of a pod's readiness gate, the Deployment that gets the events, and whether its old pods can return.
   - {apiGroups: [""], resources: [pods/status], verbs: [patch]}
   - {apiGroups: [apps], resources: [deployments], verbs: [get]}
+  - {apiGroups: [apps], resources: [replicasets], verbs: [list]}
   # For konsulctl check: why pods were refused, and whether Cilium or Calico bypasses the sidecars.
   - {apiGroups: [""], resources: [events], verbs: [list, watch]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [cilium-config], verbs: [get]}

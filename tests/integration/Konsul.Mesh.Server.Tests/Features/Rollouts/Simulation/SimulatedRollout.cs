@@ -24,6 +24,7 @@ internal sealed class SimulatedRollout
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(SimulatedCalls.IntervalSeconds);
     private static readonly CallScope Scope = new("api", null, ["api"], ["api"]);
+    private static readonly TrialFacts Healthy = new(new(null, IsReady: true, null), Share: 0.2, MustPass: false, MayWiden: false);
 
     private readonly ManualTimeProvider _time = new();
     private readonly SimulatedReports _reports;
@@ -66,7 +67,7 @@ internal sealed class SimulatedRollout
             var assessment = Assessment.Of(rollout, Sample(watched, now - rollout.StartedAt), (watched - (2 * Interval)).TotalSeconds);
             if (_scenario.IsDeployment)
             {
-                rollout = DeploymentSteps.Next(assessment, watched - Interval, isReady: true, now) ?? rollout;
+                rollout = TrialSteps.Next(Trial.Of(rollout)!, assessment, Healthy, watched - Interval, now)?.Stored ?? rollout;
                 continue;
             }
 
@@ -85,8 +86,8 @@ internal sealed class SimulatedRollout
         if (_scenario.IsDeployment)
         {
             _isOnTrial = true;
-            var trial = DeploymentSteps.Begin(new DeploymentPlan("api", "v2", ["api"], []), TimeSpan.FromMinutes(2), _time.GetUtcNow());
-            return trial with { Baselines = Assessment.BaselinesOfCanary(before) };
+            var trial = Trial.Begin("", new DeploymentPlan("api", "v2", ["api"], []), TimeSpan.FromMinutes(2), _time.GetUtcNow());
+            return trial.Stored with { Baselines = Assessment.BaselinesOfTrial(before) };
         }
 
         var plan = _scenario.IsCanary ? new CanaryPlan("api", "v1", "v2", [10, 25, 50, 100]) : null;
@@ -128,7 +129,11 @@ internal sealed class SimulatedRollout
 
     private Sample Sample(TimeSpan age, TimeSpan changeAge)
     {
-        var request = new SampleRequest([Scope], [], (long)age.TotalMilliseconds, []) { ChangeAgeMs = (long)changeAge.TotalMilliseconds };
+        var request = new SampleRequest([Scope], [], (long)age.TotalMilliseconds, [])
+        {
+            ChangeAgeMs = (long)changeAge.TotalMilliseconds,
+            IsTrial = _scenario.IsDeployment,
+        };
         var samples = _stores.Take(_scenario.IsDeployment ? 1 : _stores.Count).Select(store =>
         {
             var snapshot = store.Value.Snapshot(age + SampleCollector.BaselinePeriod);

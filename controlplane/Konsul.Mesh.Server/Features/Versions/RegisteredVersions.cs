@@ -2,7 +2,7 @@ using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State.Catalog;
 
-namespace Konsul.Mesh.Server.Features.Rollouts;
+namespace Konsul.Mesh.Server.Features.Versions;
 
 /// <summary>Finds the guarded versions in the catalog, at the cost of what has changed in it. Thread-safe.</summary>
 internal sealed class RegisteredVersions
