@@ -100,6 +100,7 @@ public static class ProxyTranslator
             }
 
             inbound = inbound with { Normalization = ListenerTranslator.Normalization(view), Capture = capture };
+            inbound = inbound with { ShedsCalls = RejectedInstances.ShedsCalls(view, sidecar, topics) };
             var listener = ListenerMapping.ToWire(InboundSettings.Apply(inbound, view.Config, service, sidecar), service);
             listener.Inbound.Capture?.Directory = usesDirectory;
             var served =
@@ -116,9 +117,9 @@ public static class ProxyTranslator
             resources.Add(new EncodedResource(ResourceType.Listener, ResourceNames.Inbound, listener));
         }
 
-        // Where the inbound side depends on the service's own instances, replacing their endpoints is not enough.
-        var refreshable = topics.Contains(Topic.Connect(service)) && outbound.Refreshable.ContainsKey(service)
-            ? outbound.Refreshable.Where(r => r.Key != service).ToDictionary(StringComparer.Ordinal)
+        // Where the inbound side depends on a service's instances, replacing their endpoints is not enough.
+        var refreshable = topics.Any(topic => topic.Kind == TopicKind.Connect && outbound.Refreshable.ContainsKey(topic.Key))
+            ? outbound.Refreshable.Where(r => !topics.Contains(Topic.Connect(r.Key))).ToDictionary(StringComparer.Ordinal)
             : outbound.Refreshable;
         Topic[] intentions = [.. IntentionsTranslator.Topics(service)];
         var all = new HashSet<Topic>(outbound.Topics);

@@ -42,6 +42,9 @@ public sealed record InboundListener
     /// <summary>Whether captured plaintext connections are relayed to the app's port or, in a pod, to any port.</summary>
     public bool IsPermissive { get; init; }
 
+    /// <summary>Whether clients are made to leave, because the instance's version is rejected and other instances serve.</summary>
+    public bool ShedsCalls { get; init; }
+
     /// <summary>App paths exposed without mTLS, on separate ports.</summary>
     public ImmutableArray<ExposePath> Exposed { get; init => field = value.IsDefaultOrEmpty ? [] : value; } = [];
 

@@ -52,4 +52,7 @@ public enum ResponseFlag
 
     /// <summary>Rejected because the proxy is short of memory.</summary>
     OM,
+
+    /// <summary>Closed or refused because the instance's version is rejected.</summary>
+    REJ,
 }

@@ -12,5 +12,11 @@ internal interface IRelayTraffic
     /// <summary>Bytes from the upstream have reached the client.</summary>
     void AddSent(int bytes);
 
-    void RecordUpstreamReset();
+    /// <summary>Bytes have been read, and are about to be delivered.</summary>
+    /// <param name="chunk">Empty if they are spliced.</param>
+    void Inspect(ReadOnlySpan<byte> chunk, bool isFromClient);
+
+    /// <summary>The upstream has stopped sending, with a reset or a FIN.</summary>
+    /// <param name="isExpected">Whether the client had stopped before, or the destination's proxy is draining.</param>
+    void RecordUpstreamEnd(bool isReset, bool isExpected);
 }

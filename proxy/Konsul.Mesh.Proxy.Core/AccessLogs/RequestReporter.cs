@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Konsul.Mesh.Proxy.Core.Authorization;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
@@ -110,6 +111,15 @@ internal sealed class RequestReporter
         }
     }
 
+    /// <summary>Counts a request whose connection is relayed from now on. The request itself is recorded when that ends.</summary>
+    public void RecordUpgrade(ConnectionState connection, ClusterState? called)
+    {
+        if (Edges is { } edges)
+        {
+            (connection.Traffic ?? called?.Traffic)?.HttpEdge(edges, isGrpc: false).AddOutcomes(new(Relayed: 1));
+        }
+    }
+
     public void RecordFallback(FallbackReason reason) => _fallbacks[(int)reason].Inc();
 
     /// <summary>Reports the requests that stay open: streams, WebSockets and calls that hang.</summary>
@@ -158,6 +168,7 @@ internal sealed class RequestReporter
             AbandonedLate = isAbandoned && ended.Duration >= LongPollAfter ? 1 : 0,
             IdleTimeouts = ended is { Flag: ResponseFlag.UT, HasResponse: true, IsPeerFlag: false } ? 1 : 0,
             LateStreams = ended is { IsOverdue: true, StreamLatency: not null } ? 1 : 0,
+            Cut = ended.IsCut ? 1 : 0,
         };
     }
 
@@ -175,6 +186,10 @@ internal sealed class RequestReporter
         { Flag: ResponseFlag.DC, Request.Connection.Denied: true } => CallResult.Denied,
 
         { Flag: ResponseFlag.DC } => CallResult.Success,
+
+        // The proxy of a rejected instance has closed the stream, as that proxy and its caller see it.
+        { Flag: ResponseFlag.REJ } or { Flag: ResponseFlag.UC, HasResponse: true, Endpoint.MayShedCalls: true } => CallResult.Success,
+
         { Status: < 100 or >= 500 } or { Flag: ResponseFlag.UC or ResponseFlag.UT or ResponseFlag.LR } => CallResult.Error,
         { Flag: ResponseFlag.OM } => CallResult.Error,
 

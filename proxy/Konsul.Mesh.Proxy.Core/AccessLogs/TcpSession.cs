@@ -22,6 +22,7 @@ internal sealed class TcpSession : IRelayTraffic
     private long _sent;
     private long _responseTicket;
     private bool _isObserved;
+    private bool _isCut;
 
     public TcpSession(RequestReporter reporter, TrafficRecorders recorders, ListenerState listener, EndPoint? remote)
     {
@@ -83,10 +84,24 @@ internal sealed class TcpSession : IRelayTraffic
         _edge?.AddBytes(0, bytes, ref _responseTicket);
     }
 
-    /// <summary>A reset before the upstream's first byte is a failure. Later ones are how some protocols close.</summary>
-    public void RecordUpstreamReset()
+    public void Inspect(ReadOnlySpan<byte> chunk, bool isFromClient)
     {
-        if (_sent == 0 && !MayBeDenied)
+        // The protocol is unknown.
+    }
+
+    /// <summary>A reset before the upstream's first byte is a failure. A later one is only a cut, because some protocols close so.</summary>
+    public void RecordUpstreamEnd(bool isReset, bool isExpected)
+    {
+        if (!isReset)
+        {
+            return;
+        }
+
+        if (_sent > 0)
+        {
+            _isCut = !isExpected && Endpoint is not { IsWithdrawn: true };
+        }
+        else if (!MayBeDenied && Endpoint is not { MayShedCalls: true })
         {
             Flag = ResponseFlag.UC;
             Observe(Outcome.LocalFailure);
@@ -107,7 +122,12 @@ internal sealed class TcpSession : IRelayTraffic
     /// <param name="isHttp">Whether protocol detection found HTTP, whose requests are reported and logged instead.</param>
     public void End(bool isHttp = false)
     {
-        var flag = Connection is { Denied: true } ? ResponseFlag.INT : Flag;
+        var flag = Connection switch
+        {
+            { Denied: true } => ResponseFlag.INT,
+            { IsEvicted: true } => ResponseFlag.REJ,
+            _ => Flag,
+        };
         OpenMetrics().Closed(flag);
         if (isHttp)
         {
@@ -122,13 +142,18 @@ internal sealed class TcpSession : IRelayTraffic
         var edge = _edge ?? (IsAbandoned && _sent == 0 && flag == ResponseFlag.None ? null : FindEdge());
         var result = flag switch
         {
-            ResponseFlag.None or ResponseFlag.RL => CallResult.Success,
+            ResponseFlag.None or ResponseFlag.RL or ResponseFlag.REJ => CallResult.Success,
             ResponseFlag.INT => CallResult.Denied,
             _ => CallResult.Error,
         };
         if (_edge is null)
         {
             edge?.AddBytes(_received, _sent);
+        }
+
+        if (_isCut && flag == ResponseFlag.None)
+        {
+            edge?.AddOutcomes(new(Cut: 1));
         }
 
         edge?.CloseConnection(wasOpened: _edge is not null, result, flag, Endpoint?.Endpoint.Id, ref _responseTicket);

@@ -81,6 +81,15 @@ internal sealed class EndpointState(
 
     public bool IsRetired => Volatile.Read(ref _retired);
 
+    /// <summary>Whether its instance gets no new calls. A held endpoint is also retired on its release, when another takes over.</summary>
+    public bool IsWithdrawn => IsRetired && !IsReleased;
+
+    /// <summary>Whether it was held and is withdrawn, as after a rejection. Its own proxy then closes its connections and streams.</summary>
+    public bool MayShedCalls => Cluster.IsHeld && IsWithdrawn;
+
+    private bool IsReleased =>
+        Cluster is { IsHeld: true, Parent: { } released } && released.Model.Endpoints.Any(other => other.Endpoint.Id == Endpoint.Id);
+
     /// <summary>How the SNI names it at a mesh gateway.</summary>
     public string SniLabel => field ??= ServiceSni.InstanceLabel(_endpoint.Id);
 

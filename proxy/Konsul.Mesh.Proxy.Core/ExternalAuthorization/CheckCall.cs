@@ -79,7 +79,7 @@ internal sealed class CheckCall(ProxyRequest original, CheckMessage message, boo
             var (status, fields) = ((int)response.StatusCode, ParsedResponse.FieldsOf(response));
             var grpcStatus = RetryRules.GrpcStatusOf(fields);
             hasResponse = true;
-            if (AcceptResponse(status, app is null ? fields.ValueOf(HeaderRules.ResponseFlags) : null, grpcStatus))
+            if (AcceptResponse(status, app is null ? fields.ValueOf(HeaderRules.ResponseFlags) : null, grpcStatus, hasLength: true))
             {
                 // Over HTTP the head decides, whatever becomes of the body.
                 Reply = isGrpc ? null : new(status, fields);
@@ -102,7 +102,7 @@ internal sealed class CheckCall(ProxyRequest original, CheckMessage message, boo
 
     protected override StringValues Field(string name) => message.Fields.ValueOf(name);
 
-    protected override void AbortClient() => ((Requests.IActiveRequest)original).Abort();
+    protected override void AbortClient() => ((Requests.IActiveRequest)original).Abort(Flag);
 
     private static async PooledTask<byte[]?> ReadAsync(HttpContent content, CancellationToken cancellation)
     {

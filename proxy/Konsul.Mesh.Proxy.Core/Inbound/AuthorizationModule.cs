@@ -13,10 +13,11 @@ using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>Decides who may call: by intentions, and by asking the external authorizers that they name.</summary>
+/// <summary>Decides who may call: by intentions, by the external authorizers that they name, and by the verdict on a version.</summary>
 internal sealed class AuthorizationModule : IDisposable
 {
     private readonly OpenTcpConnections _relays;
+    private readonly CallShedder _shedder;
 
     /// <summary>Connections to the authorizers that listen on loopback. The limit on connections to the app does not apply.</summary>
     private readonly AppPool _localAuthorizers;
@@ -32,6 +33,7 @@ internal sealed class AuthorizationModule : IDisposable
         var ofAuthorizers = context.Options with { MaxLocalConnections = int.MaxValue, HostedApp = null, AppSource = IPAddress.Any };
         _localAuthorizers = new AppPool(ofAuthorizers, sockets, time, context.Log);
         Intentions = new ConnectionAuthorizer(identity, time);
+        _shedder = new CallShedder(Intentions, relays, time);
 
         var sender = new CheckSender(route, LocalAuthorizerOf, new RetryingSender(identity, time), time);
         var bodies = new BodyBuffers(context.Options.Buffers, time);
@@ -50,9 +52,14 @@ internal sealed class AuthorizationModule : IDisposable
 
         var checks = snapshot.Gateway?.Checks ?? snapshot.Intentions.Checks;
         _relays.RefuseUnchecked(checks.Count > 0);
+        _shedder.Publish(snapshot.Inbound is { ShedsCalls: true });
     }
 
-    public void Sweep() => Intentions.Sweep();
+    public void Sweep()
+    {
+        Intentions.Sweep();
+        _shedder.Sweep();
+    }
 
     public void Dispose() => _localAuthorizers.Dispose();
 

@@ -18,6 +18,9 @@ namespace Konsul.Mesh.Proxy.Core.Inbound;
 /// </summary>
 internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, RequestReporter reporter, MeshMetrics metrics)
 {
+    /// <summary>A health check sends its request at once.</summary>
+    private static readonly TimeSpan CheckRequestTimeout = TimeSpan.FromSeconds(1);
+
     private TrafficRecorders? _traffic;
 
     /// <summary>Where a connection that is not meant for the mTLS port was going; null to start the handshake.</summary>
@@ -27,7 +30,7 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
             ? original
             : null;
 
-    /// <summary>Relays the connection, or resets it in strict mode.</summary>
+    /// <summary>Relays the connection, or resets it in strict mode and while the instance sheds its calls.</summary>
     public async Task HandleAsync(ListenerState listener, InboundListener inbound, SocketStream peer, IPEndPoint destination)
     {
         if (!inbound.IsPermissive)
@@ -40,17 +43,43 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
         var address = inbound.IsPod ? OriginalDestination.LocalOf(peer).Address.ToString() : inbound.LocalAddress;
         using var entry = relays.EnterUnchecked(peer);
         var traffic = new TcpSession(reporter, _traffic ??= Recorders(listener.Model.Service), listener, peer.RemoteEndPoint);
-        traffic.Flag = ResponseFlag.UF;
+        var input = inbound.ShedsCalls ? new PeekableStream(peer) : null;
         try
         {
+            if (input is not null && !await IsHealthCheckAsync(input))
+            {
+                traffic.Flag = ResponseFlag.REJ;
+                peer.Reset();
+                return;
+            }
+
+            traffic.Flag = ResponseFlag.UF;
             await using var local = await app.ConnectAsync(address, destination.Port, IsHttp(inbound, destination.Port), default);
             traffic.Flag = ResponseFlag.None;
-            await TcpRelay.BetweenAsync(peer, local, peer.Budget, traffic, default);
+            await TcpRelay.BetweenAsync((Stream?)input ?? peer, local, peer.Budget, traffic, default);
         }
         finally
         {
+            traffic.Flag = entry.IsEvicted ? ResponseFlag.REJ : traffic.Flag;
             traffic.End();
         }
+    }
+
+    /// <summary>
+    /// Whether the client is an HTTP check of a server, an agent or a kubelet. A rejected instance must stay healthy to be a last resort,
+    /// whereas a load balancer's check must fail. Any client can claim to be one, and gains only a call to the rejected version.
+    /// </summary>
+    private async Task<bool> IsHealthCheckAsync(PeekableStream client)
+    {
+        using var deadline = new CancellationTokenSource(CheckRequestTimeout, reporter.Time);
+        if (!await client.WaitAsync(deadline.Token))
+        {
+            return false;
+        }
+
+        await client.PeekAsync();
+        var head = client.Peeked.Span;
+        return head.IndexOf("\r\nUser-Agent: Consul Health Check"u8) >= 0 || head.IndexOf("\r\nUser-Agent: kube-probe/"u8) >= 0;
     }
 
     /// <summary>The bytes are not read, so only a declared protocol counts.</summary>

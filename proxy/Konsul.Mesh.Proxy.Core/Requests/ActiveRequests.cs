@@ -1,3 +1,5 @@
+using Konsul.Mesh.Telemetry.Families;
+
 namespace Konsul.Mesh.Proxy.Core.Requests;
 
 /// <summary>
@@ -68,14 +70,14 @@ internal sealed class ActiveRequests
         }
     }
 
-    public void AbortWhere(Func<IActiveRequest, bool> isOver)
+    public void AbortWhere(Func<IActiveRequest, bool> isOver, ResponseFlag reason = ResponseFlag.INT)
     {
         lock (_lock)
         {
             // Iterate over a copy: a request with a pending write removes itself during Abort.
             foreach (var request in _running.Where(isOver).ToList())
             {
-                request.Abort();
+                request.Abort(reason);
             }
         }
     }

@@ -36,6 +36,9 @@ internal readonly record struct CompletedRequest(IRequestView Request, Lane Lane
     /// <summary>Those of the bytes that traffic reports have counted while it was open.</summary>
     public ByteCounts ReportedBytes { get; init; }
 
+    /// <summary>Whether it was upgraded, and the destination then ended it abnormally. A response that breaks off is an error.</summary>
+    public bool IsCut { get; init; }
+
     /// <summary>Whether an attempt failed and was followed by another.</summary>
     public bool IsRetried { get; init; }
 

@@ -19,6 +19,8 @@ internal sealed class ConnectionState
     private readonly Action _abort;
     private volatile IntentionDecision? _decision;
     private volatile ResolvedApp? _app;
+    private volatile bool _isLeaving;
+    private volatile bool _isEvicted;
     private TokenBucket? _cancellations;
     private TokenBucket? _lateCancellations;
 
@@ -113,6 +115,15 @@ internal sealed class ConnectionState
     /// <summary>Sends GOAWAY, so that the client moves to a new connection and loses no call. Set on HTTP/2 connections.</summary>
     public Action? Drain { get; set; }
 
+    /// <summary>Closes it once no request is in flight. Set on a peer's HTTP/1.1 connections, but not on links.</summary>
+    public Action? CloseWhenIdle { get; set; }
+
+    /// <summary>Whether responses tell its client to close it.</summary>
+    public bool IsLeaving => _isLeaving;
+
+    /// <summary>Whether <see cref="Evict"/> has aborted it.</summary>
+    public bool IsEvicted => _isEvicted;
+
     public ActiveRequests Requests { get; } = new();
 
     /// <summary>
@@ -123,6 +134,30 @@ internal sealed class ConnectionState
         _cancellations ?? Interlocked.CompareExchange(ref _cancellations, Listener.CreateCancellationLimit(), null) ?? _cancellations;
 
     public void Abort() => _abort();
+
+    /// <summary>Asks an HTTP client to make its next requests elsewhere. A link's peer picks an instance for each request anyway.</summary>
+    public void Leave()
+    {
+        if (IsHttp && !IsLink && !_isLeaving)
+        {
+            _isLeaving = true;
+            Drain?.Invoke();
+        }
+    }
+
+    /// <summary>Closes it, but lets its requests finish.</summary>
+    public void Evict()
+    {
+        if (IsHttp)
+        {
+            Leave();
+            CloseWhenIdle?.Invoke();
+            return;
+        }
+
+        _isEvicted = true;
+        _abort();
+    }
 
     /// <summary>
     /// Updates <see cref="Cancellations"/>. An HTTP/2 connection may carry many clients' calls, so one that exhausts them is drained. It is

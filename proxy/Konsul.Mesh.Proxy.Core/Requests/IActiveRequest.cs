@@ -1,8 +1,9 @@
 using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Telemetry.Families;
 
 namespace Konsul.Mesh.Proxy.Core.Requests;
 
-/// <summary>An in-flight request that an intention change can abort.</summary>
+/// <summary>An in-flight request that an intention change or a rejection can abort.</summary>
 internal interface IActiveRequest
 {
     /// <summary>The request's index in <see cref="ActiveRequests"/>, for that class's use only.</summary>
@@ -20,5 +21,5 @@ internal interface IActiveRequest
     bool IsAllowedBy(RequestPermissions permissions);
 
     /// <summary>Called only while the request is registered as active.</summary>
-    void Abort();
+    void Abort(ResponseFlag reason);
 }

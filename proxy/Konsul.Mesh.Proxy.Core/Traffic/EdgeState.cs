@@ -77,10 +77,19 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
         }
     }
 
+    public void AddOutcomes(in RequestOutcomes outcomes)
+    {
+        lock (_lock)
+        {
+            Stats.Outcomes = Stats.Outcomes.Plus(outcomes);
+        }
+    }
+
     public void OpenConnection()
     {
         lock (_lock)
         {
+            Stats.Outcomes = Stats.Outcomes.Plus(new(Relayed: 1));
             Stats.Connections++;
             _open++;
         }

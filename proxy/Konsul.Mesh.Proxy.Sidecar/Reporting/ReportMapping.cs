@@ -126,6 +126,8 @@ internal static class ReportMapping
         AbandonedLate = (ulong)outcomes.AbandonedLate,
         IdleTimeouts = (ulong)outcomes.IdleTimeouts,
         LateStreams = (ulong)outcomes.LateStreams,
+        Relayed = (ulong)outcomes.Relayed,
+        Cut = (ulong)outcomes.Cut,
     };
 
     private static CallReport ToWire(CallCount call) => new()

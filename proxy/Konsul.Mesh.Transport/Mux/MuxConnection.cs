@@ -65,6 +65,8 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
     /// <summary>Whether the link is draining or closed.</summary>
     public bool IsLeaving => _state.IsLeaving || _state.Failure is not null;
 
+    internal bool IsServerLeaving => _state.IsServerLeaving;
+
     /// <summary>The event loop that it receives on; null before the first receive, or without loops.</summary>
     public EventLoop? Loop { get; private set; }
 

@@ -124,9 +124,14 @@ internal sealed partial class MuxState
             case MuxFrameType.GoAway when _frame.Detail != (byte)MuxCode.None:
                 Failure = (MuxCode)_frame.Detail;
                 break;
-            case MuxFrameType.GoAway when !IsLeaving:
-                IsLeaving = true;
-                events.Add(new MuxEvent(MuxEventType.Leaving));
+            case MuxFrameType.GoAway:
+                IsServerLeaving |= IsCaller;
+                if (!IsLeaving)
+                {
+                    IsLeaving = true;
+                    events.Add(new MuxEvent(MuxEventType.Leaving));
+                }
+
                 break;
         }
     }

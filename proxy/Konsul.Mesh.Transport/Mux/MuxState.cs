@@ -56,6 +56,9 @@ internal sealed partial class MuxState
     /// <summary>Whether either end has started to drain the link.</summary>
     public bool IsLeaving { get; private set; }
 
+    /// <summary>Whether the server has. A client also drains a link that it merely has no more use for.</summary>
+    public bool IsServerLeaving { get; private set; }
+
     /// <summary>The time of the next <see cref="Receive"/> or <see cref="Read"/>, on any monotonic clock.</summary>
     public TimeSpan Now { get; set; }
 
@@ -118,6 +121,7 @@ internal sealed partial class MuxState
         if (!IsCaller)
         {
             Append(new MuxFrame(MuxFrameType.GoAway, (byte)MuxCode.None, 0, 0, 0));
+            IsServerLeaving = true;
         }
 
         IsLeaving = true;

@@ -37,6 +37,9 @@ public sealed class MuxStream : DuplexStream, IValueTaskSource<int>, IValueTaskS
     /// <summary>Whether its link is draining or closed.</summary>
     public bool IsLeaving => _connection.IsLeaving;
 
+    /// <summary>Whether the server of its link has begun to drain it, as a proxy does before it stops.</summary>
+    public bool IsServerLeaving => _connection.IsServerLeaving;
+
     /// <summary>Whether the peer reported that it processed nothing sent since its last data, so a retry is safe.</summary>
     public bool IsUnprocessed => State.IsUnprocessed;
 

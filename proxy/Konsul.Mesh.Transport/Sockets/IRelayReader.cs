@@ -6,6 +6,9 @@ public interface IRelayReader : IDisposable
     /// <summary>The largest chunk that is copied: three TLS records.</summary>
     const int MaxCopiedChunk = 48 * 1024;
 
+    /// <summary>The current chunk; empty if it is spliced, and so never leaves the kernel.</summary>
+    ReadOnlySpan<byte> Chunk { get; }
+
     /// <summary>Drops the current chunk, which must have been written, and reads the next.</summary>
     /// <returns>Its length; 0 at the end of the input.</returns>
     ValueTask<int> ReadAsync(CancellationToken cancellation);

@@ -44,6 +44,8 @@ public sealed class SocketRelayReader : IRelayReader
         }
     }
 
+    public ReadOnlySpan<byte> Chunk => _receive.Bytes.Span;
+
     /// <summary>Whether the current chunk is in a pipe.</summary>
     internal bool IsSpliced => _receive.Pipe is not null;
 

@@ -56,6 +56,7 @@ const flagMeanings: Record<string, string | undefined> = {
   DC: 'Client disconnected',
   INT: 'Denied by an intention',
   NI: 'The proxy has no certificate',
+  REJ: 'The version is rejected',
 };
 
 export function Flags({ stats }: { stats: CallStats }) {

@@ -36,6 +36,9 @@ internal sealed record CallMetric(string Name, string Outcome, double MinRise, F
         new("redirects", "were redirected", 0.1, c => OfAdmitted(c, c.Outcomes.Redirects)) { MinRiseBetweenSubsets = 0.02 },
         SlowerThan(baseline, quantile: 0.99, minRise: 0.03),
         new("unrouted", "matched no host or route", 0.02, c => new(c.Outcomes.Unrouted, c.Calls + c.Outcomes.Unrouted)),
+
+        // Among the relayed connections alone, which plain requests would dilute. An interval may end more of them than it begins.
+        new("cut", "were cut off", 0.02, c => new(c.Outcomes.Cut, Math.Max(c.Outcomes.Relayed, c.Outcomes.Cut))),
     ];
 
     /// <summary>The share of calls that did not get what they asked for, for any reason.</summary>

@@ -7,7 +7,8 @@ namespace Konsul.Mesh.Server.Features.Rollouts;
 /// <summary>
 /// Turns the reports of a period into counts of the calls that started in it. A long call is reported twice: as overdue while it is open,
 /// and as late when it ends. It counts the first time. Of its end only an error counts, and only if it became overdue in this period,
-/// because the calls that an earlier change left hanging are not the fault of this one.
+/// because the calls that an earlier change left hanging are not the fault of this one. Likewise, no more connections count as cut than
+/// have begun in this period.
 /// </summary>
 internal static class StartedCalls
 {
@@ -15,6 +16,7 @@ internal static class StartedCalls
     public static IEnumerable<CallCounts> Of(IEnumerable<TrafficStats> intervals)
     {
         var open = 0L;
+        var uncut = 0L;
         foreach (var stats in intervals)
         {
             var overdue = stats.CountOf(RequestOutcome.Overdue);
@@ -25,11 +27,16 @@ internal static class StartedCalls
             // Reports do not say which late calls failed, so the earlier ones get their share of the errors.
             var earlierShare = late > 0 ? (double)(late - lateOfThisPeriod) / late : 0;
             var earlierErrors = (long)Math.Round(earlierShare * stats.CountOf(RequestOutcome.LateErrors));
+
+            uncut += stats.CountOf(RequestOutcome.Relayed);
+            var cut = Math.Min(stats.CountOf(RequestOutcome.Cut), uncut);
+            uncut -= cut;
+
             var started = stats.Requests + stats.Connections + overdue - late;
             var latency = LatencyOf(stats, late - stats.CountOf(RequestOutcome.LateStreams));
             yield return new(started, Math.Max(0, stats.Errors - earlierErrors), stats.Denied, stats.ClientErrors, latency)
             {
-                Outcomes = OutcomesOf(stats),
+                Outcomes = OutcomesOf(stats) with { Cut = cut },
             };
         }
     }
@@ -54,5 +61,6 @@ internal static class StartedCalls
         stats.CountOf(RequestOutcome.Retried),
         stats.CountOf(RequestOutcome.Redirects),
         stats.CountOf(RequestOutcome.Unrouted),
-        stats.CountOf(RequestOutcome.Unexamined));
+        stats.CountOf(RequestOutcome.Unexamined),
+        stats.CountOf(RequestOutcome.Relayed));
 }

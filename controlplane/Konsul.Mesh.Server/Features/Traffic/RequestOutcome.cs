@@ -20,4 +20,6 @@ internal enum RequestOutcome
     AbandonedLate,
     IdleTimeouts,
     LateStreams,
+    Relayed,
+    Cut,
 }

@@ -15,7 +15,7 @@ internal sealed class TrafficStats
     public const int ConnectionsIndex = 3;
     public const int OpenIndex = 4;
     public const int MaxFlags = 32;
-    public const int OutcomeCount = (int)RequestOutcome.LateStreams + 1;
+    public const int OutcomeCount = (int)RequestOutcome.Cut + 1;
     private const int RequestBytesIndex = 5;
     private const int ResponseBytesIndex = 6;
     private const int LatencyIndex = 7;
@@ -212,6 +212,10 @@ internal sealed class TrafficStats
         AddOutcome(RequestOutcome.AbandonedLate, Math.Min(outcomes.AbandonedLate, Math.Min(outcomes.Abandoned, requests)));
         AddOutcome(RequestOutcome.IdleTimeouts, Math.Min(outcomes.IdleTimeouts, requests));
         AddOutcome(RequestOutcome.LateStreams, Math.Min(outcomes.LateStreams, Math.Min(outcomes.Late, requests)));
+
+        // A connection begins and ends in different intervals, and an upgraded one counts as a request only when it ends.
+        AddOutcome(RequestOutcome.Relayed, Math.Min(outcomes.Relayed, ReportValidator.MaxCount));
+        AddOutcome(RequestOutcome.Cut, Math.Min(outcomes.Cut, ReportValidator.MaxCount));
     }
 
     /// <summary>Limited so that the sum of two cannot overflow.</summary>

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.Resilience;
@@ -179,7 +180,8 @@ internal sealed class FastPathSender(FastPathRequest request, IFastPathClient cl
     private PooledTask<Exception?> RelayAsync(IUpstreamExchange exchange)
     {
         ref readonly var response = ref exchange.Response;
-        if (_isResponseAccepted = request.AcceptResponse(response.Status, response.Flags, response.Head.GrpcStatus))
+        var hasLength = response.Framing is BodyFraming.Length or BodyFraming.None;
+        if (_isResponseAccepted = request.AcceptResponse(response.Status, response.Flags, response.Head.GrpcStatus, hasLength))
         {
             Upload?.StopBuffering();
         }

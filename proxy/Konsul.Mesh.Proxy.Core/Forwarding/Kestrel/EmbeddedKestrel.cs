@@ -89,12 +89,19 @@ internal sealed class EmbeddedKestrel : IAsyncDisposable
         lent.Features.Set(requestLines);
         if (isHttp2)
         {
-            state.Drain = () => lent.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+            state.Drain = lent.RequestClose;
+        }
+        else if (state is { Peer: not null, IsLink: false })
+        {
+            state.CloseWhenIdle = lent.RequestClose;
         }
 
         var isAccepted = TryEnqueue(lent, isHttp2 ? _transport.Http2 : _transport.Http1);
         await _starting!;
         await (isAccepted ? lent.Returned : lent.DisposeAsync().AsTask());
+
+        // A tunnel must not keep Kestrel's objects alive.
+        state.CloseWhenIdle = null;
 
         // Kestrel has answered input that is not HTTP/1.x by itself.
         if (requestLines is { HasUnparsedInput: true })

@@ -55,6 +55,9 @@ internal sealed class LentConnection : ConnectionContext
         _upgraded.Add(tunnel);
     }
 
+    /// <summary>Makes Kestrel close it after the requests in flight.</summary>
+    public void RequestClose() => Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+
     public override void Abort(ConnectionAbortedException abortReason) => Connection.Abort();
 
     public override async ValueTask DisposeAsync()

@@ -30,7 +30,7 @@ internal static class GrpcStatus
     /// <summary>The status to record for a call that ended without one.</summary>
     public static int OfAborted(ResponseFlag flag) => flag switch
     {
-        ResponseFlag.DC => Parse(Cancelled),
+        ResponseFlag.DC or ResponseFlag.REJ => Parse(Cancelled),
         ResponseFlag.UT => Parse(DeadlineExceeded),
         ResponseFlag.INT => Parse(PermissionDenied),
         ResponseFlag.UC => Parse(Unavailable),

@@ -27,6 +27,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     : IRequestView, IActiveRequest, IEditedRequest
 {
     private bool _hasResponse;
+    private volatile bool _isResponseStreamed;
     private long _respondedAt;
 
     public ConnectionState Connection => connection;
@@ -231,8 +232,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     /// <summary>Records the head of an upstream's response.</summary>
     /// <param name="flags">Those of a peer's local reply. A flag that only a newer peer knows counts as none.</param>
+    /// <param name="hasLength">Whether the length of its body is known.</param>
     /// <returns>False when it is discarded for a retry.</returns>
-    public bool AcceptResponse(int status, string? flags, int? grpcStatus)
+    public bool AcceptResponse(int status, string? flags, int? grpcStatus, bool hasLength)
     {
         if (Cluster is not null && !Attempts.Accepts(status, flags, grpcStatus))
         {
@@ -240,6 +242,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         }
 
         (_hasResponse, _respondedAt) = (true, services.Time.GetTimestamp());
+        _isResponseStreamed = !hasLength;
         OnStatus?.Invoke(status);
         PeerFlag = flags is not null && Enum.TryParse(flags, out ResponseFlag flag) && Enum.GetName(flag) == flags ? flag : default;
         return true;
@@ -258,15 +261,16 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         await new LoopSwitch(loop);
     }
 
-    OpenRequest IActiveRequest.Describe() => new(this, Started, IsGrpc, _hasResponse, Called);
+    OpenRequest IActiveRequest.Describe() =>
+        new(this, Started, IsGrpc, _hasResponse, Called) { StreamingSince = _isResponseStreamed ? _respondedAt : null };
 
     /// <summary>Thread-safe while the request runs: the state that it reads no longer changes.</summary>
     bool IActiveRequest.IsAllowedBy(RequestPermissions permissions) =>
         RequestAuthorizer.Allows(permissions, this, new(services.Tokens, this, Target.Text, metrics: null));
 
-    void IActiveRequest.Abort()
+    void IActiveRequest.Abort(ResponseFlag reason)
     {
-        Flag = ResponseFlag.INT;
+        Flag = reason;
         AbortClient();
     }
 
@@ -280,6 +284,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         (Started, Lane, Flag, PeerFlag) = (services.Time.GetTimestamp(), Lane.Reject, ResponseFlag.None, ResponseFlag.None);
         (Cluster, Tokens, BytesRelayed, TrailingGrpcStatus) = (null, null, null, null);
         (_hasResponse, IsOverdue) = (false, false);
+        _isResponseStreamed = false;
         IsRepeat = false;
         connection.Requests.Enter(this);
         connection.Pending.Dispose();

@@ -15,6 +15,8 @@ internal sealed class HandoverRelayReader(StreamConnection connection, Func<IRel
     private byte[] _prefetched = [];
     private IRelayReader? _direct;
 
+    public ReadOnlySpan<byte> Chunk => _direct is null ? _prefetched : _direct.Chunk;
+
     public ValueTask<int> ReadAsync(CancellationToken cancellation)
     {
         if (_createDirect is not null && connection.TryDetachInput())

@@ -7,6 +7,7 @@ internal sealed class OpenTcpConnections
 {
     private readonly HashSet<SocketStream> _open = [];
     private readonly HashSet<SocketStream> _unchecked = [];
+    private readonly HashSet<SocketStream> _evicted = [];
     private bool _refusesUnchecked;
 
     public int Count
@@ -59,6 +60,19 @@ internal sealed class OpenTcpConnections
         Array.ForEach(refused, Abort);
     }
 
+    /// <summary>Aborts the connections of <see cref="EnterUnchecked"/>, and marks their entries.</summary>
+    public void EvictUnchecked()
+    {
+        SocketStream[] evicted;
+        lock (_open)
+        {
+            evicted = [.. _unchecked];
+            _evicted.UnionWith(evicted);
+        }
+
+        Array.ForEach(evicted, Abort);
+    }
+
     public void AbortAll()
     {
         SocketStream[] open;
@@ -73,17 +87,28 @@ internal sealed class OpenTcpConnections
     /// <summary>Closes a connection at once, and fails its pending operations.</summary>
     public static void Abort(SocketStream client) => client.Dispose();
 
+    private bool IsEvicted(SocketStream client)
+    {
+        lock (_open)
+        {
+            return _evicted.Contains(client);
+        }
+    }
+
     private void Leave(SocketStream client)
     {
         lock (_open)
         {
             _open.Remove(client);
             _unchecked.Remove(client);
+            _evicted.Remove(client);
         }
     }
 
     internal readonly struct Entry(OpenTcpConnections relays, SocketStream client) : IDisposable
     {
+        public bool IsEvicted => relays.IsEvicted(client);
+
         public void Dispose() => relays.Leave(client);
     }
 }

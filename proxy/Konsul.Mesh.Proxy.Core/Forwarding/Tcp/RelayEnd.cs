@@ -27,6 +27,8 @@ internal sealed class RelayEnd(Stream stream)
     /// <summary>Whether this end can be half-closed, and <see cref="Reset"/> fails its pending reads and writes.</summary>
     public bool IsCanceledByReset => _carrier is MuxStream or LoopStream;
 
+    public bool IsDraining => _carrier is MuxStream { IsServerLeaving: true };
+
     public bool HasWriteFailed => _writeError is not null;
 
     public static bool IsConnectionError(Exception e) =>

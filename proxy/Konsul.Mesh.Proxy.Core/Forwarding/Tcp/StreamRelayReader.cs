@@ -15,6 +15,8 @@ internal sealed class StreamRelayReader(Stream source, BufferBudget budget) : IR
     /// <summary>The zero-byte read that ended the last chunk by not completing, or the error that ended it.</summary>
     private ValueTask<int>? _waiting;
 
+    public ReadOnlySpan<byte> Chunk => _block is null ? [] : _block.Memory.Span[.._count];
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<int> ReadAsync(CancellationToken cancellation)
     {

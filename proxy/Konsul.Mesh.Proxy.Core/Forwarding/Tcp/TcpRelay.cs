@@ -20,6 +20,7 @@ internal sealed class TcpRelay : IDisposable
     private readonly BufferBudget _budget;
     private readonly Func<int, CancellationToken, ValueTask>? _pace;
     private volatile bool _isAborted;
+    private volatile bool _hasClientEnded;
 
     private TcpRelay(Stream client, Stream upstream, BufferBudget budget, Func<int, CancellationToken, ValueTask>? pace)
     {
@@ -84,6 +85,7 @@ internal sealed class TcpRelay : IDisposable
             using var reader = from.CreateReader(to, isClient: from == _client, maySplice: _pace is null, _budget);
             while (await reader.ReadAsync(cancellation) is > 0 and var count)
             {
+                traffic?.Inspect(reader.Chunk, isFromClient: from == _client);
                 if (_pace is not null)
                 {
                     await _pace(count, _ended.Token);
@@ -119,15 +121,27 @@ internal sealed class TcpRelay : IDisposable
 
         if (!_isAborted && !_ended.IsCancellationRequested)
         {
-            if (isReset && from == _upstream)
+            // A copy also ends when its receiver is gone, which says nothing about its sender.
+            if (isReset || !to.HasWriteFailed)
             {
-                traffic?.RecordUpstreamReset();
+                RecordEnd(from, isReset, traffic);
             }
 
             await (isReset ? AbortAfterDrainAsync(to) : FinishAsync(to));
         }
 
         return total;
+    }
+
+    private void RecordEnd(RelayEnd sender, bool isReset, IRelayTraffic? traffic)
+    {
+        if (sender == _client)
+        {
+            _hasClientEnded = true;
+            return;
+        }
+
+        traffic?.RecordUpstreamEnd(isReset, isExpected: _hasClientEnded || _client.IsDraining || _upstream.IsDraining);
     }
 
     private async Task FinishAsync(RelayEnd to)

@@ -121,7 +121,8 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
             fields.Remove(HeaderRules.ResponseFlags);
         }
 
-        if (!context.AcceptResponse(status, fields.ValueOf(HeaderRules.ResponseFlags), RetryRules.GrpcStatusOf(fields)))
+        var statesLength = fields.Contains("Content-Length");
+        if (!context.AcceptResponse(status, fields.ValueOf(HeaderRules.ResponseFlags), RetryRules.GrpcStatusOf(fields), statesLength))
         {
             return false;
         }
@@ -210,7 +211,8 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
     private void CloseIfNotReusable()
     {
         var isEarly = !context.Body.IsReceived && context.Connection.IsLink && context.Affinity is null && !context.IsGrpc;
-        if ((context.Services.Drain.ClosesConnections || isEarly) && HttpProtocol.IsHttp11(context.Protocol))
+        var isLeaving = context.Services.Drain.ClosesConnections || context.Connection.IsLeaving;
+        if ((isLeaving || isEarly) && HttpProtocol.IsHttp11(context.Protocol))
         {
             context.Http.Response.Headers.Connection = "close";
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Konsul.Mesh.Http.Http1;
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Proxy.Core.Authorization;
 using Konsul.Mesh.Proxy.Core.Clusters;
@@ -43,13 +44,18 @@ internal sealed class Tunnel : IActiveRequest
     private ByteCounts _reported;
     private bool _hasEnded;
 
-    private Tunnel(RequestContext request, TunnelClient client, Stream upstream, TimeSpan idleTimeout, TimeProvider time)
+    private Tunnel(RequestContext request, TunnelClient client, UpgradedContent upstream, TimeSpan idleTimeout, TimeProvider time)
     {
         _request = new UpgradedRequest(request);
         _services = request.Services;
         _client = client;
-        _upstream = upstream;
-        _activity = new TunnelActivity(idleTimeout, time);
+        _upstream = upstream.Connection;
+        _activity = new TunnelActivity(idleTimeout, time) { IsWebSocket = Upgrade.IsToWebSocket(request.Http) };
+        if (!upstream.Received.IsEmpty)
+        {
+            _activity.Inspect(upstream.Received.Span, isFromClient: false);
+        }
+
         _time = time;
         _started = request.Started;
         _latency = time.GetElapsedTime(_started);
@@ -70,12 +76,14 @@ internal sealed class Tunnel : IActiveRequest
     int IActiveRequest.Slot { get; set; }
 
     /// <summary>Puts a tunnel in the place of a request whose response has started. <see cref="RunAsync"/> must follow.</summary>
-    /// <param name="upstream">Owned.</param>
+    /// <param name="upstream">Its connection is owned.</param>
     /// <param name="idleTimeout">May be infinite.</param>
-    public static Tunnel Replace(RequestContext request, TunnelClient client, Stream upstream, TimeSpan idleTimeout, TimeProvider time)
+    public static Tunnel Replace(
+        RequestContext request, TunnelClient client, UpgradedContent upstream, TimeSpan idleTimeout, TimeProvider time)
     {
         var tunnel = new Tunnel(request, client, upstream, idleTimeout, time);
         request.Connection.Requests.Replace(request, tunnel);
+        request.Services.Reporter.RecordUpgrade(request.Connection, tunnel._called);
 
         // A changed intention may have aborted the request until just now.
         if (request.Flag != ResponseFlag.None)
@@ -110,13 +118,14 @@ internal sealed class Tunnel : IActiveRequest
 
     public void Abort() => _client.Abort();
 
-    void IActiveRequest.Abort()
+    void IActiveRequest.Abort(ResponseFlag reason)
     {
-        _flag = ResponseFlag.INT;
+        _flag = reason;
         Abort();
     }
 
-    OpenRequest IActiveRequest.Describe() => new(_request, _started, IsGrpc: false, HasResponse: true, _called);
+    OpenRequest IActiveRequest.Describe() =>
+        new(_request, _started, IsGrpc: false, HasResponse: true, _called) { StreamingSince = _started };
 
     ByteCounts IActiveRequest.TakeUnreportedBytes()
     {
@@ -155,6 +164,7 @@ internal sealed class Tunnel : IActiveRequest
             Called = _called,
             Endpoint = _endpoint,
             HasResponse = true,
+            IsCut = activity.IsCut && flag == ResponseFlag.None && _endpoint is not { IsWithdrawn: true },
             IsRetried = _isRetried,
             IsOverdue = IsOverdue,
         };

@@ -28,6 +28,10 @@ internal static class Upgrade
         HttpMethods.IsConnect(http.Request.Method)
         && http.Features.Get<IHttpExtendedConnectFeature>() is { IsExtendedConnect: true, Protocol: WebSocket };
 
+    /// <summary>Whether the protocol that the response has switched to is WebSocket.</summary>
+    public static bool IsToWebSocket(HttpContext http) =>
+        IsWebSocketOverHttp2(http) || WebSocket.Equals(http.Response.Headers.Upgrade, StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Declines h2c and TLS: requests inside such a tunnel would bypass intentions and could forge an identity.</summary>
     public static void RemoveHttpOffers(IHeaderDictionary headers)
     {
@@ -86,7 +90,7 @@ internal static class Upgrade
             }
 
             context.BytesRelayed = upstream.Received.Length;
-            context.Tunnel = Tunnel.Replace(context, client, upstream.Connection, idleTimeout, time);
+            context.Tunnel = Tunnel.Replace(context, client, upstream, idleTimeout, time);
             context.Upgraded = null;
         }
         catch (Exception e) when (RelayEnd.IsConnectionError(e))

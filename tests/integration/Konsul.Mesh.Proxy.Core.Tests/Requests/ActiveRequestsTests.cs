@@ -1,5 +1,6 @@
 using Konsul.Mesh.Model.Authorization;
 using Konsul.Mesh.Proxy.Core.Requests;
+using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.TestKit;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Requests;
@@ -83,7 +84,7 @@ public sealed class ActiveRequestsTests
 
         public bool IsAllowedBy(RequestPermissions permissions) => true;
 
-        public void Abort()
+        public void Abort(ResponseFlag reason)
         {
             Aborts++;
             OnAbort?.Invoke();

@@ -31,7 +31,7 @@ public sealed class WebSocketReportTests
         socket.Dispose();
         var (_, closed) = await web.EdgeAsync(stats => stats.Requests == 1);
 
-        Assert.Equal(0, open.Requests);
+        Assert.Equal((0, 1), (open.Requests, open.Outcomes.Relayed));
         Assert.InRange(closed.RequestBytes, 0, MessageBytes / 2);
         Assert.Equal((1, new RequestOutcomes(Late: 1, LateStreams: 1)), (closed.Latency[0], closed.Outcomes));
     }

@@ -1,0 +1,65 @@
+using Konsul.Mesh.State.Rollouts;
+using Konsul.Mesh.Wire.V1;
+
+namespace Konsul.Mesh.Server.Tests.Features.Rollouts;
+
+public sealed class CutConnectionTests : DeployedServer
+{
+    [Fact]
+    public async Task Version_ThatCutsItsFewWebSocketsAmongManyRequests_IsRejected()
+    {
+        await StartTrialAsync("b");
+
+        await PassAsync(30, With(ToOld(), relayed: 4), With(ToHeld(count: 1000), relayed: 1, cut: 1));
+
+        Assert.Equal((RolloutStatus.Reverted, "cut"), (Latest.Status, Latest.Evidence[0].Metric));
+    }
+
+    [Fact]
+    public async Task Protocol_ThatAlwaysEndsWithAReset_IsNoRegression()
+    {
+        await PassAsync(60, With(ToOld(), relayed: 40, cut: 40));
+        await DeployAsync("b");
+
+        await PassAsync(75, With(ToOld(), relayed: 40, cut: 40), With(ToHeld(), relayed: 10, cut: 10));
+
+        Assert.Equal(RolloutStatus.Passed, Latest.Status);
+    }
+
+    [Fact]
+    public async Task Change_AfterWhichConnectionsAreCut_IsReverted()
+    {
+        await PassAsync(60, With(Calls(), relayed: 10));
+        await GuardAsync(Router);
+
+        await PassAsync(20, With(Calls(), relayed: 10, cut: 10));
+
+        Assert.Equal((RolloutStatus.Reverted, "cut"), (Current.Status, Current.Evidence[0].Metric));
+    }
+
+    [Fact]
+    public async Task Change_DuringWhichEarlierConnectionsAreCut_Passes()
+    {
+        await PassAsync(60, With(Calls(), relayed: 10));
+        await GuardAsync(Router);
+
+        await PassAsync(20, With(Calls(), relayed: 0, cut: 30));
+        await PassAsync(120, With(Calls(), relayed: 10));
+
+        Assert.Equal(RolloutStatus.Passed, Current.Status);
+    }
+
+    [Fact]
+    public async Task Baseline_OfProxiesThatReportNoCuts_IsNotCompared()
+    {
+        await PassAsync(60, Calls());
+        await GuardAsync(Router);
+
+        await PassAsync(120, With(Calls(), relayed: 10, cut: 10));
+
+        Assert.Equal(RolloutStatus.Passed, Current.Status);
+    }
+
+    private static EdgeReport With(EdgeReport edge, ulong relayed, ulong cut = 0) =>
+        new(edge) { Outcomes = new() { Relayed = relayed, Cut = cut } };
+}
