@@ -106,7 +106,13 @@ public sealed class ShedCallsTests : IAsyncDisposable
 
         await RejectAsync();
         Pass(seconds);
-        await Eventually.TrueAsync(() => { Pass(seconds: 1); return call.IsCompleted; }, () => "the call is open");
+        await Eventually.TrueAsync(
+            () =>
+            {
+                Pass(seconds: 1);
+                return call.IsCompleted;
+            },
+            () => "the call is open");
 
         using var response = await call;
         var status = response.Headers.Concat(response.TrailingHeaders).Single(field => field.Key == "grpc-status");
@@ -190,12 +196,15 @@ public sealed class ShedCallsTests : IAsyncDisposable
         await EchoAsync(socket);
     }
 
-    [Fact]
-    public async Task WebSocket_ThatTheAppResetsAfterItsRelease_IsCut()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task WebSocket_OutlivesARelease_AndIsCutIfTheAppResetsIt(int httpVersion)
     {
         await StartAsync(ServiceProtocol.Http);
-        using var socket = await OpenWebSocketAsync();
+        using var socket = await OpenWebSocketAsync(isHttp2: httpVersion == 2);
         await _web.SetEndpointsAsync("api", ("new", _api.InboundPort));
+        await EchoAsync(socket);
 
         await socket.SendAsync(new byte[1], WebSocketMessageType.Text, endOfMessage: true, default);
         await Assert.ThrowsAsync<WebSocketException>(() => socket.ReceiveAsync(new byte[1], default));
@@ -222,10 +231,12 @@ public sealed class ShedCallsTests : IAsyncDisposable
         Assert.Equal((0, 0), (sent.Errors, sent.Outcomes.Cut));
     }
 
-    private async Task<ClientWebSocket> OpenWebSocketAsync()
+    private async Task<ClientWebSocket> OpenWebSocketAsync(bool isHttp2 = false)
     {
         var socket = new ClientWebSocket();
-        await socket.ConnectAsync(new Uri($"ws://127.0.0.1:{_port}/"), default);
+        socket.Options.HttpVersion = isHttp2 ? HttpVersion.Version20 : HttpVersion.Version11;
+        socket.Options.HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact;
+        await socket.ConnectAsync(new Uri($"ws://127.0.0.1:{_port}/"), _client, default);
         await EchoAsync(socket);
         return socket;
     }

@@ -14,10 +14,13 @@ public sealed class CutConnectionTests : IAsyncDisposable
 {
     private const string Upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n";
 
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
     private static readonly byte[] ServerClose = [0x88, 0];
     private static readonly byte[] ClientClose = [0x88, 0x80, 1, 2, 3, 4];
 
     private readonly CertFactory _certs = new();
+    private readonly ManualTimeProvider _apiTime = new(TimeProvider.System.GetUtcNow());
+    private readonly ManualTimeProvider _webTime = new(TimeProvider.System.GetUtcNow());
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly Socket _client = new(SocketType.Stream, ProtocolType.Tcp);
     private Socket _app = null!;
@@ -90,6 +93,37 @@ public sealed class CutConnectionTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task TcpConnection_ResetAfterTheAppsFin_IsNotCut()
+    {
+        await OpenTcpAsync(Path.Kmux);
+        _app.Shutdown(SocketShutdown.Send);
+        await EndedAsync(_client);
+
+        await EndAsync(Ending.AppResets);
+
+        await AssertBothReportAsync(HasClosed, cut: 0);
+    }
+
+    /// <summary>Only the destination's clock reaches the end of the timeout.</summary>
+    [Fact]
+    public async Task WebSocket_ThatTheDestinationsIdleTimeoutEnds_IsNotCut()
+    {
+        await OpenWebSocketAsync(Path.Kmux);
+
+        _webTime.Advance(IdleTimeout - TimeSpan.FromSeconds(1));
+        await Eventually.TrueAsync(
+            () =>
+            {
+                _apiTime.Advance(IdleTimeout);
+                return _client.Poll(TimeSpan.Zero, SelectMode.SelectRead);
+            },
+            () => "the WebSocket is open");
+
+        Assert.Equal(0, (await _api.EdgeAsync(stats => stats.Requests == 1)).Stats.Outcomes.Cut);
+        Assert.Equal(0, (await _web.EdgeAsync(stats => stats.Requests == 1)).Stats.Outcomes.Cut);
+    }
+
+    [Fact]
     public async Task Connection_ToAnInstanceThatWasWithdrawn_IsNotCut()
     {
         await OpenWebSocketAsync(Path.Kmux);
@@ -105,7 +139,14 @@ public sealed class CutConnectionTests : IAsyncDisposable
     {
         await OpenTcpAsync(Path.Kmux);
 
-        await _api.Engine.DrainAsync(TimeSpan.FromMilliseconds(500));
+        var drain = _api.Engine.DrainAsync(TimeSpan.FromSeconds(2));
+        await Eventually.TrueAsync(
+            () =>
+            {
+                _apiTime.Advance(TimeSpan.FromMilliseconds(100));
+                return drain.IsCompleted;
+            },
+            () => "the drain goes on");
 
         await AssertBothReportAsync(HasClosed, cut: 0);
     }
@@ -150,9 +191,9 @@ public sealed class CutConnectionTests : IAsyncDisposable
     private async Task ConnectAsync(ServiceProtocol protocol, Path path, string first, Lane lane = Lane.Fast)
     {
         _listener.Start();
-        var options = Sidecar.LongTimeouts with { UseKmux = path != Path.Tls, FastestLane = lane };
-        _api = await Sidecar.ForAppAsync(_certs, "api", ((IPEndPoint)_listener.LocalEndpoint).Port, protocol, options);
-        _web = await Sidecar.StartAsync(_certs, "web", options);
+        var options = Sidecar.LongTimeouts with { UseKmux = path != Path.Tls, FastestLane = lane, StreamIdleTimeout = IdleTimeout };
+        _api = await Sidecar.ForAppAsync(_certs, "api", ((IPEndPoint)_listener.LocalEndpoint).Port, protocol, options, _apiTime);
+        _web = await Sidecar.StartAsync(_certs, "web", options, time: _webTime);
         var port = await _web.AddUpstreamAsync("api", protocol, ("a", _api.InboundPort));
         await _client.ConnectAsync(IPAddress.Loopback, path == Path.Gateway ? await _web.AddIngressAsync(usesTls: false) : port);
         await _client.SendAsync(Encoding.ASCII.GetBytes(first));

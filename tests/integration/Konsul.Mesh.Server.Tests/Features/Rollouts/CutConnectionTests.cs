@@ -1,3 +1,5 @@
+using System.Text;
+using Konsul.Mesh.State.Commands;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.Wire.V1;
 
@@ -58,6 +60,20 @@ public sealed class CutConnectionTests : DeployedServer
         await PassAsync(120, With(Calls(), relayed: 10, cut: 10));
 
         Assert.Equal(RolloutStatus.Passed, Current.Status);
+    }
+
+    [Fact]
+    public void StoredOutcomes_WithoutRelayedConnections_HaveOnlyTheMembersOfEarlierReleases()
+    {
+        Assert.Contains("\"Unexamined\":0}", Stored(new(Retried: 1)), StringComparison.Ordinal);
+        Assert.Contains("\"Unexamined\":0,\"Relayed\":2,\"Cut\":1}", Stored(new(Relayed: 2, Cut: 1)), StringComparison.Ordinal);
+
+        static string Stored(CallOutcomes outcomes)
+        {
+            var counts = new CallCounts(2, 0, 0, 0, []) { Outcomes = outcomes };
+            var rollout = new Rollout { Id = "a", Stamp = new(), Entries = [], Baselines = [new(new("dc1", 0), counts, counts, [], 5)] };
+            return Encoding.UTF8.GetString(CommandCodec.Encode(new SetDeployment { Rollout = rollout }));
+        }
     }
 
     private static EdgeReport With(EdgeReport edge, ulong relayed, ulong cut = 0) =>
