@@ -89,7 +89,7 @@ internal sealed class TcpSession : IRelayTraffic
         // The protocol is unknown.
     }
 
-    /// <summary>A reset before the upstream's first byte is a failure. A later one is only a cut, because some protocols close so.</summary>
+    /// <summary>A reset before the upstream's first byte is a failure. A later one is only a cut: some protocols close so.</summary>
     public void RecordUpstreamEnd(bool isReset, bool isExpected)
     {
         if (!isReset)

@@ -84,7 +84,7 @@ internal sealed class EndpointState(
     /// <summary>Whether its instance gets no new calls. A held endpoint is also retired on its release, when another takes over.</summary>
     public bool IsWithdrawn => IsRetired && !IsReleased;
 
-    /// <summary>Whether it was held and is withdrawn, as after a rejection. Its own proxy then closes its connections and streams.</summary>
+    /// <summary>Whether it was held and is withdrawn, as after a rejection. Its proxy then closes its connections and streams.</summary>
     public bool MayShedCalls => Cluster.IsHeld && IsWithdrawn;
 
     private bool IsReleased =>

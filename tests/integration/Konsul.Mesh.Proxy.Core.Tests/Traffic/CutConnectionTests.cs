@@ -109,6 +109,7 @@ public sealed class CutConnectionTests : IAsyncDisposable
     public async Task WebSocket_ThatTheDestinationsIdleTimeoutEnds_IsNotCut()
     {
         await OpenWebSocketAsync(Path.Kmux);
+        await _web.EdgeAsync(stats => stats.ResponseBytes >= 2 * ServerClose.Length);
 
         _webTime.Advance(IdleTimeout - TimeSpan.FromSeconds(1));
         await Eventually.TrueAsync(

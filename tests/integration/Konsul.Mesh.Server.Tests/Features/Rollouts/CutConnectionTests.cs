@@ -1,5 +1,5 @@
 using System.Text;
-using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State;
 using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.Wire.V1;
 
