@@ -36,8 +36,8 @@ internal static class RejectedInstances
         List<ServiceInstance> records =
             PodRecords.IsOnPod(catalog, sidecar) ? [.. PodRecords.ServedBy(catalog, sidecar.Node, identity)] : [sidecar];
         topics.UnionWith(records.Select(ServiceOf).SelectMany(EndpointsTranslator.Topics));
-        var others = records.Where(catalog.HasHold).SelectMany(held => catalog.OtherVersions(ServiceOf(held), version));
-        return others.Any(other => catalog.IsServing(other));
+        var instances = records.Where(catalog.HasHold).SelectMany(held => catalog.ConnectEndpoints(ServiceOf(held)));
+        return instances.Any(other => other.Version() != version && catalog.StandingOf(other) == Standing.Serving);
     }
 
     private static string ServiceOf(ServiceInstance record) => record.Proxy!.DestinationServiceName;
