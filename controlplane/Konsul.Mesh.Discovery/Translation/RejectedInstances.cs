@@ -23,13 +23,12 @@ internal static class RejectedInstances
         var catalog = view.Catalog;
         var version = sidecar.Version()!;
         var identity = PodRecords.IdentityOf(catalog, sidecar, ServiceOf(sidecar));
-        var verdicts = view.Rollouts.VersionsOf(identity);
-        var isRejected = verdicts.Rejected.Contains(version);
+        var verdict = view.Rollouts.VerdictOn(identity, version);
 
         // A released version is never judged again.
-        if (isRejected || !verdicts.Released.Contains(version))
+        if (verdict != VersionVerdict.Released)
             topics.Add(Rollouts);
-        if (!isRejected || view.Rollouts.TrialOf(identity, version) is not null)
+        if (verdict != VersionVerdict.Rejected || view.Rollouts.TrialOf(identity, version) is not null)
             return false;
 
         // A pod has a record for each port of a Service that leads to it.

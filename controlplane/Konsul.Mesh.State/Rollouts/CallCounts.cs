@@ -12,6 +12,8 @@ public sealed record CallCounts(long Calls, long Errors, long Denied, long Clien
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public CallOutcomes Outcomes { get; init; }
 
+    internal CallCounts WithoutCuts() => this with { Outcomes = Outcomes with { Relayed = 0, Cut = 0 } };
+
     public static CallCounts Sum(IReadOnlyList<CallCounts> all)
     {
         var buckets = all.Max(c => (int?)c.Latency.Length) ?? 0;

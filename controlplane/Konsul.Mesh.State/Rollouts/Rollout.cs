@@ -76,6 +76,7 @@ public sealed record Rollout
     internal Rollout WithoutTrialEvidence() => this with
     {
         Deployment = Deployment is null ? null : Deployment with { IsRetry = false, WidenedPercent = 0 },
+        Baselines = [.. Baselines.Select(past => past with { Total = past.Total.WithoutCuts(), Last = past.Last.WithoutCuts() })],
     };
 
     /// <summary>Drops what only a running rollout needs.</summary>

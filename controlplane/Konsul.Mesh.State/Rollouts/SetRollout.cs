@@ -14,4 +14,6 @@ public sealed record SetRollout : ConfigCommand
 
     /// <summary>A rollout that has begun must be able to end.</summary>
     public override WritePriority Priority() => Rollout.ModifyIndex > 0 ? WritePriority.Essential : WritePriority.Ordinary;
+
+    public override Command? WithoutTrialEvidence() => this with { Rollout = Rollout.WithoutTrialEvidence() };
 }

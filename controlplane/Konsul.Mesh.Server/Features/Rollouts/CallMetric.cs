@@ -17,11 +17,14 @@ internal sealed record CallMetric(string Name, string Outcome, double MinRise, F
     /// <summary>For an outcome that depends on what callers ask for, which changes over time but is the same for both subsets.</summary>
     public double MinRiseBetweenSubsets { get; init; } = MinRise;
 
-    /// <summary>Whether it measures how long calls take. A pause or a wave of reconnects can make all calls of an interval bad.</summary>
+    /// <summary>Whether it measures how long calls take.</summary>
     public bool IsDuration { get; init; }
 
     /// <summary>Whether no caller can have wanted the outcome.</summary>
     public bool IsFailure { get; init; }
+
+    /// <summary>Whether one event, such as a pause or a crash, can make all calls of an interval bad.</summary>
+    public bool ComesInWaves { get => field || IsDuration; init; }
 
     /// <summary>The order is stored in <see cref="Baseline.Dispersion"/>, so a new metric goes last.</summary>
     public static CallMetric[] AllFor(CallCounts baseline) =>
@@ -41,7 +44,11 @@ internal sealed record CallMetric(string Name, string Outcome, double MinRise, F
         new("unrouted", "matched no host or route", 0.02, c => new(c.Outcomes.Unrouted, c.Calls + c.Outcomes.Unrouted)),
 
         // Among the relayed connections alone, which plain requests would dilute. An interval may end more of them than it begins.
-        new("cut", "were cut off", 0.02, c => new(c.Outcomes.Cut, Math.Max(c.Outcomes.Relayed, c.Outcomes.Cut))),
+        new("cut", "were cut off", 0.02, c => new(c.Outcomes.Cut, Math.Max(c.Outcomes.Relayed, c.Outcomes.Cut)))
+        {
+            IsFailure = true,
+            ComesInWaves = true,
+        },
     ];
 
     /// <summary>The share of calls that did not get what they asked for, for any reason.</summary>

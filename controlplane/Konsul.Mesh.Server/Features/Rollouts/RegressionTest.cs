@@ -158,7 +158,7 @@ internal static class RegressionTest
             var usualBadCalls = baseline.Group == series.Group ? usual.Bad * series.Seconds / baseline.Seconds : 0;
             var hasMoreBadCalls = withBurst.Bad > 2 * usualBadCalls;
             var severeLimit = Math.Max(limit, reference.Rate + SevereRise);
-            return !metric.IsDuration && hasMoreBadCalls && ClearlyExceeds(after, severeLimit);
+            return !metric.ComesInWaves && hasMoreBadCalls && ClearlyExceeds(after, severeLimit);
         }
 
         // This looks at the usual rate and not the reference, so a change cannot pass during an outage that began before it.

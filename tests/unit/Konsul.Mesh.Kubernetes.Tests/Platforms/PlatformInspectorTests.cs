@@ -220,6 +220,7 @@ public sealed class PlatformInspectorTests : IDisposable
             UncapturedPods = new UncapturedPodChecker(_cache, () => new()),
             Gateways = new GatewayChecker(new(_cache, isEnabled: true)),
             UserIds = new UserIdChecker(_cache, Release),
+            Guards = new GuardChecker(_cache, new(_kubernetes, NullLogger.Instance), _time),
             RefusedPods = new RefusedPodChecker(_cache.Pods, Release, _ => true),
             StalledResources = new StalledResourceChecker(_cache),
             Components = new ComponentChecker(conditions, _cache.Pods, Release, _time),
