@@ -12,8 +12,11 @@ public static class KeyBatches
     /// <summary>JSON escapes a character into at most six bytes.</summary>
     private const int BytesPerCharacter = 6;
 
+    public static Task ProposeInBatchesAsync(this ReplicatedState state, IEnumerable<Command> commands, CancellationToken cancellation) =>
+        state.ProposeInBatchesAsync(commands, WritePriority.Ordinary, cancellation);
+
     public static async Task ProposeInBatchesAsync(
-        this ReplicatedState state, IEnumerable<Command> commands, CancellationToken cancellation)
+        this ReplicatedState state, IEnumerable<Command> commands, WritePriority minPriority, CancellationToken cancellation)
     {
         List<Command> batch = [];
         var bytes = 0;
@@ -31,7 +34,7 @@ public static class KeyBatches
         async Task FlushAsync()
         {
             if (batch.Count > 0)
-                await state.ProposeAsync(new Batch { Commands = [.. batch] }, cancellation);
+                await state.ProposeAsync(new Batch { Commands = [.. batch], MinPriority = minPriority }, cancellation);
             batch.Clear();
             bytes = 0;
         }

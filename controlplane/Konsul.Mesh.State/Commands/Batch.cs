@@ -9,7 +9,14 @@ public sealed record Batch : Command
 
     public required ImmutableArray<Command> Commands { get; init; }
 
-    public override WritePriority Priority() => Commands.IsEmpty ? WritePriority.Ordinary : Commands.Min(command => command.Priority());
+    /// <summary>For ordinary commands that serve an essential purpose. It is not stored.</summary>
+    public WritePriority MinPriority { get; init; } = WritePriority.Ordinary;
+
+    public override WritePriority Priority()
+    {
+        var lowest = Commands.IsEmpty ? WritePriority.Ordinary : Commands.Min(command => command.Priority());
+        return lowest > MinPriority ? lowest : MinPriority;
+    }
 
     public override Command? WithoutTrialEvidence() => Commands.Any(command => command.WithoutTrialEvidence() is not null)
         ? this with { Commands = [.. Commands.Select(command => command.WithoutTrialEvidence() ?? command)] }

@@ -5,6 +5,9 @@ import type { GuardedVersion, RolloutReport } from './mesh.generated';
 
 export type Ending = 'abort' | 'promote';
 
+/** What a person can do about a version. */
+export type Decision = Ending | 'retry';
+
 export const rolloutUrl = (id: string) => `/v1/mesh/rollout/${encodeURIComponent(id)}`;
 
 /** Fails with 409 if the rollout has ended. */
@@ -15,7 +18,7 @@ export type VersionName = Pick<GuardedVersion, 'Service' | 'Version'>;
 /** Unlike those of rollouts, this route is served by each datacenter. */
 const versionsPath = '/v1/mesh/versions';
 
-function versionUrl({ Service, Version }: VersionName, action?: Ending) {
+function versionUrl({ Service, Version }: VersionName, action?: Decision) {
   const { Name, Namespace } = split(Service);
   return withParams(versionsPath, { service: Name, ns: Namespace, version: Version, action });
 }
@@ -30,4 +33,4 @@ export async function readVersion(name: VersionName, signal: AbortSignal) {
 }
 
 /** Fails with 409 if the version has been released. */
-export const decideVersion = (name: VersionName, action: Ending) => post<RolloutReport>(versionUrl(name, action));
+export const decideVersion = (name: VersionName, action: Decision) => post<RolloutReport>(versionUrl(name, action));

@@ -182,7 +182,7 @@ test('a promotion sends all calls to the canary', async () => {
   assert.deepEqual(Splits.map(({ ServiceSubset, Weight }) => [ServiceSubset, Weight]), [['v2', 100]]);
 });
 
-test('a held version is charted, aborted, and promoted after its rejection', async () => {
+test('a held version is charted, aborted, retried, and promoted after its rejection', async () => {
   const version = '<b>2.0</b>&`x`';
   const register = (Node, Meta, Checks) => api('catalog/register', 'PUT', {
     Node, Address: '127.0.0.1', Service: { Service: 'cart', Port: 1, Connect: { Native: true }, Meta }, Checks,
@@ -206,6 +206,13 @@ test('a held version is charted, aborted, and promoted after its rejection', asy
   await role('button', 'Abort version').click();
   await page.getByText('Rejected', { exact: true }).waitFor();
   assert.equal(await role('button', 'Abort').count(), 0);
+  await role('button', 'Retry').click();
+  await role('button', 'Retry version').click();
+  await shows('On trial');
+  await role('button', 'Abort').click();
+  await role('button', 'Abort version').click();
+  await api('catalog/deregister', 'PUT', { Node: 'cart-old' });
+  await shows('takes the calls because no other instance serves');
   await role('button', 'Promote').click();
   await page.getByRole('dialog').getByText('This version was rejected').waitFor();
   await role('button', 'Promote version').click();

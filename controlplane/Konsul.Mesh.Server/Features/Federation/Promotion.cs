@@ -55,10 +55,10 @@ internal sealed class Promotion(ReplicatedState state, DatacenterLinks links, Cl
         var (view, claim) = (state.View, links.Role.Latest);
         var keys = GlobalKeys.AllCopies(view).SelectMany(
             IEnumerable<Command> (c) => [new KvSet { Key = c.Key, Value = c.Entry.Value, Flags = c.Entry.Flags }, GlobalKeys.Mark(c.Key)]);
-        await state.ProposeInBatchesAsync(keys, cancellation);
+        await state.ProposeInBatchesAsync(keys, WritePriority.Essential, cancellation);
         var record = FederationJson.Primary.Write(new PrimaryClaim(links.Role.Own, claim.Epoch + 1, from));
         Command[] commands = [record with { Cas = view.Kv.Get(record.Key)?.ModifyIndex ?? 0 }, .. CloseBootstrap(view)];
-        var batch = new Batch { Commands = [.. commands] };
+        var batch = new Batch { Commands = [.. commands], MinPriority = WritePriority.Essential };
         if (claim.Name != from || !await state.CheckAndSetAsync(batch, cancellation))
             throw Refused("another failover has just happened");
     }

@@ -49,7 +49,7 @@ internal sealed class TxnEndpoints(ReplicatedState state, BlockingQueries querie
             : await state.TryWriteAsync(context.Access, transaction, context.Aborted, Tombstones.Add);
         if (!result.Success && result.Errors.IsEmpty)
             throw ApiException.Failed(result.Reason);
-        await state.ProposeInBatchesAsync(result.Success ? marks : [], context.Aborted);
+        await state.ProposeInBatchesAsync(result.Success ? marks : [], WritePriority.Essential, context.Aborted);
         var seen = result.Results.Where(r => TransactionPermissions.Sees(context.Sees, r)).ToList();
         await context.JsonAsync(
             context.JsonBody(w => TransactionResponse.Steps(w, seen, result.Errors, context.Sees)),

@@ -164,3 +164,19 @@ tests:
       - eval_time: 6h1m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{labels: '{alertname="KonsulVersionDrift"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'konsul_deployment_held_versions{service_name="a", state="trial"}', values: 1x10}
+      - {series: 'konsul_deployment_held_versions{service_name="b", state="rejected"}', values: _x4 1x5}
+      - {series: 'konsul_deployment_held_versions{service_name="", state="last_resort"}', values: _x4 1x5}
+      - {series: 'konsul_deployment_verdicts_total{verdict="released"}', values: 0+1x10}
+      - {series: 'konsul_deployment_verdicts_total{verdict="unjudged"}', values: 0x4 1x5}
+    promql_expr_test:
+      - {eval_time: 3m, expr: 'ALERTS{alertstate="firing"}', exp_samples: []}
+      - eval_time: 8m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="KonsulVersionRejected"}', value: 1}
+          - {labels: '{alertname="KonsulRejectedVersionServing"}', value: 1}
+          - {labels: '{alertname="KonsulVersionUnjudged"}', value: 1}

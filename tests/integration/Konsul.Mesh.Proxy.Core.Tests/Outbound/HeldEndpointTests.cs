@@ -16,9 +16,10 @@ public sealed class HeldEndpointTests
     [Theory]
     [InlineData(1, 1, 20, 1, 2000)]
     [InlineData(19, 1, 20, 1, 500)]
+    [InlineData(19, 1, 100, 1, 10_000)]
     [InlineData(3, 2, 0, 0, 0)]
     [InlineData(0, 2, 0, 2, 0)]
-    public void Share_IsAtMostThatOfTheirNumber(int ready, int held, int percent, int called, int share)
+    public void Share_IsAtMostThatOfTheirNumber_UnlessItWasWidened(int ready, int held, int percent, int called, int share)
     {
         var endpoints = Enumerable.Range(0, ready + held).Select(i => new Endpoint($"{i}", "127.0.0.1", 1, 1))
             .Select((endpoint, i) => i < ready ? endpoint : Held(endpoint, percent));
@@ -44,6 +45,12 @@ public sealed class HeldEndpointTests
         await ReportedAsHeldAsync(web, stats => stats.Requests, onTrial);
 
         await HoldAsync(web, percent: 0);
+        Assert.Equal(0, await CountNewAsync(calls: 100));
+
+        await web.MustApplyAsync(s => s with
+        {
+            Endpoints = s.Endpoints.SetItem(Name, [.. s.Endpoints[Name].Select(e => e with { IsSilent = !e.IsHeld })]),
+        });
         Assert.Equal(0, await CountNewAsync(calls: 100));
 
         await web.MustApplyAsync(s => s with { Endpoints = s.Endpoints.SetItem(Name, s.Endpoints[Name].RemoveAll(e => !e.IsHeld)) });

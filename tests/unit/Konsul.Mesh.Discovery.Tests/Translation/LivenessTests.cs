@@ -70,6 +70,43 @@ public sealed class LivenessTests
     }
 
     [Theory]
+    [InlineData(CheckCause.Reported, "503 Service Unavailable Output: Network is unreachable", false)]
+    [InlineData(CheckCause.NoResponse, "", true)]
+    public void Translate_StatedCause_OutranksTheOutput(CheckCause cause, string output, bool isKept)
+    {
+        var streamLost = Check("sidecar:s", CheckStatus.Critical, "s", LivenessChecks.SidecarType);
+        var app = Check("app", CheckStatus.Critical, "web", "http") with { Output = output, StatedCause = cause };
+
+        Register(CheckStatus.Passing, streamLost, app);
+
+        Assert.Equal(isKept ? [true] : [], EndpointsTranslator.Translate(_store.View, "web").Select(e => e.IsSilent));
+    }
+
+    /// <summary>So the state stays the one that a server of 0.5.0 computes from the same log.</summary>
+    [Fact]
+    public void Register_CauseThatTheOutputImplies_IsNotStored()
+    {
+        var check = Check("app", CheckStatus.Critical, "web", "http") with { Output = "Timed out after 10s" };
+
+        Register(CheckStatus.Passing, check with { StatedCause = CheckCause.NoResponse });
+
+        var stored = _store.View.Catalog.Check("n", "app")!;
+        Assert.Equal((null, CheckCause.NoResponse), (stored.StatedCause, stored.Cause()));
+    }
+
+    [Fact]
+    public void Exportable_HeldEndpoints_AreSilentOnesOnlyWhileThereIsNoOther()
+    {
+        Model.Snapshots.Endpoint old = new("old", "10.0.0.1", 1, 1), held = new("new", "10.0.0.2", 1, 1);
+        held = held with { IsHeld = true, IsDirectOnly = true, TrialPercent = 20 };
+
+        Assert.Equal([old], EndpointsTranslator.Exportable([old, held]));
+        Assert.Equal([old with { IsSilent = true }], EndpointsTranslator.Exportable([old with { IsSilent = true }, held]));
+        Assert.Equal(
+            [new("new", "10.0.0.2", 1, 1) { IsSilent = true }], EndpointsTranslator.Exportable([old with { IsDirectOnly = true }, held]));
+    }
+
+    [Theory]
     [InlineData(1, 3)]
     [InlineData(2, 2)]
     [InlineData(3, 4)]

@@ -271,6 +271,32 @@ public sealed class QueryResolverTests
     }
 
     [Fact]
+    public void A_HeldInstance_IsTheAnswerOnlyWhileNoOtherServes()
+    {
+        _dns.Service("shop", "n1", id: "one", status: CheckStatus.Passing);
+        var guard = new Dictionary<string, string> { [GuardedVersions.VersionKey] = "2", [GuardedVersions.GuardKey] = "1m" };
+        _dns.Do(new Register
+        {
+            Node = new() { Name = "n2", Address = "10.0.0.2" },
+            SkipNodeUpdate = true,
+            Services = [new() { Node = "n2", Id = "two", Name = "shop", Tags = ["new"], Meta = guard.ToImmutableDictionary() }],
+            Checks = [new() { Node = "n2", CheckId = "hold", Name = "hold", ServiceId = "two", StatedCause = CheckCause.Held }],
+        });
+
+        Assert.Equal(["10.0.0.1"], _dns.Query("shop.service.konsul", Message.A).Sorted);
+        Assert.Equal(3, _dns.Query("new.shop.service.konsul", Message.A).Code);
+        SetOld(CheckStatus.Critical, CheckCause.NoHeartbeat);
+        Assert.Equal(["10.0.0.1", "10.0.0.2"], _dns.Query("shop.service.konsul", Message.A).Sorted);
+        SetOld(CheckStatus.Critical, CheckCause.Reported);
+        Assert.Equal(["10.0.0.2"], _dns.Query("shop.service.konsul", Message.A).Sorted);
+        SetOld(CheckStatus.Passing, null);
+        Assert.Equal(["10.0.0.1"], _dns.Query("shop.service.konsul", Message.A).Sorted);
+
+        void SetOld(CheckStatus status, CheckCause? cause) =>
+            _dns.Do(new UpdateChecks { Updates = [new() { Node = "n1", CheckId = "c-one", Status = status, Cause = cause }] });
+    }
+
+    [Fact]
     public void A_AfterAChange_AnswersAnew()
     {
         Assert.Equal(3, _dns.Query("late.service.konsul", Message.A).Code);

@@ -1,6 +1,6 @@
 import { hasStatus, type Written } from '../../api/client';
 import type { RolloutReport } from '../../api/mesh.generated';
-import type { Ending } from '../../api/rollouts';
+import type { Decision } from '../../api/rollouts';
 import { useAction } from '../../api/useQuery';
 import { Dialog } from '../../components/Dialog';
 import { ErrorNotice } from '../../components/Notice';
@@ -8,16 +8,18 @@ import { ErrorNotice } from '../../components/Notice';
 interface EndDialogProps {
   subject: string;
   noun: 'rollout' | 'version';
-  ending: Ending;
+  ending: Decision;
   effect: string;
   send: () => Promise<Written<RolloutReport>>;
   /** Without a result if the user cancels. */
   onClose: (result?: Written<RolloutReport>) => void;
 }
 
+const verbs: Record<Decision, string> = { abort: 'Abort', promote: 'Promote', retry: 'Retry' };
+
 export function EndDialog({ subject, noun, ending, effect, send, onClose }: EndDialogProps) {
   const action = useAction();
-  const verb = ending === 'abort' ? 'Abort' : 'Promote';
+  const verb = verbs[ending];
   const isRefused = hasStatus(action.error, 409);
   const confirm = () => action.run(() => send().then(onClose));
   return (

@@ -25,7 +25,7 @@ export const versionStates: Record<GuardedVersion['State'], string> = {
   waiting: 'Its trial begins once one of its instances is ready and no other trial of the service runs.',
   trial: 'Its instances are held, and get a share of the calls.',
   released: 'Its instances serve like any other, and are never held again.',
-  rejected: 'Its instances stay held, and the other versions take the calls. Roll the deployment back, or promote the version.',
+  rejected: 'Its instances stay held, and get calls only as a last resort. Roll the deployment back, or retry or promote the version.',
 };
 
 export function subject({ ID, Canary, Deployment, Entries: [first, ...rest] }: RolloutReport) {

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
 import type { GuardedVersion } from '../../api/mesh.generated';
-import { decideVersion, readVersion, type Ending, type VersionName } from '../../api/rollouts';
+import { decideVersion, readVersion, type Decision, type VersionName } from '../../api/rollouts';
 import { useQuery } from '../../api/useQuery';
 import { route, serviceHref } from '../../lib/router';
 import { Empty } from '../../components/Empty';
-import { Loaded } from '../../components/Notice';
+import { Loaded, Notice } from '../../components/Notice';
 import { Facts, Page } from '../../components/Page';
 import { count } from '../../lib/format';
 import { Details } from './Details';
@@ -16,7 +16,7 @@ import { currentRollout } from './versions';
 const unknownVersion = (
   <div class="card">
     <Empty icon="refresh" title="No such version">
-      This datacenter has no instance of it and has not released it, or your token may not read its service.
+      This datacenter has no instance of it and has no verdict on it, or your token may not read its service.
     </Empty>
   </div>
 );
@@ -25,6 +25,9 @@ function VersionDetails({ version }: { version: GuardedVersion }) {
   const rollout = currentRollout(version);
   return (
     <>
+      {version.LastResort && (
+        <Notice status="warning">This version is not released, but takes the calls because no other instance serves.</Notice>
+      )}
       <div class="card">
         <Facts facts={{
           State: <VersionStatus version={version} />,
@@ -41,7 +44,7 @@ function VersionDetails({ version }: { version: GuardedVersion }) {
 function View({ name }: { name: VersionName }) {
   const subject = versionSubject(name);
   const query = useQuery(subject, (signal) => readVersion(name, signal));
-  const [ending, setEnding] = useState<Ending>();
+  const [ending, setEnding] = useState<Decision>();
   const state = query.data?.State;
 
   const close = () => {
@@ -51,6 +54,7 @@ function View({ name }: { name: VersionName }) {
   const actions = state !== undefined && state !== 'released' && (
     <>
       {state !== 'rejected' && <button class="button danger" onClick={() => setEnding('abort')}>Abort</button>}
+      {state === 'rejected' && <button class="button" onClick={() => setEnding('retry')}>Retry</button>}
       <button class="button" onClick={() => setEnding('promote')}>Promote</button>
     </>
   );

@@ -1,8 +1,9 @@
 // What an abort or a promotion does, as its confirmation says it.
 import type { RolloutReport } from '../../api/mesh.generated';
-import type { Ending } from '../../api/rollouts';
+import type { Decision, Ending } from '../../api/rollouts';
 
-export function effectOnVersion(ending: Ending, isRejected: boolean) {
+export function effectOnVersion(ending: Decision, isRejected: boolean) {
+  if (ending === 'retry') return 'The version gets a share of the calls for a new trial. It is released only if it passes.';
   if (ending === 'abort') return 'The version is rejected. Its instances stay held, and the other versions take the calls.';
   const release = 'Its instances get their full share of the calls at once, and are never held again.';
   return isRejected ? `This version was rejected, and is released in spite of that. ${release}` : `The version is released. ${release}`;

@@ -18,7 +18,7 @@ export function rowsOf(listed: RolloutReport[], versions: GuardedVersion[]): Row
   for (const version of versions) {
     const rollout = currentRollout(version);
     if (rollout) rows.set(rollout.ID, { rollout, version });
-    else if (version.State !== 'released') withoutRollout.push({ version });
+    else if (version.State !== 'released' && version.Instances > 0) withoutRollout.push({ version });
   }
   const started = ({ rollout }: { rollout: RolloutReport }) => Date.parse(rollout.StartedAt);
   return [...withoutRollout, ...[...rows.values()].sort((a, b) => started(b) - started(a))];

@@ -59,6 +59,25 @@ public sealed class DeploymentFindingTests : GuardedServer
     }
 
     [Fact]
+    public async Task RejectedVersion_ThatServesAsTheLastResort_IsAnErrorAndAMetric()
+    {
+        await HoldAsync("2.0");
+        await PassAsync(30, Others, Held(errors: 30));
+        Assert.Contains("state=\"rejected\"} 1", await SendAsync("GET /metrics"), StringComparison.Ordinal);
+
+        await MustAsync("PUT /v1/catalog/deregister", "{'Node':'v1'}");
+        await MustAsync("PUT /v1/catalog/deregister", "{'Node':'v2'}");
+
+        var (finding, metrics) = (await FindingAsync("deployments"), await SendAsync("GET /metrics"));
+        Assert.Equal("error", finding.Text("Status"));
+        Assert.EndsWith("serves as the last resort, because no other instance does.", finding.Text("Message"), StringComparison.Ordinal);
+        Assert.Contains("`konsulctl rollout retry api --service-version 2.0`", finding.Text("Fix"), StringComparison.Ordinal);
+        Assert.Contains("""konsul_deployment_held_versions{service_name="",service_namespace="",state="last_resort"} 1""", metrics);
+        Assert.Contains("""konsul_deployment_verdicts_total{verdict="rejected"} 1""", metrics);
+        Assert.Contains("""konsul_deployment_verdicts_total{verdict="unjudged"} 0""", metrics);
+    }
+
+    [Fact]
     public async Task RejectedVersion_IsAWarningWithItsEvidence_UntilItsInstancesAreGone()
     {
         await HoldAsync("2.0");

@@ -45,6 +45,23 @@ public sealed class RelayedWriteTests
     }
 
     [Fact]
+    public async Task FullSecondary_CanBecomeThePrimary()
+    {
+        await using var datacenters = await Datacenters.StartAsync(2, s => s.Datacenter == "dc2" ? s with { ChosenQuota = Quota } : s);
+        var secondary = datacenters[2];
+        await datacenters[1].MustPutAsync("/v1/kv/shared?global", Large);
+        await secondary.UntilAsync("/v1/kv/shared?global&stale", reply => reply.Status == HttpStatusCode.OK);
+        await FillWithKeysAsync(secondary);
+        await FillAsync(secondary, i => $"/v1/kv/small/{i}", _ => "");
+        await datacenters.StopAsync(1);
+
+        var failover = await datacenters.FailOverAsync(2, "&force");
+
+        Assert.True(failover.Status == HttpStatusCode.OK, failover.Text);
+        Assert.Equal(Large, (await secondary.GetAsync("/v1/kv/shared?raw")).Text);
+    }
+
+    [Fact]
     public async Task AgentSync_WithANodeThatDoesNotFit_StillChangesHealthAndDeregisters()
     {
         await using var server = await TestServer.StartAsync(change: settings => settings with { ChosenQuota = Quota });

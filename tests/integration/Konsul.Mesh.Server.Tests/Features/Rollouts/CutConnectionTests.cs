@@ -12,7 +12,7 @@ public sealed class CutConnectionTests : DeployedServer
     {
         await StartTrialAsync("b");
 
-        await PassAsync(30, With(ToOld(), relayed: 4), With(ToHeld(count: 1000), relayed: 1, cut: 1));
+        await PassAsync(45, With(ToOld(), relayed: 4), With(ToHeld(count: 1000), relayed: 1, cut: 1));
 
         Assert.Equal((RolloutStatus.Reverted, "cut"), (Latest.Status, Latest.Evidence[0].Metric));
     }
@@ -37,6 +37,19 @@ public sealed class CutConnectionTests : DeployedServer
         await PassAsync(20, With(Calls(), relayed: 10, cut: 10));
 
         Assert.Equal((RolloutStatus.Reverted, "cut"), (Current.Status, Current.Evidence[0].Metric));
+    }
+
+    [Fact]
+    public async Task Change_DuringWhichAnInstanceCrashes_IsNotReverted()
+    {
+        await PassAsync(60, With(Calls(), relayed: 10));
+        await GuardAsync(Router);
+
+        await PassAsync(20, With(Calls(), relayed: 10));
+        await PassAsync(5, With(Calls(), relayed: 10, cut: 200));
+        await PassAsync(120, With(Calls(), relayed: 10));
+
+        Assert.False(Current.IsRestored);
     }
 
     [Fact]
