@@ -100,7 +100,7 @@ public static class ProxyTranslator
             }
 
             inbound = inbound with { Normalization = ListenerTranslator.Normalization(view), Capture = capture };
-            inbound = inbound with { ShedsCalls = RejectedInstances.ShedsCalls(view, sidecar, topics) };
+            inbound = inbound with { IsGuarded = sidecar.IsGuarded(), ShedsCalls = RejectedInstances.ShedsCalls(view, sidecar, topics) };
             var listener = ListenerMapping.ToWire(InboundSettings.Apply(inbound, view.Config, service, sidecar), service);
             listener.Inbound.Capture?.Directory = usesDirectory;
             var served =

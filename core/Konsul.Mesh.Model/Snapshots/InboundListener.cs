@@ -45,6 +45,9 @@ public sealed record InboundListener
     /// <summary>Whether clients are made to leave, because the instance's version is rejected and other instances serve.</summary>
     public bool ShedsCalls { get; init; }
 
+    /// <summary>Whether the instance asks for a guard, so that trials need its responses to plaintext clients too.</summary>
+    public bool IsGuarded { get; init; }
+
     /// <summary>App paths exposed without mTLS, on separate ports.</summary>
     public ImmutableArray<ExposePath> Exposed { get; init => field = value.IsDefaultOrEmpty ? [] : value; } = [];
 

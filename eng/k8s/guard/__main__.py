@@ -4,7 +4,7 @@ import sys
 
 from scenarios import SYSTEM, named, run_steps
 
-from . import disruptions, installation, releases
+from . import disruptions, harms, installation, rejections, releases
 from .apps import NAMESPACE
 
 STEPS = [
@@ -12,6 +12,9 @@ STEPS = [
     releases.misplaced_guards,
     releases.releases_side_by_side,
     disruptions.disrupted_trials,
+    harms.harms_side_by_side,
+    harms.unjudged_versions,
+    rejections.lasting_rejection,
     installation.uninstall,
 ]
 GATES = r'jsonpath={range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="konsul.io/guard")].message}{"\n"}{end}'

@@ -1,15 +1,19 @@
 """The guarded apps. Each is a release of the chart that helm create writes, in which only the image and podAnnotations are set."""
 
 import json
+import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import kube
 from kube import Json, eventually, expect, run
+from scenarios import SYSTEM
 
 NAMESPACE = "guarded"
 GUARD = "konsul.io/guard"
 GOOD, FAULTY, ASPNET = "konsul-mesh/e2e-guard:good", "konsul-mesh/e2e-guard:faulty", "konsul-mesh/e2e-library:test"
+CUTTING = "konsul-mesh/e2e-guard:cutting"
+KONSULCTL = ("kubectl", "-n", SYSTEM, "exec", "konsul-server-0", "-c", "konsul-server", "--", "konsulctl")
 CHARTS = Path.home() / "guard-charts"
 # The node has two CPUs for all pods, and the chart probes every 10 s.
 PATIENCE_SECONDS = 150
@@ -54,6 +58,18 @@ class App:
         of_app = kube.pods(NAMESPACE, f"app.kubernetes.io/instance={self.name}")
         return [pod for pod in of_app if pod["metadata"]["annotations"]["build"] == str(build)]
 
+    def execute(self, build: int, *command: str) -> None:
+        """Runs the command in the app's container of each pod of a build."""
+        for pod in self.pods(build):
+            run("kubectl", "-n", NAMESPACE, "exec", pod["metadata"]["name"], "-c", self.name, "--", *command)
+
+    def rollout(self, verb: str, build: int, *flags: str) -> str:
+        """Runs a rollout command of konsulctl on a build's version. Returns its exit code, a space and its output."""
+        version = self.pods(build)[0]["metadata"]["ownerReferences"][0]["name"]
+        command = [*KONSULCTL, "rollout", verb, f"{NAMESPACE}/{self.name}", "--service-version", version, *flags]
+        ended = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        return f"{ended.returncode} {ended.stdout}"
+
     def await_gate(self, build: int, reason: str) -> str:
         """Waits until a pod's gate has this reason, and returns its message."""
         def message() -> str:
@@ -79,3 +95,5 @@ class App:
 
 ORDERS, STOREFRONT, STOCK = App("orders"), App("storefront"), App("stock")
 BILLING = App("billing", {"konsul.io/library": "true"})
+SEARCH, LEDGER, CART, QUOTES = App("search"), App("ledger"), App("cart"), App("quotes")
+PORTAL = App("portal", {"konsul.io/mtls-mode": "permissive"})

@@ -46,6 +46,9 @@ internal sealed class TcpSession : IRelayTraffic
     /// <summary>Whether the client's own TLS passes through.</summary>
     public bool IsEncrypted { get; init; }
 
+    /// <summary>Set if the HTTP responses that the connection may carry are to be reported too.</summary>
+    public Http1Observer? Responses { get; init; }
+
     public EndpointState? Endpoint { get; set; }
 
     /// <summary>Set when the upstream peer did not confirm the connection, so that a reset may be an intention's denial.</summary>
@@ -84,15 +87,12 @@ internal sealed class TcpSession : IRelayTraffic
         _edge?.AddBytes(0, bytes, ref _responseTicket);
     }
 
-    public void Inspect(ReadOnlySpan<byte> chunk, bool isFromClient)
-    {
-        // The protocol is unknown.
-    }
+    public void Inspect(ReadOnlySpan<byte> chunk, bool isFromClient) => Responses?.Inspect(chunk, isFromClient);
 
     /// <summary>A reset before the upstream's first byte is a failure. A later one is only a cut: some protocols close so.</summary>
     public void RecordUpstreamEnd(bool isReset, bool isExpected)
     {
-        if (!isReset)
+        if (!isReset && Responses is not { IsOpenWebSocket: true })
         {
             return;
         }

@@ -7,6 +7,7 @@ using Konsul.Mesh.Proxy.Core.Forwarding.Tcp;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Networking;
 using Konsul.Mesh.Proxy.Core.Outbound;
+using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Sockets;
 
@@ -42,7 +43,13 @@ internal sealed class PermissiveInbound(AppPool app, OpenTcpConnections relays, 
         // The address that accepted the connection is the pod's own, and reaches none of the sidecar's loopback ports.
         var address = inbound.IsPod ? OriginalDestination.LocalOf(peer).Address.ToString() : inbound.LocalAddress;
         using var entry = relays.EnterUnchecked(peer);
-        var traffic = new TcpSession(reporter, _traffic ??= Recorders(listener.Model.Service), listener, peer.RemoteEndPoint);
+        var recorders = _traffic ??= Recorders(listener.Model.Service);
+        var traffic = new TcpSession(reporter, recorders, listener, peer.RemoteEndPoint)
+        {
+            Responses = inbound.IsGuarded && reporter.Edges is { } edges
+                ? new Http1Observer(recorders.HttpEdge(edges, isGrpc: false), reporter.Time)
+                : null,
+        };
         var input = inbound.ShedsCalls ? new PeekableStream(peer) : null;
         try
         {

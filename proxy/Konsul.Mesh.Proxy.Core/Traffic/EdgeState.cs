@@ -27,13 +27,7 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
 
     public void RecordRequest(string method, ReadOnlySpan<char> path, in RequestSample sample)
     {
-        var bounds = LatencyBuckets.Bounds;
-        var (seconds, bucket) = (sample.Duration.TotalSeconds, 0);
-        while (bucket < bounds.Length && seconds > bounds[bucket])
-        {
-            bucket++;
-        }
-
+        var bucket = BucketOf(sample.Duration);
         lock (_lock)
         {
             Count(Stats, sample, bucket);
@@ -50,6 +44,16 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
             {
                 Count(Breakdown.Instance(sample.Instance, isFailing), sample, bucket);
             }
+        }
+    }
+
+    /// <summary>Counts a request of which only the response was seen, so it has no route.</summary>
+    public void RecordResponse(in RequestSample sample)
+    {
+        var bucket = BucketOf(sample.Duration);
+        lock (_lock)
+        {
+            Count(Stats, sample, bucket);
         }
     }
 
@@ -165,6 +169,18 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
         stats.Calls = calls?.Complete() ?? [];
         breakdown?.Complete(stats);
         return stats;
+    }
+
+    private static int BucketOf(TimeSpan duration)
+    {
+        var bounds = LatencyBuckets.Bounds;
+        var (seconds, bucket) = (duration.TotalSeconds, 0);
+        while (bucket < bounds.Length && seconds > bounds[bucket])
+        {
+            bucket++;
+        }
+
+        return bucket;
     }
 
     private static void Count(EdgeStats stats, in RequestSample sample, int bucket)

@@ -1,5 +1,6 @@
 using Konsul.Mesh.Proxy.Core.AccessLogs;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Proxy.Core.Traffic;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 
@@ -70,11 +71,6 @@ internal sealed class TunnelActivity : IRelayTraffic, IDisposable
         }
 
         ref var frames = ref isFromClient ? ref _fromClient : ref _fromUpstream;
-        if (chunk.IsEmpty)
-        {
-            frames.MissBytes();
-        }
-
         frames.Read(chunk);
     }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.WebSockets;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
@@ -65,6 +66,43 @@ public sealed class GuardedDeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Version_ThatCutsItsWebSockets_IsRejected_AndARetryOfItsRepairPasses()
+    {
+        var isBroken = true;
+        await using var old = await FakeApp.StartAsync(context => EchoAsync(context, cuts: false, delay: 100));
+        await using var next = await FakeApp.StartAsync(context => EchoAsync(context, cuts: Volatile.Read(ref isBroken), delay: 0));
+        using var api = await _mesh.AddServiceAsync("api", old.Port);
+        using var stop = new CancellationTokenSource();
+        var talking = Task.WhenAll(Enumerable.Range(0, 8).Select(_ => TalkAsync(api.BaseAddress!, stop.Token)));
+
+        await _mesh.DeployAsync("api", next.Port, "2", guard: "20s");
+        Assert.Matches("(?s)^1 .* reverted: .*were cut off.*rollout retry api", await CtlAsync("status", "2", "--watch"));
+        Volatile.Write(ref isBroken, false);
+
+        Assert.Matches("(?s)^0 .* passed", await CtlAsync("retry", "2", "--watch"));
+        await stop.CancelAsync();
+        await talking;
+    }
+
+    [Fact]
+    public async Task RejectedVersion_ServesOnlyWhileTheOldOneIsAway_AndStaysRejected()
+    {
+        await using var bad = await FakeApp.SayingAsync("bad");
+        var old = await FakeApp.SayingAsync("old");
+        using var api = await _mesh.AddServiceAsync("api", old.Port);
+        await _mesh.DeployAsync("api", bad.Port, "2", guard: "10m");
+        Assert.StartsWith("0 ", await CtlAsync("abort", "2"));
+
+        await old.DisposeAsync();
+        await Eventually.HoldsAsync("the rejected version serves", async () => (await ServersOfAsync(api)).SetEquals(["bad"]));
+        await Eventually.HoldsAsync("status says so", async () => (await CtlAsync("status", "2")).Contains("serves as the last resort"));
+        await using var returned = await FakeApp.SayingAsync("old", old.Port);
+
+        await Eventually.HoldsAsync("only the old version serves", async () => (await ServersOfAsync(api)).SetEquals(["old"]));
+        Assert.StartsWith("1 ", await CtlAsync("status", "2", "--watch"));
+    }
+
+    [Fact]
     public async Task FirstVersion_IsNotHeld()
     {
         await using var app = await FakeApp.SayingAsync("first");
@@ -80,6 +118,36 @@ public sealed class GuardedDeploymentTests : IAsyncLifetime
         await Task.Delay(delay);
         context.Response.StatusCode = status;
         await context.Response.WriteAsync(text);
+    }
+
+    /// <summary>Accepts a WebSocket, and either answers its client's Close frame or drops the connection.</summary>
+    private static async Task EchoAsync(HttpContext context, bool cuts, int delay)
+    {
+        await Task.Delay(delay);
+        using var socket = await context.WebSockets.AcceptWebSocketAsync();
+        await socket.ReceiveAsync(new byte[16], default);
+        if (cuts)
+            context.Abort();
+        else
+            await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, default);
+    }
+
+    private static async Task TalkAsync(Uri service, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            using var socket = new ClientWebSocket();
+            await TalkOnceAsync(socket).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task TalkOnceAsync(ClientWebSocket socket)
+        {
+            await Task.Delay(20, stop);
+            await socket.ConnectAsync(new Uri($"ws://{service.Authority}/"), stop);
+            await socket.SendAsync(new byte[1], WebSocketMessageType.Binary, endOfMessage: true, stop);
+            await socket.ReceiveAsync(new byte[16], stop);
+            await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, stop);
+        }
     }
 
     /// <summary>The versions that serve a batch of calls.</summary>

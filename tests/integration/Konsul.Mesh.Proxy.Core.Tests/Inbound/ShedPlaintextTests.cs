@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Configuration;
@@ -12,11 +14,12 @@ using Konsul.Mesh.Telemetry.Metrics;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.Transport.Sockets;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Inbound;
 
-/// <summary>Clients outside the mesh at a rejected instance. The test hands their connections over, as traffic capture would.</summary>
+/// <summary>Clients outside the mesh at a guarded instance. The test hands their connections over, as traffic capture would.</summary>
 public sealed class ShedPlaintextTests : IAsyncLifetime
 {
     private readonly CertFactory _certs = new();
@@ -28,6 +31,7 @@ public sealed class ShedPlaintextTests : IAsyncLifetime
     private readonly PermissiveInbound _permissive;
     private InboundListener _inbound = null!;
     private FakeApp _app = null!;
+    private int? _appPort;
     private Task _served = Task.CompletedTask;
 
     public ShedPlaintextTests()
@@ -93,6 +97,58 @@ public sealed class ShedPlaintextTests : IAsyncLifetime
         await AssertShedAsync();
     }
 
+    [Theory]
+    [InlineData(true, 3)]
+    [InlineData(false, 0)]
+    public async Task Responses_OfAGuardedInstance_AreReported(bool isGuarded, int requests)
+    {
+        await ReplaceAppAsync(isGuarded, context =>
+        {
+            context.Response.StatusCode = int.Parse(context.Request.Path.Value![1..], CultureInfo.InvariantCulture);
+            return context.Response.WriteAsync("HTTP/1.1 500 is only a body");
+        });
+        using var balancer = Client("balancer");
+
+        foreach (var status in new[] { 200, 500, 404 })
+        {
+            using var response = await balancer.PostAsync($"/{status}", new StringContent("body"));
+            Assert.Equal((status, "HTTP/1.1 500 is only a body"), ((int)response.StatusCode, await response.Content.ReadAsStringAsync()));
+        }
+
+        var http = _parts.Reporting.Collect([]).Edges.Where(edge => edge.Key is { Protocol: ServiceProtocol.Http, Source: "" }).ToList();
+        var counts = (http.Sum(e => e.Value.Requests), http.Sum(e => e.Value.Errors), http.Sum(e => e.Value.ClientErrors));
+        Assert.Equal((requests, requests / 3, requests / 3), counts);
+    }
+
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("\u0088\u0000", 0)]
+    public async Task WebSocket_ThatAGuardedInstanceEndsWithoutACloseFrame_IsCut(string frames, int cuts)
+    {
+        using var app = new TcpListener(IPAddress.Loopback, 0);
+        app.Start();
+        (_inbound, _appPort) = (_inbound with { IsGuarded = true }, ((IPEndPoint)app.LocalEndpoint).Port);
+        await using var client = await ConnectAsync();
+        using var accepted = await app.AcceptSocketAsync();
+
+        await client.WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
+        await accepted.ReceiveAsync(new byte[100]);
+        await accepted.SendAsync(Encoding.Latin1.GetBytes($"HTTP/1.1 101 OK\r\nsec-websocket-accept: x\r\n\r\n{frames}"));
+        accepted.Shutdown(SocketShutdown.Send);
+        await client.CopyToAsync(Stream.Null);
+        await client.DisposeAsync();
+
+        await _served.WaitAsync(TimeSpan.FromSeconds(20));
+        Assert.Equal(cuts, _parts.Reporting.Collect([]).Edges.Sum(edge => edge.Value.Outcomes.Cut));
+    }
+
+    private async Task ReplaceAppAsync(bool isGuarded, RequestDelegate handler)
+    {
+        await _app.DisposeAsync();
+        _app = await FakeApp.StartAsync(handler);
+        (_inbound, _appPort) = (_inbound with { IsGuarded = isGuarded }, _app.Port);
+    }
+
     private async Task AssertShedAsync()
     {
         await _served.WaitAsync(TimeSpan.FromSeconds(20));
@@ -132,6 +188,6 @@ public sealed class ShedPlaintextTests : IAsyncLifetime
     {
         await using var peer = SocketStream.Wrap(accepted, _parts.Context.Options.Buffers);
         var listener = _paths.CreateListener(socket: null, new ListenerModel("inbound", "api", _inbound.Protocol, _inbound, null));
-        await _permissive.HandleAsync(listener, _inbound, peer, new IPEndPoint(IPAddress.Loopback, _app.Port));
+        await _permissive.HandleAsync(listener, _inbound, peer, new IPEndPoint(IPAddress.Loopback, _appPort ?? _app.Port));
     }
 }

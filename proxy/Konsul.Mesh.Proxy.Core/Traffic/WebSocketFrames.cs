@@ -1,4 +1,4 @@
-namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+namespace Konsul.Mesh.Proxy.Core.Traffic;
 
 /// <summary>
 /// Follows the frames of one direction of a WebSocket (RFC 6455 section 5.2), to learn whether its sender has said goodbye. It reads their
@@ -31,10 +31,10 @@ internal struct WebSocketFrames
     /// <summary>Whether a Close frame has begun, or could have been among bytes that were not seen.</summary>
     public bool MayHaveClosed { get; private set; }
 
-    public void MissBytes() => MayHaveClosed = true;
-
+    /// <param name="bytes">Empty for bytes that were spliced, and so cannot be seen.</param>
     public void Read(ReadOnlySpan<byte> bytes)
     {
+        MayHaveClosed |= bytes.IsEmpty;
         while (!bytes.IsEmpty && !MayHaveClosed)
         {
             if (_next == Part.Payload)

@@ -1,7 +1,7 @@
 using System.Net.WebSockets;
-using Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
+using Konsul.Mesh.Proxy.Core.Traffic;
 
-namespace Konsul.Mesh.Proxy.Core.Tests.Forwarding;
+namespace Konsul.Mesh.Proxy.Core.Tests.Traffic;
 
 public sealed class WebSocketFramesTests
 {
