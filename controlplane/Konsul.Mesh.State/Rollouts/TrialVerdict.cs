@@ -16,13 +16,3 @@ public closed record TrialVerdict(string Reason)
     /// <summary>Nothing is decided.</summary>
     public sealed record Postponed(string Reason) : TrialVerdict(Reason);
 }
-
-public enum RejectionCause
-{
-    Regression,
-
-    /// <summary>There were signs of harm without proof, or too few calls for a version that must pass.</summary>
-    Doubt,
-
-    Request,
-}

@@ -1,43 +1,5 @@
 namespace Konsul.Mesh.Model.Catalog;
 
-/// <summary>What the servers have decided about a guarded version.</summary>
-public enum VersionVerdict
-{
-    None,
-    Released,
-    Rejected,
-}
-
-/// <summary>The best state among the instances that would serve instead of a guarded version. Ordered from worst to best.</summary>
-public enum OtherInstances
-{
-    None,
-
-    /// <summary>They are failing, starting or being replaced, and may return.</summary>
-    Away,
-
-    /// <summary>The servers have lost contact with them. They may well be serving.</summary>
-    Silent,
-
-    Serving,
-}
-
-/// <summary>Which calls a guarded version is there for.</summary>
-public enum VersionRole
-{
-    /// <summary>It has no hold.</summary>
-    Serving,
-
-    /// <summary>It is held, and other instances take the calls.</summary>
-    Held,
-
-    /// <summary>It is held, but takes the calls until the other instances return.</summary>
-    StandIn,
-
-    /// <summary>It is held, but takes the calls because no other instance is left.</summary>
-    LastLeft,
-}
-
 /// <summary>The rule for a version that may be the last one of its service. The servers and the controller both follow it.</summary>
 /// <remarks>
 /// The absence of other instances never ends a hold: a held version then serves as the last resort, and keeps its verdict or its trial.

@@ -288,16 +288,16 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Lists the guarded versions in this datacenter: those that have instances, and the last released ones of each service
-         * @description Lists the guarded versions in this datacenter: those that have instances, and the last released ones of each service.
+         * Lists the guarded versions in this datacenter: those that have instances, and the last decided ones of each service
+         * @description Lists the guarded versions in this datacenter: those that have instances, and the last decided ones of each service.
          *
          *     A version is left out unless the token has `service:read` for its service.
          */
         get: operations["listVersions"];
         put?: never;
         /**
-         * Releases or rejects a held version without waiting for its trial
-         * @description Releases or rejects a held version without waiting for its trial. The status is 409 if the version has been released.
+         * Releases or rejects a held version without waiting for its trial, or gives a rejected one a new trial
+         * @description Releases or rejects a held version without waiting for its trial, or gives a rejected one a new trial. The status is 409 if the version has been released, and for a retry if it is not rejected or has no ready instance.
          *
          *     The token needs `service:write` for the version's identity, and for each service under which callers reach it.
          */
@@ -922,9 +922,11 @@ export interface components {
             State: "waiting" | "trial" | "released" | "rejected";
             /**
              * Format: int32
-             * @description How many of its instances are registered. It is 0 for a released version that is only remembered.
+             * @description How many of its instances are registered. It is 0 for a version whose verdict is only remembered.
              */
             Instances: number;
+            /** @description Whether it is not released, but takes the service's calls because no other instance serves. */
+            LastResort: boolean;
             /** @description Its running or latest rollout, with the current evidence. It is null if there is none, or it has been dropped. */
             Rollout: components["schemas"]["RolloutReport"] | null;
         };
@@ -2179,8 +2181,8 @@ export interface operations {
                 service: string;
                 /** @description The name of the version. */
                 version: string;
-                /** @description `promote` releases the version, even after it was rejected. `abort` rejects it. */
-                action: "abort" | "promote";
+                /** @description `promote` releases the version, even after it was rejected. `abort` rejects it. `retry` begins a new trial. */
+                action: "abort" | "promote" | "retry";
                 /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
                 ns?: components["parameters"]["ns"];
                 /** @description The datacenter that handles the request. By default it is the server's own. */

@@ -317,7 +317,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A guarded version of {{ or $labels.service_name "a service" }} was rejected, and its instances are still held.
-          fix: '`konsulctl check` shows the evidence. Roll the deployment back, or run `konsulctl rollout retry`.'
+          fix: '`konsulctl check` shows the evidence. Roll the deployment back, or run `konsulctl rollout retry SERVICE`.'
       - alert: KonsulRejectedVersionServing
         expr: max by (datacenter, service_namespace, service_name) (konsul_deployment_held_versions{state="last_resort"}) > 0
         for: 1m

@@ -279,7 +279,7 @@ public sealed class QueryResolverTests
         {
             Node = new() { Name = "n2", Address = "10.0.0.2" },
             SkipNodeUpdate = true,
-            Services = [new() { Node = "n2", Id = "two", Name = "shop", Tags = ["new"], Meta = guard.ToImmutableDictionary() }],
+            Services = [new() { Node = "n2", Id = "two", Name = "shop", Tags = ["new"], Meta = guard.ToImmutableSortedDictionary() }],
             Checks = [new() { Node = "n2", CheckId = "hold", Name = "hold", ServiceId = "two", StatedCause = CheckCause.Held }],
         });
 
