@@ -43,7 +43,7 @@ internal sealed class TrialSample
     public CallCounts? Past => _rollout.Baselines.FirstOrDefault(baseline => baseline.Group.IsTotal)?.Total;
 
     /// <summary>How many calls the new arm can be compared with: the old arm's, or those before the trial.</summary>
-    public long ReferenceCalls => Math.Max(Old.Sum(series => series.Calls), Past?.Calls ?? 0);
+    public long ReferenceCalls => Math.Max(Old.Sum(series => series.Calls), BusiestPast?.Total.Calls ?? 0);
 
     /// <summary>How the callers' proxies divided the calls that could have gone to either arm.</summary>
     public (long New, long Old) Split
@@ -57,6 +57,9 @@ internal sealed class TrialSample
             bool IsRival(CallGroup group) => ofNew.Count == 0 || ofNew.Exists(series => _arms.AreAlike(series.Group, group));
         }
     }
+
+    /// <summary>Of the old instances alone. The total may have the calls of this very version, from when it was the last resort.</summary>
+    private Baseline? BusiestPast => _past.Values.Where(past => _arms.IsOld(past.Group)).MaxBy(past => past.Total.Calls);
 
     public static CallCounts Sum(IEnumerable<Sample.Series> arm) => CallCounts.Sum([.. arm.SelectMany(series => series.Intervals)]);
 
@@ -101,8 +104,7 @@ internal sealed class TrialSample
             return new(series, old.Summarize(), kind) { IsWithOldArm = true };
         }
 
-        var total = _past.Values.FirstOrDefault(baseline => baseline.Group.IsTotal);
-        return total is null ? null : new(series, total, ComparisonKind.Failures);
+        return BusiestPast is { } any ? new(series, any, ComparisonKind.Failures) : null;
     }
 
     /// <summary>A proxy draws the held instances' calls at random. Any other source may send them only a few of a special kind.</summary>

@@ -94,6 +94,20 @@ public sealed class LastingVerdictTests : DeployedServer
     }
 
     [Fact]
+    public async Task Retry_OfTheLastResort_DoesNotCompareItWithItself()
+    {
+        await RunOnlyVersionAAsync();
+        await RejectAsync("b");
+        await RemoveAsync("a");
+        await PassAsync(400, ToHeld(errors: 6));
+
+        await MustAsync(Retry);
+        await PassAsync(130, ToHeld(errors: 6));
+
+        Assert.Equal("rejected", await StateOfAsync("b"));
+    }
+
+    [Fact]
     public async Task Retry_NeedsARejectedVersionWithAReadyInstance()
     {
         await StartTrialAsync("b");
