@@ -93,11 +93,15 @@ internal static class EndpointsTranslator
            },
     ];
 
-    /// <summary>
-    /// The endpoints that other datacenters and peers are told of. Those know nothing of trials, so they get the held ones only if there is
-    /// no other, and as silent ones: any failover target of theirs comes first.
-    /// </summary>
-    public static IEnumerable<Endpoint> Exportable(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(e => !e.IsDirectOnly)
+    /// <summary>Other datacenters take no part in trials. They learn of held endpoints as a last resort, while none is healthy.</summary>
+    public static IEnumerable<Endpoint> ForDatacenters(IReadOnlyList<Endpoint> endpoints)
+    {
+        var needsHeld = !endpoints.Any(IsHealthy);
+        return endpoints.Where(e => !e.IsDirectOnly || (needsHeld && e.IsHeld)).Select(e => e with { TrialPercent = 0 });
+    }
+
+    /// <summary>A peering cannot say that an endpoint is held. So peers get those only if there is no other, and as silent ones.</summary>
+    public static IEnumerable<Endpoint> ForPeers(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(e => !e.IsDirectOnly)
         ? endpoints.Where(e => !e.IsDirectOnly)
         : endpoints.Where(e => e.IsHeld).Select(e => e with { IsDirectOnly = false, IsHeld = false, TrialPercent = 0, IsSilent = true });
 

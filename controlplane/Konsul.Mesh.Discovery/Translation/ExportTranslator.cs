@@ -2,10 +2,10 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.State;
-using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Events;
 using Konsul.Mesh.State.Queries;
+using Konsul.Mesh.State.Rollouts;
 using Konsul.Mesh.Wire.Mapping;
 using Konsul.Mesh.Wire.PeeringV1;
 
@@ -20,7 +20,7 @@ public static class ExportTranslator
     public static SharedService Share(StateView view, string service)
     {
         var catalog = view.Catalog;
-        var lastResort = catalog.LastResortAmong(catalog.Instances(service)).Select(held => (held.Node, held.Id)).ToHashSet();
+        var lastResort = LastResort.Among(catalog, view.Rollouts, catalog.Instances(service)).Select(i => (i.Node, i.Id)).ToHashSet();
         var instances =
             from instance in catalog.Instances(service)
             where instance.Kind != ServiceKind.ConnectProxy
@@ -40,7 +40,7 @@ public static class ExportTranslator
                 Meta = { instance.Meta },
             };
 
-        var endpoints = EndpointsTranslator.Exportable(EndpointsOf(view, service))
+        var endpoints = EndpointsTranslator.ForPeers(EndpointsOf(view, service))
             .OrderBy(e => e.IsSilent).Select(e => e with { Pod = null, DirectPort = 0, SecondaryAddress = "" });
         var proxy = catalog.ConnectInstances(service).Select(i => i.Proxy).FirstOrDefault(p => p is { Protocol: not ServiceProtocol.Auto });
         return new SharedService

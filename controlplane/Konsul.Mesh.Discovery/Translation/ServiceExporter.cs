@@ -22,7 +22,7 @@ public static class ServiceExporter
 
     public static byte[] Encode(StateView view, RemoteService requested) => EndpointsMapping.ToWire(requested.Service.Length == 0
         ? MeshGateways.Of(view, useWanAddress: true)
-        : EndpointsTranslator.Exportable(EndpointsTranslator.Translate(view, requested.Service, requested.Subset))
+        : EndpointsTranslator.ForDatacenters(EndpointsTranslator.Translate(view, requested.Service, requested.Subset))
             .Select(e => e with { Pod = null }))
         .ToByteArray();
 

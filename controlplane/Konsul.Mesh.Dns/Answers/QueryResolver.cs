@@ -8,6 +8,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Queries;
+using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Dns.Answers;
 
@@ -187,9 +188,9 @@ internal sealed class QueryResolver
         if (endpoints.Count == 0)
         {
             var visible = instances.Where(lookup.Sees).ToList();
-            var held = catalog.LastResortAmong(visible).ToList();
-            hasHeld = held.Count > 0;
-            endpoints.AddRange(visible.Where(i => catalog.StandingOf(i) == Standing.Silent).Concat(held)
+            var withHeld = LastResort.Among(catalog, lookup.View.Rollouts, visible).ToList();
+            hasHeld = withHeld.Count > 0;
+            endpoints.AddRange((hasHeld ? withHeld : visible.FindAll(i => catalog.StandingOf(i) == Standing.Silent))
                 .Select(i => new DnsEndpoint(catalog.Node(i.Node)!, i, Math.Clamp(i.WeightWhen(CheckStatus.Passing), 0, ushort.MaxValue))));
         }
 

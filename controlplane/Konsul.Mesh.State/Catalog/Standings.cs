@@ -34,16 +34,6 @@ public static class Standings
         .DefaultIfEmpty(OtherInstances.None)
         .Max();
 
-    /// <summary>
-    /// The held ones among some instances, of those services that have no serving instance at all. A client that knows nothing of guards
-    /// gets them in place of an empty answer. A tag or a filter does not make a version the last resort.
-    /// </summary>
-    public static IEnumerable<ServiceInstance> LastResortAmong(this CatalogView catalog, IEnumerable<ServiceInstance> candidates) =>
-        candidates.Where(instance => instance.IsGuarded() && catalog.StandingOf(instance) == Standing.Held)
-            .GroupBy(instance => instance.QualifiedName)
-            .Where(held => catalog.BestStateOf(catalog.Instances(held.Key)) != OtherInstances.Serving)
-            .SelectMany(held => held);
-
     /// <summary>Those of the instance, of its node and, for a sidecar, of its app.</summary>
     public static List<HealthCheck> CriticalChecksOf(this CatalogView catalog, ServiceInstance instance)
     {

@@ -3,6 +3,7 @@ using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Queries;
 using Konsul.Mesh.State.Catalog;
+using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.State.Queries;
 
@@ -22,7 +23,7 @@ public static class PreparedQueries
     public static QueryResult Execute(StateView view, PreparedQuery query, QueryRequest request, IRandom random)
     {
         var service = query.Service!;
-        var found = service.Failover is { SkipLocalDatacenter: true } ? [] : Find(view.Catalog, service, request);
+        var found = service.Failover is { SkipLocalDatacenter: true } ? [] : Find(view, service, request);
         Shuffle(found, random);
         if (Nearest(service, request) is { Length: > 0 } near)
         {
@@ -76,8 +77,9 @@ public static class PreparedQueries
         return filled.ToImmutable();
     }
 
-    private static List<QueryInstance> Find(CatalogView catalog, QueryService service, QueryRequest request)
+    private static List<QueryInstance> Find(StateView view, QueryService service, QueryRequest request)
     {
+        var catalog = view.Catalog;
         var (found, failing) = (new List<QueryInstance>(), new List<ServiceInstance>());
         var name = CatalogName.Qualify(service.Namespace, service.Service);
         var instances = request.Connect || service.Connect ? catalog.ConnectEndpoints(name) : catalog.Instances(name);
@@ -103,7 +105,7 @@ public static class PreparedQueries
         // Another datacenter's released instances are better than this one's held ones.
         if (found.Count == 0 && service.Failover is null)
         {
-            var held = catalog.LastResortAmong(failing);
+            var held = LastResort.Among(catalog, view.Rollouts, failing);
             found.AddRange(held.Select(i => new QueryInstance(catalog.Node(i.Node)!, i, catalog.ChecksOf(i.Node, i.Id))));
         }
 

@@ -126,7 +126,9 @@ public static class EndpointsMapping
                 Zone = endpoint.Zone,
                 DirectPort = endpoint.DirectPort == 0 ? 0 : fields.Port($"{field}: direct_port", endpoint.DirectPort),
                 SecondaryAddress = endpoint.SecondaryAddress,
-                IsDirectOnly = read.Count >= ready,
+
+                // One behind gateways is in their list even if it is held.
+                IsDirectOnly = read.Count >= ready || endpoint.Held,
                 IsSilent = endpoint.Silent,
                 IsPlaintext = endpoint.Plaintext,
                 IsNative = endpoint.Native,

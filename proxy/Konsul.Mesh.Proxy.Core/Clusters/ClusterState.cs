@@ -86,7 +86,7 @@ internal class ClusterState
     /// <summary>Whether it is the cluster of another's <see cref="HeldEndpoints"/>.</summary>
     public bool IsHeld { get; init; }
 
-    /// <summary>Null unless held endpoints get some of its calls. Only the applier of snapshots sets it.</summary>
+    /// <summary>Null unless it has held endpoints. Only the applier of snapshots sets it.</summary>
     public HeldEndpoints? Held
     {
         get => _held;

@@ -13,11 +13,12 @@ namespace Konsul.Mesh.Proxy.Core.Clusters;
 /// attempts, and only for endpoints that are not under suspicion: a retry is there to save the call.
 /// </remarks>
 /// <param name="Share">In ten-thousandths of the calls.</param>
-internal sealed record HeldEndpoints(ClusterState Cluster, int Share)
+/// <param name="IsStandby">Whether they have no share, and others are ready.</param>
+internal sealed record HeldEndpoints(ClusterState Cluster, int Share, bool IsStandby)
 {
     private const int Whole = 10_000;
 
-    /// <summary>Those on trial, or all held ones while the cluster has no ready endpoint.</summary>
+    /// <summary>Those on trial, or else all held ones, which are then only a last resort.</summary>
     /// <returns>Them as ready endpoints, and their share, which is at most their share of all endpoints unless it was widened.</returns>
     public static (ImmutableArray<Endpoint> Endpoints, int Share) Select(ImmutableArray<Endpoint> all)
     {
@@ -29,7 +30,7 @@ internal sealed record HeldEndpoints(ClusterState Cluster, int Share)
 
         var ready = all.Count(endpoint => endpoint is { IsDirectOnly: false, IsSilent: false });
         var onTrial = held.FindAll(endpoint => endpoint.TrialPercent > 0);
-        var chosen = onTrial.Count > 0 || ready > 0 ? onTrial : held;
+        var chosen = onTrial.Count > 0 ? onTrial : held;
         var share = 0;
         if (onTrial.Count > 0)
         {

@@ -36,8 +36,8 @@ internal sealed class ClusterCompiler(Func<Cluster, ProxySnapshot, RoutedCluster
             return;
         }
 
-        // A mesh gateway's callers are peers and other datacenters, whose calls no trial sees.
-        var callsHeld = next.Gateway is not { Port: > 0 };
+        // A mesh gateway's callers are peers and other datacenters, which take no part in a trial.
+        var hasTrials = next.Gateway is not { Port: > 0 };
         var own = PlaceOf(next);
         foreach (var (name, state) in clusters)
         {
@@ -51,9 +51,9 @@ internal sealed class ClusterCompiler(Func<Cluster, ProxySnapshot, RoutedCluster
 
             // In this order, a call that waits for an endpoint finds either a reason to go on waiting or the endpoint.
             state.Update(config, endpoints, own);
-            if (isChanged && callsHeld)
+            if (isChanged)
             {
-                held.Update(state, config, endpoints, own);
+                held.Update(state, config, endpoints, own, hasTrials);
             }
 
             state.EmptyReason = next.EmptyReasons.GetValueOrDefault(name, "");

@@ -30,7 +30,7 @@ internal static class EngineDescriber
     public static ClusterDescription Unloaded(Cluster config, IEnumerable<Endpoint> endpoints, string node) => Describe(
         config,
         from e in endpoints
-        where e.IsSilent || e.TrialPercent > 0 || !(e.IsDirectOnly || e.IsForOtherNode(node))
+        where e.IsSilent || e.IsHeld || !(e.IsDirectOnly || e.IsForOtherNode(node))
         select new EndpointDescription(e.Id, e.Address, e.Port, e.Weight, 0, 0, 0)
         {
             Health = e.IsSilent ? "silent" : e.IsHeld ? "held" : Text(ExclusionReason.None),

@@ -26,7 +26,7 @@ internal sealed class VersionWatcher
         _requests = new(run, _progress);
     }
 
-    /// <summary>Whether the version is released, and another one of its service has been deployed since.</summary>
+    /// <summary>Whether the version is released, and another one of its service has been released since.</summary>
     public bool IsRollback { get; private set; }
 
     public async Task<VersionView> WatchAsync()
@@ -53,7 +53,8 @@ internal sealed class VersionWatcher
         {
             var ofService = await _requests.SendAsync(cancellation => _run.Api.GetAsync(path, cancellation), VersionView.ReadList);
             var version = VersionsClient.Select(ofService, _name);
-            IsRollback = version is { State: VersionState.Released } && ofService.Exists(other => other.CameAfter(version));
+            var released = ofService.FindAll(any => any.State == VersionState.Released);
+            IsRollback = version is { State: VersionState.Released } && released.Exists(other => other.CameAfter(version));
             _requests.IsStarted = true;
             if (version?.Rollout is { } rollout)
                 _progress.ShowPlan(rollout);

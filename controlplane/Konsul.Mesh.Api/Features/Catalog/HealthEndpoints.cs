@@ -7,6 +7,7 @@ using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Events;
+using Konsul.Mesh.State.Rollouts;
 
 namespace Konsul.Mesh.Api.Features.Catalog;
 
@@ -52,17 +53,18 @@ public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache respo
             var instances = filter.Apply(catalog, source.SeenBy(context.Sees, view, name));
             var all = NearSort.Sort(context, view, ownNode, instances, static i => i.Node.Name)
                 .Select(i => new HealthEntry(i, catalog.ChecksOf(i.Service.Node, i.Service.Id)));
-            return passing ? PassingOrLastResort(catalog, [.. all]) : all;
+            return passing ? PassingOrLastResort(view, [.. all]) : all;
         }
     }
 
-    private static List<HealthEntry> PassingOrLastResort(CatalogView catalog, List<HealthEntry> entries)
+    private static List<HealthEntry> PassingOrLastResort(State.StateView view, List<HealthEntry> entries)
     {
         if (entries.FindAll(entry => entry.Checks.All(check => check.Status == CheckStatus.Passing)) is [_, ..] passing)
             return passing;
 
-        var held = catalog.LastResortAmong(entries.Select(entry => entry.Instance.Service)).Select(i => (i.Node, i.Id)).ToHashSet();
-        return entries.FindAll(entry => held.Contains((entry.Instance.Service.Node, entry.Instance.Service.Id)));
+        var byKey = entries.ToLookup(entry => (entry.Instance.Service.Node, entry.Instance.Service.Id));
+        var lastResort = LastResort.Among(view.Catalog, view.Rollouts, entries.Select(entry => entry.Instance.Service));
+        return [.. lastResort.SelectMany(instance => byKey[(instance.Node, instance.Id)])];
     }
 
     private Task NodeAsync(ApiContext context)

@@ -4,6 +4,7 @@ using Konsul.Mesh.Log;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Server.Configuration;
+using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.Server.Features.Versions;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Acl;
@@ -19,12 +20,14 @@ namespace Konsul.Mesh.Server.Features.Monitoring;
 internal sealed class VersionMetrics : IDisposable
 {
     private readonly RegisteredVersions _registered = new();
+    private readonly TrafficStore _traffic;
     private readonly CounterFamily _verdicts;
     private readonly IDisposable _observed;
     private Action<ObservationSink>? _held;
 
-    public VersionMetrics(MetricRegistry registry)
+    public VersionMetrics(MetricRegistry registry, TrafficStore traffic)
     {
+        _traffic = traffic;
         _verdicts = registry.Counter(
             "konsul.deployment.verdicts", "{verdict}",
             "Trials of guarded versions that this server ended as released, unjudged, rejected or postponed.", "verdict");
@@ -62,10 +65,11 @@ internal sealed class VersionMetrics : IDisposable
         TrialVerdict.Postponed => "postponed",
     };
 
-    private static string StateOf(RegisteredVersion version, RolloutTable rollouts) => version.VerdictIn(rollouts) switch
+    private string StateOf(RegisteredVersion version, RolloutTable rollouts) => version.VerdictIn(rollouts) switch
     {
         _ when rollouts.TrialOf(version.Service, version.Name) is not null => "trial",
-        VersionVerdict.Rejected => version.IsLastResort(rollouts) ? "last_resort" : "rejected",
+        VersionVerdict.Rejected =>
+            version.IsLastResort(rollouts, services => HeldCalls.AreIn(_traffic, services)) ? "last_resort" : "rejected",
         _ => "waiting",
     };
 

@@ -17,8 +17,8 @@ using Konsul.Mesh.State.Rollouts;
 namespace Konsul.Mesh.Server.Features.Rollouts;
 
 /// <summary>The guarded versions of this datacenter. A token needs service:read to list one, and service:write to decide it.</summary>
-internal sealed class DeploymentEndpoints(ServerContext server, RegisteredVersions registered, TrialPlanner planner, ProgressCache progress)
-    : IEndpoints
+internal sealed class DeploymentEndpoints(
+    ServerContext server, RegisteredVersions registered, TrialPlanner planner, ProgressCache progress, TrafficStore traffic) : IEndpoints
 {
     private const int MaxAttempts = 3;
 
@@ -85,7 +85,7 @@ internal sealed class DeploymentEndpoints(ServerContext server, RegisteredVersio
                 Version = key.Version,
                 State = StateOf(view, key.Service, key.Version),
                 Instances = present.GetValueOrDefault(key)?.Instances ?? 0,
-                LastResort = present.GetValueOrDefault(key)?.IsLastResort(view.Rollouts) ?? false,
+                LastResort = present.GetValueOrDefault(key)?.IsLastResort(view.Rollouts, HaveHeldCalls) ?? false,
                 Rollout = rollout is null ? null : ReportOf(context, await progress.WithEvidenceAsync(rollout, context.Aborted)),
             });
         }
@@ -99,6 +99,8 @@ internal sealed class DeploymentEndpoints(ServerContext server, RegisteredVersio
                 : key.Service == service || (present.GetValueOrDefault(key)?.Services.Contains(service) == true && Sees(service));
             return isNamed && (string.IsNullOrEmpty(name) || key.Version == name) && Sees(key.Service);
         }
+
+        bool HaveHeldCalls(IReadOnlyCollection<string> services) => HeldCalls.AreIn(traffic, services);
 
         bool Sees(string other) => context.Access.Sees.Service(other);
     }

@@ -17,7 +17,7 @@ internal sealed class RolloutJudge(ServerContext server, TrafficStore traffic, S
         // Two intervals have no counts in the sample: the one in which the step began, and the current one.
         var sampled = StepAge(rollout) - (2 * traffic.Settings.ReportInterval);
         var sample = await samples.CurrentStepAsync(rollout, Clock.AgeOf(rollout), cancellation);
-        var assessment = Assessment.Of(rollout, sample, sampled.TotalSeconds);
+        var assessment = Assessment.Of(OnThisClock(rollout), sample, sampled.TotalSeconds);
         return hiddenEffects.DoubtAbout(rollout) is { } doubt ? assessment with { Doubt = doubt } : assessment;
     }
 
@@ -34,6 +34,13 @@ internal sealed class RolloutJudge(ServerContext server, TrafficStore traffic, S
 
         // The calls of the current interval have not been reported yet.
         return hasAllReports ? StepAge(rollout) - traffic.Settings.ReportInterval : TimeSpan.Zero;
+    }
+
+    /// <summary>Moves the step's start with a jump of the wall clock, so that readers see the time that has really passed.</summary>
+    private Rollout OnThisClock(Rollout rollout)
+    {
+        var started = server.Time.GetUtcNow() - Clock.AgeOf(rollout);
+        return (started - rollout.StepStartedAt).Duration() > traffic.Settings.Silence ? rollout with { StepStartedAt = started } : rollout;
     }
 
     /// <summary>The time since the step began. It starts again if all servers have restarted and so lost its traffic.</summary>

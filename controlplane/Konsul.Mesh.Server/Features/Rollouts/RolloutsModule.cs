@@ -30,7 +30,7 @@ internal sealed class RolloutsModule
         (_server, Supervisor) = (server, new RolloutSupervisor(server, judge, forecasts, deployments, api));
 
         var progress = new ProgressCache(judge, server.Time);
-        var deploymentRoutes = new DeploymentEndpoints(server, versions, trials, progress);
+        var deploymentRoutes = new DeploymentEndpoints(server, versions, trials, progress, traffic);
         server.Map(samples, forecasts, deploymentRoutes, new RolloutEndpoints(server, planner, emptySubsets, progress, deploymentRoutes));
         server.PeerCalls.Add(PeerCallKind.ListDialed, _ => dialed.OnCall());
         server.PeerCalls.Add(PeerCallKind.ListNacks, _ => samples.OwnNacks().ToByteArray());

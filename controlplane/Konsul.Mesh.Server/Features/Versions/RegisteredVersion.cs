@@ -56,8 +56,19 @@ internal sealed record RegisteredVersion(CatalogView Catalog, string Service, st
     public VersionVerdict VerdictIn(RolloutTable rollouts) => rollouts.VerdictOn(Service, Name);
 
     /// <summary>Whether its held instances take the calls, because no other instance does.</summary>
-    public bool IsLastResort(RolloutTable rollouts) =>
-        IsHeld && LastVersion.RoleOf(VerdictIn(rollouts), hasHold: true, Catalog.BestStateOf(Others)).IsLastResort();
+    /// <param name="haveHeldCalls">Whether the held instances of some services have calls. It is asked only beside silent ones.</param>
+    public bool IsLastResort(RolloutTable rollouts, Func<IReadOnlyCollection<string>, bool> haveHeldCalls)
+    {
+        var services = Services;
+        var isAnotherOnTrial = rollouts.Trials.Any(
+            trial => trial.IsRunning && !trial.Plan.Is(Service, Name) && trial.Plan.Services.Intersect(services).Any());
+        if (!IsHeld || isAnotherOnTrial)
+            return false;
+
+        var others = Catalog.BestStateOf(Others);
+        var areSilentOnesDown = others == OtherInstances.Silent && rollouts.TrialOf(Service, Name) is null && haveHeldCalls(services);
+        return LastVersion.RoleOf(VerdictIn(rollouts), hasHold: true, areSilentOnesDown ? OtherInstances.Away : others).IsLastResort();
+    }
 
     /// <summary>The other versions of its identity that serve count as released from its trial on, unless they were rejected.</summary>
     public DeploymentPlan PlanIn(RolloutTable rollouts)

@@ -57,8 +57,10 @@ internal sealed class SniPassthroughHandler(
     {
         var (endpoints, label) = (cluster.Model.Endpoints, ServiceSni.SplitInstance(name).Instance);
         var isPinned = label is not null && endpoints is not [{ Target.Gateways.Length: > 0 }];
-        pinned = isPinned ? Array.Find(endpoints, e => e.SniLabel == label) : null;
+        pinned = isPinned ? Named(endpoints) ?? Named(cluster.Held?.Cluster.Model.Endpoints ?? []) : null;
         return !isPinned || pinned is not null;
+
+        EndpointState? Named(EndpointState[] some) => Array.Find(some, e => e.SniLabel == label);
     }
 
     /// <returns>The SNI, and a copy of all that was read, so that no relay keeps the larger buffer.</returns>

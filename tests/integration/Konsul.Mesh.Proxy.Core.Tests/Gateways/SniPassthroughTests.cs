@@ -43,6 +43,27 @@ public sealed class SniPassthroughTests : IAsyncLifetime
         Assert.EndsWith($"URI={_certs.Id("web")}", await client.GetStringAsync("/"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Request_ToAHeldInstanceThatIsTheLastOne_PassesTheGateway(bool namesTheInstance)
+    {
+        const string Name = "api.default.dc1";
+        await using var app = await FakeApp.SayingAsync("held");
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http);
+        await LeadAsync("api", api.InboundPort);
+        var held = new Endpoint("s", "127.0.0.1", api.InboundPort, 1) { IsHeld = true, IsDirectOnly = true };
+        await _gateway.MustApplyAsync(s => s with { Endpoints = s.Endpoints.SetItem(Name, [held]) });
+        using var client = Sidecar.Client(await _web.AddUpstreamAsync("api", ServiceProtocol.Http, ("g", _gateway.InboundPort)));
+        if (namesTheInstance)
+        {
+            var behind = held with { Gateways = $"127.0.0.1:{_gateway.InboundPort}" };
+            await _web.MustApplyAsync(s => s with { Endpoints = s.Endpoints.SetItem(Name, [behind]) });
+        }
+
+        Assert.Equal("held", await client.GetStringAsync("/"));
+    }
+
     [Fact]
     public async Task Tcp_ByTheGateway_EndsInOneDirectionAndGoesOnInTheOther()
     {

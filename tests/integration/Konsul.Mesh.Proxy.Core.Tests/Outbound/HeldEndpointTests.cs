@@ -17,7 +17,7 @@ public sealed class HeldEndpointTests
     [InlineData(1, 1, 20, 1, 2000)]
     [InlineData(19, 1, 20, 1, 500)]
     [InlineData(19, 1, 100, 1, 10_000)]
-    [InlineData(3, 2, 0, 0, 0)]
+    [InlineData(3, 2, 0, 2, 0)]
     [InlineData(0, 2, 0, 2, 0)]
     public void Share_IsAtMostThatOfTheirNumber_UnlessItWasWidened(int ready, int held, int percent, int called, int share)
     {
@@ -125,6 +125,22 @@ public sealed class HeldEndpointTests
         {
             using var connection = new TcpClient("127.0.0.1", port);
             Assert.Equal("hello", await TcpEcho.RoundTripAsync(connection, "hello"));
+        }
+    }
+
+    [Fact]
+    public async Task RejectedEndpoint_TakesTheCalls_BeforeTheServersKnowThatTheOtherIsDead()
+    {
+        await using var app = await FakeApp.SayingAsync("new");
+        await using var held = await Sidecar.ForAppAsync(_certs, "api", app.Port);
+        await using var web = await Sidecar.StartAsync(_certs, "web");
+        using var client = Sidecar.Client(
+            await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("old", FreePorts.Next()), ("new", held.InboundPort)));
+        await HoldAsync(web, percent: 0);
+
+        for (var call = 0; call < 10; call++)
+        {
+            Assert.Equal("new", await client.GetStringAsync("/"));
         }
     }
 

@@ -95,15 +95,29 @@ public sealed class LivenessTests
     }
 
     [Fact]
-    public void Exportable_HeldEndpoints_AreSilentOnesOnlyWhileThereIsNoOther()
+    public void ForPeers_HeldEndpoints_AreSilentOnesOnlyWhileThereIsNoOther()
     {
         Model.Snapshots.Endpoint old = new("old", "10.0.0.1", 1, 1), held = new("new", "10.0.0.2", 1, 1);
         held = held with { IsHeld = true, IsDirectOnly = true, TrialPercent = 20 };
 
-        Assert.Equal([old], EndpointsTranslator.Exportable([old, held]));
-        Assert.Equal([old with { IsSilent = true }], EndpointsTranslator.Exportable([old with { IsSilent = true }, held]));
+        Assert.Equal([old], EndpointsTranslator.ForPeers([old, held]));
+        Assert.Equal([old with { IsSilent = true }], EndpointsTranslator.ForPeers([old with { IsSilent = true }, held]));
         Assert.Equal(
-            [new("new", "10.0.0.2", 1, 1) { IsSilent = true }], EndpointsTranslator.Exportable([old with { IsDirectOnly = true }, held]));
+            [new("new", "10.0.0.2", 1, 1) { IsSilent = true }], EndpointsTranslator.ForPeers([old with { IsDirectOnly = true }, held]));
+    }
+
+    [Fact]
+    public void ForDatacenters_HeldEndpoints_StayHeldEvenBehindGateways_AndOnlyWhileNoneIsHealthy()
+    {
+        Model.Snapshots.Endpoint old = new("old", "10.0.0.1", 1, 1), held = new("new", "10.0.0.2", 1, 1);
+        held = held with { IsHeld = true, IsDirectOnly = true, TrialPercent = 20 };
+        Assert.Equal([old], EndpointsTranslator.ForDatacenters([old, held]));
+
+        var exported = EndpointsTranslator.ForDatacenters([old with { IsSilent = true }, held]);
+        var wire = EndpointsMapping.ToWire(exported.Select(e => e with { Gateways = "10.0.0.9:443" }));
+
+        Assert.Null(EndpointsMapping.TryRead("web", wire.ToByteString(), out var read));
+        Assert.Equal([(false, false, 0), (true, true, 0)], read!.Endpoints.Select(e => (e.IsHeld, e.IsDirectOnly, e.TrialPercent)));
     }
 
     [Theory]

@@ -67,6 +67,9 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
         return Waiting(version);
     }
 
+    public bool HaveHeldCalls(IReadOnlyCollection<string> services) =>
+        facts.RecentTraffic is { } recent && HeldCalls.AreIn(recent.Value, services);
+
     /// <summary>Why the version was rejected.</summary>
     public List<string> EvidenceOf(HeldVersion version)
     {
@@ -138,6 +141,7 @@ internal sealed class DeploymentFindings(MeshFacts facts, Func<Rollout, RolloutR
     private bool IsLastResort(HeldVersion version)
     {
         var records = GuardedProxiesOf(version.Service).Where(proxy => proxy.Version() == version.Version);
-        return new RegisteredVersion(facts.View.Catalog, version.Service, version.Version, [.. records]).IsLastResort(facts.View.Rollouts);
+        var registered = new RegisteredVersion(facts.View.Catalog, version.Service, version.Version, [.. records]);
+        return registered.IsLastResort(facts.View.Rollouts, HaveHeldCalls);
     }
 }

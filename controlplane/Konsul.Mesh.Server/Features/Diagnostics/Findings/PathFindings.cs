@@ -99,11 +99,15 @@ internal sealed class PathFindings(MeshFacts facts)
             ? known
             : _health[(target.Name, target.MeshGateway, target.Backend is null)] = facts.Resolver.Health(target, facts.Remote);
 
-    private Finding? ServedByHeld(List<ClusterTarget> targets) => targets.Find(target => facts.Resolver.Held(target) > 0) is { } held
+    private Finding? ServedByHeld(List<ClusterTarget> targets) => targets.Find(IsServedByHeld) is { } held
         ? Finding.Warning(
             $"{Name(held)} has only held instances, which take its calls as a last resort.",
             $"Start instances of a released version, or release this one with `konsulctl rollout promote {held.Service}`.")
         : null;
+
+    /// <summary>Callers prefer a silent instance that they can reach.</summary>
+    private bool IsServedByHeld(ClusterTarget target) => facts.Resolver.Held(target) > 0
+        && (facts.Resolver.Silent(target, facts.Remote) == 0 || facts.Deployments.HaveHeldCalls([target.Service]));
 
     /// <summary>The servers cannot tell a dead instance from one that is cut off, but its callers' reports can.</summary>
     private Finding? ServedBySilent(List<ClusterTarget> targets, IEnumerable<ServiceInstance> callers)

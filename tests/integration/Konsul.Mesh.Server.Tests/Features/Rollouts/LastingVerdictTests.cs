@@ -31,6 +31,20 @@ public sealed class LastingVerdictTests : DeployedServer
     }
 
     [Fact]
+    public async Task RejectedVersion_BesideASilentInstance_IsTheLastResortWhileCallersUseIt()
+    {
+        await RunOnlyVersionAAsync();
+        await RejectAsync("b");
+        await DeployAsync("a", LivenessChecks.NoHeartbeat);
+
+        await PassAsync(30, ToOld());
+        Assert.False((await VersionAsync("b")).GetProperty("LastResort").GetBoolean());
+        await PassAsync(10, ToHeld());
+        Assert.True((await VersionAsync("b")).GetProperty("LastResort").GetBoolean());
+        Assert.Contains("serves as the last resort", await SendAsync("GET /v1/mesh/check"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Rejection_OutlastsTheVersionsInstances()
     {
         await RejectAsync("b");
@@ -65,6 +79,11 @@ public sealed class LastingVerdictTests : DeployedServer
         Assert.Empty(NodesOf(await MustAsync("GET /v1/health/service/api?passing&filter=Node.Node%3D%3Db")));
         await DeployAsync("a", NotReady);
         await AssertFoundAsync("b");
+        await DeployAsync("a", LivenessChecks.NoHeartbeat);
+        Assert.Equal(["a", "b"], NodesOf(await MustAsync("GET /v1/health/service/api?passing")));
+        await DeployAsync("a", NotReady);
+        await DeployAsync("c");
+        await AssertFoundAsync("c");
         await DeployAsync("a", output: "");
         await AssertFoundAsync("a");
 

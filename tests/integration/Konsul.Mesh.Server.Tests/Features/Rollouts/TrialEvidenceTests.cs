@@ -203,6 +203,7 @@ public sealed class TrialEvidenceTests : DeployedServer
 
         Assert.Equal((trial, RolloutStatus.Passed), (Latest.Id, Latest.Status));
         Assert.InRange(Latest.Calls, 330, 420);
+        Assert.InRange((await MustAsync($"GET /v1/mesh/rollout/{trial}")).GetProperty("ElapsedSeconds").GetDouble(), 60, 75);
     }
 
     private static EdgeReport FromOutside(ulong count, ulong errors) =>
