@@ -100,12 +100,12 @@ def harms_side_by_side() -> str:
 
 def unjudged_versions() -> None:
     """The app has no calls now. Its strategy then defeats its guard."""
-    run(*QUOTES.release(3, GOOD, "--wait", f"--timeout={PATIENCE_SECONDS}s", guard="10s"))
-    matches("^2 ", QUOTES.rollout("status", 3, "--watch"))
+    run(*SEARCH.release(3, GOOD, "--wait", f"--timeout={PATIENCE_SECONDS}s", guard="10s"))
+    matches("^2 ", SEARCH.rollout("status", 3, "--watch"))
 
-    run(*QUOTES.release(4, GOOD, r"--set=podAnnotations.konsul\.io/guard-unjudged=hold", guard="10s"))
-    matches("could not be judged, and stays held", QUOTES.await_gate(4, "Rejected"))
+    run(*SEARCH.release(4, GOOD, r"--set=podAnnotations.konsul\.io/guard-unjudged=hold", guard="10s"))
+    matches("could not be judged, and stays held", SEARCH.await_gate(4, "Rejected"))
 
     strategy = {"spec": {"strategy": {"type": "Recreate", "rollingUpdate": None}}}
-    run("kubectl", "-n", NAMESPACE, "patch", "deployment", QUOTES.name, "-p", json.dumps(strategy))
-    eventually(lambda: matches("Deployment guarded/quotes(.|\n)*strategy Recreate", output_of(*KONSULCTL, "check")), 180, pause=5)
+    run("kubectl", "-n", NAMESPACE, "patch", "deployment", SEARCH.name, "-p", json.dumps(strategy))
+    eventually(lambda: matches("Deployment guarded/search(.|\n)*strategy Recreate", output_of(*KONSULCTL, "check")), 180, pause=5)

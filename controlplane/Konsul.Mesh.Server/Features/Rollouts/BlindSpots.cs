@@ -28,6 +28,10 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds,
     /// <summary>Looks at each caller and each datacenter whose calls were steady. One that calls in bursts may just be idle.</summary>
     public string? SilentCaller()
     {
+        // A version that nobody has called cannot have made a caller stop.
+        if (trial is not null && !sample.HasHeldCalls)
+            return null;
+
         var minKept = TrialArms.Of(rollout) is null ? MinSteadyRateKept : MinRateKept;
         return (
             from before in rollout.Baselines

@@ -96,7 +96,11 @@ internal sealed class CallSampler(
             notes.Add($"Some traffic reports of {datacenter} are missing. `konsulctl stat` lists the gaps.");
         if (_lacksLatency)
             notes.Add("Some calls of proxyless clients are judged without their routes and exact latency, which no proxy reports.");
-        return new([.. groups], [.. nacks.SelectMany(EvidenceOf).DistinctBy(nack => nack.Group.Source)], notes) { IncludesOutcomes = true };
+        return new([.. groups], [.. nacks.SelectMany(EvidenceOf).DistinctBy(nack => nack.Group.Source)], notes)
+        {
+            IncludesOutcomes = true,
+            HasHeldCalls = request.IsTrial && traffic.AllSeries.Any(IsRecentCallToHeld),
+        };
     }
 
     private static IEnumerable<string> NamedBy(CallScope scope, ServiceAliases aliases) => scope.Services
@@ -134,6 +138,21 @@ internal sealed class CallSampler(
             || _edges[edge.Source].Any(other => (scope with { Services = scope.Before }).Reaches(other.Destination, _aliases));
         return hasCalled && admitted.Count > 0
             && (admitted.Contains(scope.Subject) || admitted.Contains(edge.Destination) || !old.Contains(edge.Destination));
+    }
+
+    private bool IsRecentCallToHeld(TrafficSnapshot.Series series)
+    {
+        var isToHeld = Model.Catalog.GuardedVersions.SubsetBehind(series.Key.Subset) is not null;
+        if (!isToHeld || !request.Scopes.Any(scope => scope.Reaches(series.Key.Destination, _aliases)))
+            return false;
+
+        for (var record = series.Read(); record.MoveNext();)
+        {
+            if (record.End > From)
+                return true;
+        }
+
+        return false;
     }
 
     private bool IsSkipped(long start, long end) => request.Skipped.Any(p => start < _now - p.EndAgeMs && end > _now - p.StartAgeMs);

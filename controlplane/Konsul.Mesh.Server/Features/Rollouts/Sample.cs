@@ -18,6 +18,10 @@ internal sealed record Sample(IReadOnlyList<Sample.Series> Groups, IReadOnlyList
     /// <summary>Whether a datacenter gave no sample. One of the notes says which.</summary>
     public bool IsPartial { get; init; }
 
+    /// <summary>Whether a held instance had any call, also in the report interval in which the period began. Known only locally.</summary>
+    [JsonIgnore]
+    public bool HasHeldCalls { get; init; }
+
     /// <param name="Intervals">Those with calls, oldest first.</param>
     /// <param name="Seconds">From the first of them until now.</param>
     internal sealed record Series(CallGroup Group, IReadOnlyList<CallCounts> Intervals, double Seconds)

@@ -148,6 +148,19 @@ public sealed class TrialEvidenceTests : DeployedServer
         Assert.Equal(RolloutStatus.Passed, Latest.Status);
     }
 
+    [Theory]
+    [InlineData(false, "released")]
+    [InlineData(true, "rejected")]
+    public async Task Caller_ThatStops_CountsOnlyAgainstAVersionThatHadACall(bool hadCall, string state)
+    {
+        await StartTrialAsync("b");
+
+        await PassAsync(5, hadCall ? [ToHeld(count: 1)] : []);
+        await PassAsync(130);
+
+        Assert.Equal(state, await StateOfAsync("b"));
+    }
+
     [Fact]
     public async Task Version_ThatGetsItsShare_KeepsIt()
     {

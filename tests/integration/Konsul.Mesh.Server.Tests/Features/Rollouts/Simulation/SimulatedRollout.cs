@@ -139,8 +139,8 @@ internal sealed class SimulatedRollout
             var snapshot = store.Value.Snapshot(age + SampleCollector.BaselinePeriod);
             var sampler = new CallSampler(request, snapshot, new MeshPolicy(_view, true), store.Key, Interval);
             return sampler.Take(services => store.Value.Breakdown(Dimension.Route, services, snapshot.Window.From).Rows, []);
-        });
-        return new([.. samples.SelectMany(sample => sample.Groups)], [], []);
+        }).ToList();
+        return new([.. samples.SelectMany(sample => sample.Groups)], [], []) { HasHeldCalls = samples[0].HasHeldCalls };
     }
 
     private void Write(ConfigEntry entry) => Apply(new([ConfigEndpoints.CommandOf(entry, _time.GetUtcNow())], []));
