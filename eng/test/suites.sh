@@ -56,7 +56,7 @@ suite simulation 'a sample of the cluster simulation, and the other long seeded 
   needs=build runs=idle -- \
   "${toolchain[@]}" project:Simulation tests/integration/Konsul.Mesh.{Raft.Host,Simulation,Transport}.Tests \
   tests/unit/Konsul.Mesh.{Discovery,Raft,State}.Tests tests/integration/Konsul.Mesh.Server.Tests/Features/Rollouts \
-  project:{State,Transport} "$features/Rollouts"
+  project:{State,Transport} "$features"/{Rollouts,Versions}
 suite site 'the manual as a static site, with every link' \
   needs=nothing runs=idle command=eng/site/build.sh -- \
   '**/*.md' docs eng/site
@@ -79,7 +79,7 @@ suite upgrade 'data, servers and sidecars of the newest release' \
 suite cluster 'server clusters under crashes, partitions and disk faults' \
   namespaces=Cluster classes=parallel -- \
   "${harness[@]}" "$e2e/Cluster" "${server[@]}" project:Proxy.Control \
-  "$features"/{Autopilot,Ca,Cluster,Fleet,History,Issuers,Keys,Liveness,Proxies,Rollouts,Sessions,Snapshots,Transactions}
+  "$features"/{Autopilot,Ca,Cluster,Fleet,History,Issuers,Keys,Liveness,Proxies,Rollouts,Sessions,Snapshots,Transactions,Versions}
 suite e2e 'routing, gateways, restarts, CA rotation, datacenters, diagnosis and monitoring' \
   namespaces=others classes=parallel -- \
   "${harness[@]}" "$e2e"/{Attacks,Capture,ConfigurationSize,Diagnosis,InProcess,Monitoring,Platforms,Traffic} "${engine[@]}" \

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
+using k8s;
+using k8s.Models;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Kubernetes.Webhooks;
 using Konsul.Mesh.Model.Catalog;
-using k8s;
-using k8s.Models;
 
 namespace Konsul.Mesh.Kubernetes.Deployments;
 

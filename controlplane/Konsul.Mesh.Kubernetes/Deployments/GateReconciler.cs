@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
+using k8s.Models;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Runtime;
 using Konsul.Mesh.Model.Catalog;
 using Microsoft.Extensions.Logging;
-using k8s.Models;
 
 namespace Konsul.Mesh.Kubernetes.Deployments;
 

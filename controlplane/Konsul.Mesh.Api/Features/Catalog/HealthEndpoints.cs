@@ -98,8 +98,12 @@ public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache respo
             Wanted(context, view, filter, view.Catalog.AllChecks.Where(c => context.Lists(c) && (status is null || c.Status == status)))));
     }
 
-    private IEnumerable<HealthCheck> Wanted(ApiContext context, State.StateView view, InstanceFilter filter, IEnumerable<HealthCheck> checks) => NearSort.Sort(
-        context, view, ownNode, filter.NodeMeta.IsEmpty ? checks : checks.Where(c => view.Catalog.Node(c.Node) is { } node && filter.Takes(node)), static c => c.Node);
+    private IEnumerable<HealthCheck> Wanted(
+        ApiContext context, State.StateView view, InstanceFilter filter, IEnumerable<HealthCheck> checks)
+    {
+        var taken = filter.NodeMeta.IsEmpty ? checks : checks.Where(c => view.Catalog.Node(c.Node) is { } node && filter.Takes(node));
+        return NearSort.Sort(context, view, ownNode, taken, static c => c.Node);
+    }
 
     private async Task ChecksAsync(
         ApiContext context, IReadOnlyList<Topic> topics, Func<State.StateView, BlockingResult<IEnumerable<HealthCheck>>> read)
@@ -114,6 +118,7 @@ public sealed class HealthEndpoints(BlockingQueries queries, ResponseCache respo
         if (!query.Has("passing"))
             return false;
         var text = query.Value("passing");
-        return text.Length == 0 || (GoLiterals.TryParseBool(text, out var passing) ? passing : throw ApiException.BadRequest("Invalid value for ?passing"));
+        return text.Length == 0
+            || (GoLiterals.TryParseBool(text, out var passing) ? passing : throw ApiException.BadRequest("Invalid value for ?passing"));
     }
 }

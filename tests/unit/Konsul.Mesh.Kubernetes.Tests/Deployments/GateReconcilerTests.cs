@@ -1,9 +1,9 @@
+using k8s.Models;
 using Konsul.Mesh.Contracts.Rollouts;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Catalog;
 using Konsul.Mesh.Kubernetes.Deployments;
 using Konsul.Mesh.Kubernetes.Tests.Catalog;
-using k8s.Models;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Deployments;
 

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
+using k8s.Models;
 using Konsul.Mesh.Injection;
 using Konsul.Mesh.Kubernetes.Deployments;
 using Konsul.Mesh.Kubernetes.Platforms;
 using Konsul.Mesh.Kubernetes.Tests.Catalog;
 using Konsul.Mesh.Kubernetes.Webhooks;
 using Konsul.Mesh.TestKit;
-using k8s.Models;
 
 namespace Konsul.Mesh.Kubernetes.Tests.Deployments;
 
