@@ -109,7 +109,7 @@ internal sealed class ServerModules
         Checks = new HealthChecksModule(server);
         server.Own(new DatacenterStateMetrics(parts.Metrics))
             .Watch(state, server.Acl, server.Identity, () => (_links.Role.Source, _links.Replication.Lag));
-        server.Own(new VersionMetrics(parts.Metrics, Traffic.Store)).Watch(state, server.Acl);
+        server.Own(new VersionMetrics(parts.Metrics)).Watch(state, server.Acl, Traffic.Store);
         _audit = AuditModule.Create(server, _ca);
         _ca.Map();
         _etcd = server.Own(new EtcdApi(state, Sessions.Renewal));

@@ -20,14 +20,12 @@ namespace Konsul.Mesh.Server.Features.Monitoring;
 internal sealed class VersionMetrics : IDisposable
 {
     private readonly RegisteredVersions _registered = new();
-    private readonly TrafficStore _traffic;
     private readonly CounterFamily _verdicts;
     private readonly IDisposable _observed;
     private Action<ObservationSink>? _held;
 
-    public VersionMetrics(MetricRegistry registry, TrafficStore traffic)
+    public VersionMetrics(MetricRegistry registry)
     {
-        _traffic = traffic;
         _verdicts = registry.Counter(
             "konsul.deployment.verdicts", "{verdict}",
             "Trials of guarded versions that this server ended as released, unjudged, rejected or postponed.", "verdict");
@@ -37,7 +35,7 @@ internal sealed class VersionMetrics : IDisposable
             ["service_name", "service_namespace", "state"], sink => _held?.Invoke(sink));
     }
 
-    public void Watch(ReplicatedState state, IAclResolver acl)
+    public void Watch(ReplicatedState state, IAclResolver acl, TrafficStore traffic)
     {
         // A rate needs a sample from before the first verdict.
         foreach (var verdict in new[] { "released", "unjudged", "rejected", "postponed" })
@@ -51,7 +49,7 @@ internal sealed class VersionMetrics : IDisposable
         _held = sink =>
         {
             if (state.Log.Status.Role == LogRole.Leader)
-                ObserveHeld(state.View, acl, sink);
+                ObserveHeld(state.View, acl, traffic, sink);
         };
     }
 
@@ -65,25 +63,28 @@ internal sealed class VersionMetrics : IDisposable
         TrialVerdict.Postponed => "postponed",
     };
 
-    private string StateOf(RegisteredVersion version, RolloutTable rollouts) => version.VerdictIn(rollouts) switch
+    private static string StateOf(
+        RegisteredVersion version, RolloutTable rollouts, TrafficStore traffic) => version.VerdictIn(rollouts) switch
     {
         _ when rollouts.TrialOf(version.Service, version.Name) is not null => "trial",
         VersionVerdict.Rejected =>
-            version.IsLastResort(rollouts, services => HeldCalls.AreIn(_traffic, services)) ? "last_resort" : "rejected",
+            version.IsLastResort(rollouts, services => HeldCalls.AreIn(traffic, services)) ? "last_resort" : "rejected",
         _ => "waiting",
     };
 
     /// <summary><c>/metrics</c> needs no token, so it names only the services that the anonymous token may read.</summary>
-    private void ObserveHeld(StateView view, IAclResolver acl, ObservationSink sink)
+    private void ObserveHeld(StateView view, IAclResolver acl, TrafficStore traffic, ObservationSink sink)
     {
         var visible = acl.Find(null) is { } anonymous ? new AclFilter(anonymous.Authorizer) : null;
         var counts = _registered.Of(view.Catalog)
             .Where(version => version.VerdictIn(view.Rollouts) != VersionVerdict.Released)
-            .CountBy(version => (visible?.Service(version.Service) == true ? version.Service : null, StateOf(version, view.Rollouts)));
+            .CountBy(version => (NameOf(version), StateOf(version, view.Rollouts, traffic)));
         foreach (var ((service, state), count) in counts)
         {
             var (name, ns) = service is null ? ("", "") : (QualifiedName.NameOf(service), QualifiedName.NamespaceOf(service));
             sink.Observe(count, name, ns, state);
         }
+
+        string? NameOf(RegisteredVersion version) => visible?.Service(version.Service) == true ? version.Service : null;
     }
 }
