@@ -17,7 +17,8 @@ test('the list has each rollout once, with the waiting versions first', () => {
     { Version: 'v1', State: 'released', Rollout: null },
     { Version: 'v2', State: 'released', Rollout: local },
     { Version: 'v3', State: 'trial', Rollout: trial },
-    { Version: 'v4', State: 'waiting', Rollout: null },
+    { Version: 'v4', State: 'waiting', Instances: 1, Rollout: null },
+    { Version: 'v0', State: 'rejected', Instances: 0, Rollout: null },
   ];
   const rows = rowsOf([trial, change], versions).map((row) => [row.rollout?.ID, row.version?.Version]);
   assert.deepEqual(rows, [[undefined, 'v4'], ['trial', 'v3'], ['change', undefined], ['local', 'v2']]);
