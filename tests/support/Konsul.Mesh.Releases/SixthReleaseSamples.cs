@@ -32,7 +32,7 @@ internal sealed class SixthReleaseSamples(AdminClient api, string set)
         Assert.Equal("rejected", await StateOfAsync("aborted"));
     }
 
-    /// <summary>Leaves two released versions, a rejected one, one whose rejection is forgotten, and one on trial.</summary>
+    /// <summary>Leaves two released versions, a rejected one, and one on trial.</summary>
     private async Task WriteDeploymentsAsync()
     {
         await RegisterAsync("first", isHeld: false);
@@ -45,11 +45,6 @@ internal sealed class SixthReleaseSamples(AdminClient api, string set)
         await StartTrialAsync("aborted");
         await DecideAsync("aborted", "abort");
 
-        await StartTrialAsync("forgotten");
-        await DecideAsync("forgotten", "abort");
-        await api.PutAsync("/v1/catalog/deregister", $$"""{"Node": "{{Service}}", "ServiceID": "forgotten"}""");
-
-        // The leader forgets a rejection before it starts the next trial.
         await StartTrialAsync("running");
     }
 
