@@ -63,14 +63,15 @@ internal sealed class VersionMetrics : IDisposable
         TrialVerdict.Postponed => "postponed",
     };
 
-    private static string StateOf(
-        RegisteredVersion version, RolloutTable rollouts, TrafficStore traffic) => version.VerdictIn(rollouts) switch
+    private static string StateOf(RegisteredVersion version, RolloutTable rollouts, TrafficStore traffic)
     {
-        _ when rollouts.TrialOf(version.Service, version.Name) is not null => "trial",
-        VersionVerdict.Rejected =>
-            version.IsLastResort(rollouts, services => HeldCalls.AreIn(traffic, services)) ? "last_resort" : "rejected",
-        _ => "waiting",
-    };
+        if (rollouts.TrialOf(version.Service, version.Name) is not null)
+            return "trial";
+        if (version.VerdictIn(rollouts) != VersionVerdict.Rejected)
+            return "waiting";
+
+        return version.IsLastResort(rollouts, services => HeldCalls.AreIn(traffic, services)) ? "last_resort" : "rejected";
+    }
 
     /// <summary><c>/metrics</c> needs no token, so it names only the services that the anonymous token may read.</summary>
     private void ObserveHeld(StateView view, IAclResolver acl, TrafficStore traffic, ObservationSink sink)
