@@ -18,7 +18,7 @@ public sealed record HealthCheck
 
     public string Output { get; init; } = "";
 
-    /// <summary>Set by whoever writes the status. Read it with <see cref="CheckCauses.Cause"/>.</summary>
+    /// <summary>The cause that the writer of the status gave, if any. Read it with <see cref="CheckCauses.Cause"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public CheckCause? StatedCause { get; init; }
 

@@ -28,7 +28,7 @@ internal sealed class BlindSpots(Rollout rollout, Sample sample, double seconds,
     /// <summary>Looks at each caller and each datacenter whose calls were steady. One that calls in bursts may just be idle.</summary>
     public string? SilentCaller()
     {
-        // A version that nobody has called cannot have made a caller stop.
+        // A silent caller counts against a version only if its held instances have had a call.
         if (trial is not null && !sample.HasHeldCalls)
             return null;
 

@@ -233,7 +233,7 @@ internal sealed class CallSampler(
         var stats = new TrafficStats();
         for (var record = series.Read(); record.MoveNext();)
         {
-            // Each instance reports at its own moment. The newest reports wait, or an outage would seem to hit whoever reports first.
+            // The newest reports are left out, or a shared outage would seem to hit only the instance that reports first.
             var isTooNew = record.End > _now - _reportIntervalMs;
             if (record.Start < From || isTooNew || IsSkipped(record.Start, record.End))
                 continue;
