@@ -48,8 +48,13 @@ public sealed class DiskReserveTests : IAsyncLifetime
         await WriteAsync(DiskRoom.EssentialWrites, "health=passing");
         await WriteAsync(DiskRoom.Deletions, "app/");
 
-        await UntilAllHaveRoomAsync();
-        Assert.InRange(await FillAsync(DiskRoom.AllWrites, "again/"), stored / 2, int.MaxValue);
+        // A restart can free a little space by itself, so writes may be refused once more before the deletion's snapshot frees the rest.
+        var storedAgain = 0;
+        await Eventually.HoldsAsync("half as many keys fit again", async () =>
+        {
+            storedAgain += await FillAsync(DiskRoom.AllWrites, $"again/{storedAgain}/");
+            return storedAgain >= stored / 2;
+        });
         Assert.InRange(stored * Value.Length, MiB, DiskBytes / 2);
     }
 

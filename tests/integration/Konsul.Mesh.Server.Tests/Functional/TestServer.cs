@@ -75,6 +75,7 @@ internal sealed class TestServer : IAsyncDisposable
         try
         {
             settings = WithSmallSegments(change?.Invoke(settings) ?? settings);
+            settings = clock is TestKit.ManualTimeProvider ? WithoutStallLimit(settings) : settings;
             var server = await KonsulServer.StartAsync(settings, around?.Invoke(parts) ?? parts, CancellationToken.None, bound);
             return new TestServer(server, parts, data, directory is null);
         }
@@ -92,6 +93,12 @@ internal sealed class TestServer : IAsyncDisposable
         {
             Storage = log.Storage with { SegmentBytes = SegmentBytes, ReserveMarginBytes = SegmentBytes },
         }),
+    };
+
+    /// <summary>A manual clock can pass minutes during one real write, which would count as a frozen disk.</summary>
+    private static ServerSettings WithoutStallLimit(ServerSettings settings) => settings with
+    {
+        TuneLog = log => settings.TuneLog(log with { Timing = log.Timing with { StallTicks = int.MaxValue } }),
     };
 
     public async Task<Reply> SendAsync(string method, string path, string? body = null, params (string Name, string Value)[] headers)
