@@ -9,7 +9,8 @@ public interface IKonsulMesh
 
     /// <summary>
     /// Creates a handler that reaches the mesh, for an <see cref="HttpClient"/>, a gRPC channel or a WebSocket that does not come from
-    /// <c>IHttpClientFactory</c>. Calls to other hosts go to <paramref name="handler"/>.
+    /// <c>IHttpClientFactory</c>. Calls to other hosts go to <paramref name="handler"/>, and only they run its
+    /// <see cref="SocketsHttpHandler.ConnectCallback"/>.
     /// </summary>
     /// <param name="handler">A handler with your settings, which the result owns. Null for the default settings.</param>
     HttpMessageHandler CreateHandler(SocketsHttpHandler? handler = null);

@@ -24,7 +24,6 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
     private readonly AppSettings _settings;
     private readonly MeshSwitch _switch;
     private readonly IServiceProvider _services;
-    private readonly ILogger _log;
     private readonly Lock _lock = new();
 
     /// <summary>Null until the host starts, and while the mesh is off.</summary>
@@ -32,19 +31,21 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
     private bool _hasOpenedUpstreams;
     private bool _isDisposed;
 
-    public KonsulMesh(SharedMember shared, AppSettings settings, MeshSwitch mesh, IServiceProvider services, ILoggerFactory loggers)
+    public KonsulMesh(SharedMember shared, AppSettings settings, MeshSwitch mesh, IServiceProvider services)
     {
         _shared = shared;
         _settings = settings;
         _switch = mesh;
         _services = services;
-        _log = loggers.CreateLogger<KonsulMesh>();
         var routes = new MeshRoutes(() => shared.Dialer, JoinAsync, TimeProvider.System);
         var connector = new MeshConnector(routes, TimeProvider.System);
-        Handlers = new MeshHandlers(routes, connector, loggers.CreateLogger<MeshHandlers>());
+        Handlers = new MeshHandlers(routes, connector, new(() => services.GetRequiredService<ILogger<MeshHandlers>>()));
     }
 
     public MeshHandlers Handlers { get; }
+
+    /// <summary>Resolved late, because a logger provider may need an HTTP client, which needs this object.</summary>
+    private ILogger Log => field ??= _services.GetRequiredService<ILogger<KonsulMesh>>();
 
     private InProcessMember? Member => _ofHost?.Member;
 
@@ -88,7 +89,7 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
         catch (StartupException e)
         {
             // The start tries again, and then fails with the reason.
-            _log.LogDebug("Cannot open the upstream ports yet: {Reason}", Redactor.Redact(e.Message));
+            Log.LogDebug("Cannot open the upstream ports yet: {Reason}", Redactor.Redact(e.Message));
         }
     }
 
@@ -97,8 +98,15 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
         if (!_switch.IsOn)
         {
             RefuseIfInPod();
-            _log.LogInformation("Not joining the mesh, because {Reason}.", _switch.WhyOff);
+            Log.LogInformation("Not joining the mesh, because {Reason}.", _switch.WhyOff);
             return Task.CompletedTask;
+        }
+
+        if (!FactoryClients.IsHooked(_services))
+        {
+            throw new InvalidOperationException(
+                "The clients of IHttpClientFactory would call services in plaintext, because the app has removed the mesh's "
+                + "IHttpMessageHandlerBuilderFilter and replaced HttpMessageHandlerBuilder. Call AddKonsulMesh after both.");
         }
 
         _ofHost = Start(replaces: true);
@@ -199,7 +207,7 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
             // A loopback port is what any app behind a sidecar has.
             var isLoopback = Uri.TryCreate(address, UriKind.Absolute, out var url) && url.IsLoopback;
             var level = isLoopback ? LogLevel.Information : LogLevel.Warning;
-            _log.Log(level, "The app also listens on {Address}, where the mesh neither authenticates nor authorizes calls.", address);
+            Log.Log(level, "The app also listens on {Address}, where the mesh neither authenticates nor authorizes calls.", address);
         }
 
         if (_services.GetRequiredService<MemoryTransport>().IsBound)
@@ -207,7 +215,7 @@ internal sealed class KonsulMesh : IKonsulMesh, IHostedLifecycleService, IAsyncD
             return null;
         }
 
-        _log.LogWarning("The mesh cannot call this app, because its server is {Server} and not Kestrel.", server.GetType().Name);
+        Log.LogWarning("The mesh cannot call this app, because its server is {Server} and not Kestrel.", server.GetType().Name);
         return $"The app's server is {server.GetType().Name}, which the mesh cannot call.";
     }
 }

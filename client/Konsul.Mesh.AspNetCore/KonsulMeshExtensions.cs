@@ -21,6 +21,18 @@ public static class KonsulMeshExtensions
         return builder;
     }
 
+    /// <summary>
+    /// Lets a handler with a <see cref="SocketsHttpHandler.ConnectCallback"/> call services. Those calls do not run the callback, so do not
+    /// use this for one that keeps the client away from internal hosts. Call it after you have set the callback.
+    /// </summary>
+    /// <param name="handler">The primary handler of a client of <c>IHttpClientFactory</c>, YARP or an authentication scheme.</param>
+    public static SocketsHttpHandler WithKonsulMesh(this SocketsHttpHandler handler)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        ConnectCallbacks.AllowSkipping(handler);
+        return handler;
+    }
+
     /// <summary>Leaves one client as it is, so that it never uses the mesh.</summary>
     /// <param name="builder">The builder of a named, typed or gRPC client.</param>
     public static IHttpClientBuilder WithoutKonsulMesh(this IHttpClientBuilder builder)

@@ -91,9 +91,12 @@ public static class KonsulMeshServiceExtensions
     {
         services.AddHttpClient();
         services.AddSingleton(provider => provider.GetRequiredService<KonsulMesh>().Handlers);
+        services.AddSingleton<FactoryClients>();
+        services.Decorate<HttpMessageHandlerBuilder>(
+            all => all.AddHttpClient(), (inner, provider) => provider.GetRequiredService<FactoryClients>().Decorate(inner));
 
         // The first filter has the last word, and the first post-configuration precedes the creation of a scheme's client.
-        services.Insert(0, ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, MeshClientFilter>());
+        services.Insert(0, ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, FactoryClients>());
         services.Insert(0, ServiceDescriptor.Singleton(typeof(IPostConfigureOptions<>), typeof(BackchannelSetup<>)));
 
         services.AddSingleton<GrpcClients>();

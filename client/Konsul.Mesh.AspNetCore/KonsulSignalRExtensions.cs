@@ -18,14 +18,20 @@ public static class KonsulSignalRExtensions
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(mesh);
         var own = options.HttpMessageHandlerFactory;
-        options.HttpMessageHandlerFactory = handler => HandlerChain.TryWrapLast(own?.Invoke(handler) ?? handler, Wrap)
-            ?? throw new InvalidOperationException("To reach the mesh, HttpMessageHandlerFactory must end in a SocketsHttpHandler.");
+        options.HttpMessageHandlerFactory = handler => HandlerChain.WrapLast(own?.Invoke(handler) ?? handler, Wrap);
         options.WebSocketFactory ??= (context, cancellation) => ConnectAsync(context, mesh, cancellation);
         return options;
 
         // The public method takes no HttpClientHandler, which is what SignalR creates. A test's own IKonsulMesh has no mesh to reach.
-        HttpMessageHandler Wrap(HttpMessageHandler last) =>
-            mesh is KonsulMesh real ? real.Wrap(last) : mesh.CreateHandler(last as SocketsHttpHandler);
+        HttpMessageHandler Wrap(HttpMessageHandler last)
+        {
+            if (!HandlerCopy.IsPossible(last))
+            {
+                throw new InvalidOperationException("To reach the mesh, HttpMessageHandlerFactory must end in a SocketsHttpHandler.");
+            }
+
+            return mesh is KonsulMesh real ? real.Wrap(last) : mesh.CreateHandler(last as SocketsHttpHandler);
+        }
     }
 
     /// <summary>SignalR's own WebSocket does not use the handler, so this one repeats what that sends.</summary>

@@ -10,7 +10,11 @@ namespace Konsul.Mesh.Client;
 internal abstract class WatchedConfigurationProvider(HttpApi api, string subject, bool optional) : ConfigurationProvider, IDisposable
 {
     private readonly CancellationTokenSource _stop = new();
+    private readonly Lock _lock = new();
     private Task? _watching;
+
+    /// <summary>The settings as Konsul last gave them, without the values that the app has set.</summary>
+    private Dictionary<string, string?> _received = [];
 
     public override void Load()
     {
@@ -19,7 +23,7 @@ internal abstract class WatchedConfigurationProvider(HttpApi api, string subject
         var stop = _stop.Token;
         try
         {
-            Data = Task.Run(() => FirstAsync(stop)).GetAwaiter().GetResult();
+            TryApply(Task.Run(() => FirstAsync(stop)).GetAwaiter().GetResult());
         }
         catch (KonsulException e) when (optional && e.IsTransient)
         {
@@ -27,6 +31,12 @@ internal abstract class WatchedConfigurationProvider(HttpApi api, string subject
         }
 
         _watching = Task.Run(() => WatchAsync(stop));
+    }
+
+    public override void Set(string key, string? value)
+    {
+        lock (_lock)
+            base.Set(key, value);
     }
 
     public void Dispose()
@@ -67,11 +77,31 @@ internal abstract class WatchedConfigurationProvider(HttpApi api, string subject
         }
     }
 
-    private void Publish(Dictionary<string, string?> data)
+    /// <summary>Applies only what has changed in Konsul, so that a value that the app has set stays until its own key changes.</summary>
+    /// <returns>False if nothing has changed.</returns>
+    private bool TryApply(Dictionary<string, string?> received)
     {
-        if (data.Count == Data.Count && data.All(pair => Data.TryGetValue(pair.Key, out var value) && value == pair.Value))
+        var removed = _received.Keys.Where(key => !received.ContainsKey(key)).ToList();
+        var changed = received.Where(pair => !_received.TryGetValue(pair.Key, out var before) || before != pair.Value).ToList();
+        if (removed.Count == 0 && changed.Count == 0)
+            return false;
+
+        lock (_lock)
+        {
+            var data = new Dictionary<string, string?>(Data, StringComparer.OrdinalIgnoreCase);
+            removed.ForEach(key => data.Remove(key));
+            changed.ForEach(pair => data[pair.Key] = pair.Value);
+            (Data, _received) = (data, received);
+        }
+
+        return true;
+    }
+
+    private void Publish(Dictionary<string, string?> received)
+    {
+        if (!TryApply(received))
             return;
-        Data = data;
+
         try
         {
             OnReload();

@@ -17,24 +17,44 @@ internal sealed class AddressCache(Func<string, Task<IPAddress[]>> resolve, Time
     /// <summary>By then an idle client has closed its connections, and would wait for DNS itself.</summary>
     private static readonly TimeSpan WaitAfter = TimeSpan.FromMinutes(1);
 
-    private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, Lazy<Task<IPAddress[]>>> _lookups = new(StringComparer.Ordinal);
+    /// <summary>The client's own lookup follows, so a longer wait for a silent DNS server would double the time to its failure.</summary>
+    private static readonly TimeSpan MaxRefreshWait = TimeSpan.FromSeconds(1);
 
-    /// <returns>Empty if the host has never resolved.</returns>
-    public ValueTask<IPAddress[]> GetAsync(string host, CancellationToken cancellation)
+    private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Lazy<Task<Resolution>>> _lookups = new(StringComparer.Ordinal);
+
+    /// <returns>A failure only if the host has never resolved.</returns>
+    /// <exception cref="TaskCanceledException">The first lookup outlasts the timeout, which .NET's handler reports the same way.</exception>
+    public ValueTask<Resolution> GetAsync(string host, TimeSpan timeout, CancellationToken cancellation)
     {
         var age = _entries.TryGetValue(host, out var known) ? time.GetElapsedTime(known.CheckedAt) : TimeSpan.MaxValue;
         if (age < RefreshAfter)
         {
-            return new(known!.Addresses);
+            return new(new Resolution(known!.Addresses));
         }
 
         var lookup = _lookups.GetOrAdd(host, _ => new(() => StartLookup(host))).Value;
-        return age < WaitAfter ? new(known!.Addresses) : new(lookup.WaitAsync(cancellation));
+        return age < WaitAfter ? new(new Resolution(known!.Addresses)) : new(WaitAsync(lookup, known, timeout, cancellation));
+    }
+
+    private async Task<Resolution> WaitAsync(Task<Resolution> lookup, Entry? stale, TimeSpan timeout, CancellationToken cancellation)
+    {
+        try
+        {
+            return await lookup.WaitAsync(stale is null ? timeout : MaxRefreshWait, time, cancellation).ConfigureAwait(false);
+        }
+        catch (TimeoutException) when (stale is not null)
+        {
+            return new Resolution(stale.Addresses);
+        }
+        catch (TimeoutException)
+        {
+            throw new TaskCanceledException(null, new TimeoutException("DNS did not respond within the handler's ConnectTimeout."));
+        }
     }
 
     /// <summary>The lookup serves many requests, so it belongs to the trace of none.</summary>
-    private Task<IPAddress[]> StartLookup(string host)
+    private Task<Resolution> StartLookup(string host)
     {
         using (ExecutionContext.SuppressFlow())
         {
@@ -42,16 +62,16 @@ internal sealed class AddressCache(Func<string, Task<IPAddress[]>> resolve, Time
         }
     }
 
-    private async Task<IPAddress[]> LookUpAsync(string host)
+    private async Task<Resolution> LookUpAsync(string host)
     {
-        IPAddress[] addresses;
+        Resolution result;
         try
         {
-            addresses = await resolve(host).ConfigureAwait(false);
+            result = new Resolution(await resolve(host).ConfigureAwait(false));
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            addresses = _entries.GetValueOrDefault(host)?.Addresses ?? [];
+            result = _entries.TryGetValue(host, out var known) ? new Resolution(known.Addresses) : new Resolution([], e);
         }
 
         if (_entries.Count >= MaxHosts)
@@ -59,13 +79,13 @@ internal sealed class AddressCache(Func<string, Task<IPAddress[]>> resolve, Time
             _entries.Clear();
         }
 
-        if (addresses.Length > 0)
+        if (result.Addresses.Length > 0)
         {
-            _entries[host] = new Entry(addresses, time.GetTimestamp());
+            _entries[host] = new Entry(result.Addresses, time.GetTimestamp());
         }
 
         _lookups.TryRemove(host, out _);
-        return addresses;
+        return result;
     }
 
     private sealed record Entry(IPAddress[] Addresses, long CheckedAt);

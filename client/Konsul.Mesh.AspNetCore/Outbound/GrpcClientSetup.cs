@@ -1,12 +1,14 @@
 using System.Diagnostics.CodeAnalysis;
+using Grpc.Net.Client;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
 /// <summary>
-/// Tells <see cref="GrpcClients"/> the address of each client of <c>AddGrpcClient</c>, whose options are built before its handler. Their
-/// type is in a package that the library does not reference, so this class is offered every type.
+/// Tells <see cref="GrpcClients"/> the address of each client of <c>AddGrpcClient</c>, whose options are built before its handler, and
+/// gives its channel the mesh's services. The options' type is in a package that the library does not reference, so this class is offered
+/// every type.
 /// </summary>
 internal sealed class GrpcClientSetup<TOptions>(IServiceProvider services) : IPostConfigureOptions<TOptions>
     where TOptions : class
@@ -15,10 +17,21 @@ internal sealed class GrpcClientSetup<TOptions>(IServiceProvider services) : IPo
     public void PostConfigure(string? name, TOptions options)
     {
         var type = options.GetType();
-        if (name is not null && type is { Name: "GrpcClientFactoryOptions", Namespace: "Grpc.Net.ClientFactory" }
-            && type.GetProperty("Address")?.GetValue(options) is Uri address)
+        if (name is null || type is not { Name: "GrpcClientFactoryOptions", Namespace: "Grpc.Net.ClientFactory" })
         {
-            services.GetRequiredService<GrpcClients>().Add(name, address);
+            return;
+        }
+
+        var clients = services.GetRequiredService<GrpcClients>();
+        var address = type.GetProperty("Address")?.GetValue(options) as Uri;
+        if (address is not null)
+        {
+            clients.Add(name, address);
+        }
+
+        if (type.GetProperty("ChannelOptionsActions")?.GetValue(options) is ICollection<Action<GrpcChannelOptions>> actions)
+        {
+            actions.Add(channel => GrpcChannelServices.AddTo(channel, () => clients.FindDnsService(address)));
         }
     }
 }

@@ -3,12 +3,13 @@ using System.Collections.Concurrent;
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
 /// <summary>
-/// Decides which gRPC channels may manage their own connections, which they need for balancing, <c>ConnectAsync</c> and
-/// <c>WaitForReady</c>. Such a channel opens a socket to its address before any call, which fails for a service of the mesh. A channel
-/// decides once, when it is created.
+/// Decides which gRPC channels may manage their own connections, which they need to balance over servers outside the mesh. Such a channel
+/// opens a socket to its address before any call, which fails for a service of the mesh. A channel decides once, when it is created.
 /// </summary>
 internal sealed class GrpcClients(MeshHandlers handlers)
 {
+    public const string DnsScheme = "dns";
+
     /// <summary>The property with which Microsoft's service discovery makes the same request of a channel.</summary>
     private const string LoadBalancingDisabled = "__GrpcLoadBalancingDisabled";
 
@@ -29,7 +30,24 @@ internal sealed class GrpcClients(MeshHandlers handlers)
         }
     }
 
+    public static bool HasOwnConnections(HttpMessageHandler chain) =>
+        HandlerChain.LastOf(chain) is SocketsHttpHandler sockets && !sockets.Properties.ContainsKey(LoadBalancingDisabled);
+
     public void Add(string client, Uri address) => _addresses[client] = address;
+
+    /// <summary>The service that <c>dns:///NAME</c> names, as an HTTP address; otherwise null. It may wait to join.</summary>
+    public Uri? FindDnsService(Uri? address)
+    {
+        if (address is not { IsAbsoluteUri: true, Scheme: DnsScheme }
+            || !Uri.TryCreate($"http:/{address.AbsolutePath}", UriKind.Absolute, out var service)
+            || !ServiceHosts.MayNameService(ServiceHosts.Of(service)))
+        {
+            return null;
+        }
+
+        var isMeshed = TryFind(service) is { IsMeshed: true };
+        return isMeshed && handlers.Routes.IsService(service) ? service : null;
+    }
 
     /// <summary>Whether it is a gRPC client for a server outside the mesh. For a host with dots, it waits for the mesh.</summary>
     public bool CallsOutside(string client)
@@ -43,7 +61,7 @@ internal sealed class GrpcClients(MeshHandlers handlers)
         var hasResolver = !address.Scheme.StartsWith(Uri.UriSchemeHttp, StringComparison.Ordinal);
         if (hasResolver || address.IsLoopback)
         {
-            return true;
+            return FindDnsService(address) is null;
         }
 
         var (routes, host) = (handlers.Routes, ServiceHosts.Of(address));
@@ -64,7 +82,7 @@ internal sealed class GrpcClients(MeshHandlers handlers)
         try
         {
             using var limit = new CancellationTokenSource(MeshRoutes.JoinTimeout);
-            return handlers.Routes.FindAsync(address, usesDns: true, limit.Token).AsTask().GetAwaiter().GetResult();
+            return handlers.Routes.FindAsync(address, Timeout.InfiniteTimeSpan, limit.Token).AsTask().GetAwaiter().GetResult();
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
         {

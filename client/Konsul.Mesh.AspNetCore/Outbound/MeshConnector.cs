@@ -12,6 +12,8 @@ internal sealed class MeshConnector(MeshRoutes routes, TimeProvider time)
 {
     private const int MaxMeshedEndPoints = 4096;
 
+    private static readonly HttpRequestOptionsKey<Exception?> LookupFailure = new("Konsul.Mesh.LookupFailure");
+
     /// <summary>Where the latest connection led to an engine that reads its requests.</summary>
     private readonly ConcurrentDictionary<(string Host, int Port), bool> _meshed = new();
     private readonly Lazy<TlsStandIn> _tls = new(() => new TlsStandIn(time));
@@ -19,10 +21,24 @@ internal sealed class MeshConnector(MeshRoutes routes, TimeProvider time)
     /// <summary>Whether the engine will read a request to a target that the app has called before.</summary>
     public bool ReadsRequestsTo(Uri target) => _meshed.ContainsKey((ServiceHosts.Of(target), target.Port));
 
-    /// <param name="usesDns">See <see cref="MeshRoutes.FindAsync"/>.</param>
-    /// <exception cref="OutsideHostException">The host is not in the mesh.</exception>
-    public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, bool usesDns, CancellationToken cancellation)
+    /// <summary>Tells the request's connection that its host has just failed to resolve.</summary>
+    /// <param name="lookupFailure">Null forgets that of an earlier attempt.</param>
+    public static void PassOn(Exception? lookupFailure, HttpRequestMessage request)
     {
+        if (lookupFailure is not null || request.Options.TryGetValue(LookupFailure, out _))
+        {
+            request.Options.Set(LookupFailure, lookupFailure);
+        }
+    }
+
+    /// <exception cref="OutsideHostException">The host is not in the mesh.</exception>
+    public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    {
+        if (context.InitialRequestMessage.Options.TryGetValue(LookupFailure, out var failure) && failure is not null)
+        {
+            throw failure;
+        }
+
         var (host, port) = (HostName.Of(context.DnsEndPoint.Host), context.DnsEndPoint.Port);
         var isHttp = CarriesPlainHttp(context);
         var dialer = await routes.GetDialerAsync(cancellation).ConfigureAwait(false);
@@ -33,7 +49,7 @@ internal sealed class MeshConnector(MeshRoutes routes, TimeProvider time)
             return named.StandsInForTls ? await _tls.Value.WrapAsync(stream, cancellation).ConfigureAwait(false) : stream;
         }
 
-        var addresses = usesDns ? await OwnLookups.ResolveAsync(context.DnsEndPoint.Host, cancellation).ConfigureAwait(false) : [];
+        var addresses = await OwnLookups.ResolveAsync(context.DnsEndPoint.Host, cancellation).ConfigureAwait(false);
         foreach (var address in addresses)
         {
             if (await dialer.ConnectAsync(new IPEndPoint(address, port), isHttp).ConfigureAwait(false) is { } addressed)

@@ -9,16 +9,14 @@ internal sealed class MeshPool : IDisposable
 {
     private readonly SocketsHttpHandler _handler;
     private readonly MeshConnector _connector;
-    private readonly bool _usesDns;
 
     /// <summary>For the app's own TLS to a Destination or a service, whose certificate callback is given the request.</summary>
     private readonly ConditionalWeakTable<Stream, HttpRequestMessage> _openedFor = [];
 
     /// <param name="own">Supplies the settings. See <see cref="HandlerCopy.IsPossible"/>.</param>
-    public MeshPool(HttpMessageHandler own, bool usesDns, MeshRoutes routes, MeshConnector connector)
+    public MeshPool(HttpMessageHandler own, MeshRoutes routes, MeshConnector connector)
     {
         _connector = connector;
-        _usesDns = usesDns;
         _handler = HandlerCopy.Of(own, RequestOf);
         _handler.ConnectCallback = ConnectAsync;
         if (_handler.UseProxy)
@@ -33,20 +31,10 @@ internal sealed class MeshPool : IDisposable
 
     public HttpMessageInvoker Client { get; }
 
-    /// <summary>What the client connects to for a target: its HTTP proxy, or the target itself.</summary>
-    public Uri FirstHopTo(Uri target)
-    {
-        try
-        {
-            var proxy = _handler.UseProxy ? _handler.Proxy : null;
-            return proxy is null || proxy.IsBypassed(target) ? target : proxy.GetProxy(target) ?? target;
-        }
-        catch (Exception)
-        {
-            // .NET also connects directly if a proxy throws.
-            return target;
-        }
-    }
+    public TimeSpan ConnectTimeout => _handler.ConnectTimeout;
+
+    /// <inheritdoc cref="HttpProxies.FirstHopTo"/>
+    public Uri FirstHopTo(Uri target) => HttpProxies.FirstHopTo(target, _handler);
 
     public void Dispose()
     {
@@ -57,7 +45,7 @@ internal sealed class MeshPool : IDisposable
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
         var request = context.InitialRequestMessage;
-        var stream = await _connector.ConnectAsync(context, _usesDns, cancellation).ConfigureAwait(false);
+        var stream = await _connector.ConnectAsync(context, cancellation).ConfigureAwait(false);
         if (stream is not SslStream && request.RequestUri is { Scheme: "https" or "wss" })
         {
             _openedFor.Add(stream, request);

@@ -2,18 +2,17 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 
 namespace Konsul.Mesh.AspNetCore.Outbound;
 
-/// <summary>
-/// Sits directly above one of the app's primary handlers. A call for the mesh goes to a pool with the same settings, and any other to the
-/// app's own handler.
-/// </summary>
-internal sealed class MeshRouter : DelegatingHandler
+/// <summary>Sends a call for the mesh to a pool with the settings of the app's own handler, and any other to that handler.</summary>
+internal sealed class MeshRouter : RoutingHandler
 {
     /// <summary>gRPC's own retry policy makes a new request for each attempt, and says so in this header.</summary>
     private const string GrpcPreviousAttempts = "grpc-previous-rpc-attempts";
 
+    private static readonly HttpRequestOptionsKey<bool> GrpcWaitForReady = new("WaitForReady");
+
     private readonly MeshRoutes _routes;
     private readonly MeshConnector _connector;
-    private readonly bool _usesDns;
+    private readonly bool _needsDns;
 
     /// <summary>Created at the first request, after which the app's settings are final.</summary>
     private readonly Lazy<MeshPool> _pool;
@@ -22,33 +21,11 @@ internal sealed class MeshRouter : DelegatingHandler
     {
         _routes = routes;
         _connector = connector;
-
-        // Read now, because a gRPC channel adds a callback later, which dials the addresses in its requests.
-        _usesDns = own is not SocketsHttpHandler { ConnectCallback: not null };
-        _pool = new(() => new MeshPool(own, _usesDns, routes, connector));
+        _needsDns = !ConnectCallbacks.IsSetOn(own);
+        _pool = new(() => new MeshPool(own, routes, connector));
     }
 
-    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-        RouteAsync(request, isAsync: true, cancellationToken);
-
-    protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
-        RouteAsync(request, isAsync: false, cancellationToken).GetAwaiter().GetResult();
-
-    protected override void Dispose(bool disposing)
-    {
-        if (disposing && _pool.IsValueCreated)
-        {
-            _pool.Value.Dispose();
-        }
-
-        base.Dispose(disposing);
-    }
-
-    /// <summary>A synchronous call stays on its own thread.</summary>
-    private static ValueTask<Route> Await(ValueTask<Route> finding, bool isAsync) =>
-        isAsync || finding.IsCompleted ? finding : new(finding.AsTask().GetAwaiter().GetResult());
-
-    private async Task<HttpResponseMessage> RouteAsync(HttpRequestMessage request, bool isAsync, CancellationToken cancellation)
+    protected override async Task<HttpResponseMessage> RouteAsync(HttpRequestMessage request, bool isAsync, CancellationToken cancellation)
     {
         var route = await Await(FindRouteAsync(request, cancellation), isAsync).ConfigureAwait(false);
         if (route.IsMeshed)
@@ -56,6 +33,7 @@ internal sealed class MeshRouter : DelegatingHandler
             try
             {
                 MarkRepeat(request);
+                MeshConnector.PassOn(route.LookupFailure, request);
                 var mesh = _pool.Value.Client;
                 return isAsync ? await mesh.SendAsync(request, cancellation).ConfigureAwait(false) : mesh.Send(request, cancellation);
             }
@@ -69,7 +47,7 @@ internal sealed class MeshRouter : DelegatingHandler
 
         try
         {
-            var response = isAsync ? await base.SendAsync(request, cancellation).ConfigureAwait(false) : base.Send(request, cancellation);
+            var response = await SendOutsideAsync(request, isAsync, cancellation).ConfigureAwait(false);
             OutsideReports.Report(_routes.Dialer, route, request, response);
             return response;
         }
@@ -80,11 +58,26 @@ internal sealed class MeshRouter : DelegatingHandler
         }
     }
 
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing && _pool.IsValueCreated)
+        {
+            _pool.Value.Dispose();
+        }
+
+        base.Dispose(disposing);
+    }
+
     private async ValueTask<Route> FindRouteAsync(HttpRequestMessage request, CancellationToken cancellation)
     {
         if (request.RequestUri is not { IsAbsoluteUri: true } target)
         {
             return default;
+        }
+
+        if (request.Options.TryGetValue(GrpcWaitForReady, out var waitsForReady) && waitsForReady)
+        {
+            await _routes.WaitForInstanceAsync(target, cancellation).ConfigureAwait(false);
         }
 
         await _routes.LoadAsync(target, cancellation).ConfigureAwait(false);
@@ -95,10 +88,16 @@ internal sealed class MeshRouter : DelegatingHandler
             target = request.RequestUri = new Uri(Uri.UriSchemeHttp + target.AbsoluteUri[target.Scheme.Length..]);
         }
 
-        // The app's handler refuses any other scheme.
-        return target.Scheme is "http" or "https" or "ws" or "wss"
-            ? await _routes.FindAsync(_pool.Value.FirstHopTo(target), _usesDns, cancellation).ConfigureAwait(false)
-            : default;
+        if (!IsHttp(target))
+        {
+            return default;
+        }
+
+        var pool = _pool.Value;
+        var route = await _routes.FindAsync(pool.FirstHopTo(target), pool.ConnectTimeout, cancellation).ConfigureAwait(false);
+
+        // The app's handler would only wait for DNS a second time. The pool fails the call as that would, with its span and its metrics.
+        return route.LookupFailure is not null && _needsDns ? route with { IsMeshed = true } : route;
     }
 
     private void MarkRepeat(HttpRequestMessage request)

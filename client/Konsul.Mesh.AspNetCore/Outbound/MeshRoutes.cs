@@ -14,7 +14,7 @@ internal sealed class MeshRoutes(Func<InProcessDialer?> joined, Func<Task<InProc
 {
     public static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
 
-    private const int SocksPort = 1080;
+    private static readonly TimeSpan InstancePollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly AddressCache _addresses = new(host => OwnLookups.ResolveAsync(host, CancellationToken.None), time);
 
@@ -40,32 +40,38 @@ internal sealed class MeshRoutes(Func<InProcessDialer?> joined, Func<Task<InProc
     /// <summary>Whether the host is the name of a loaded service.</summary>
     public bool IsService(Uri target) => !target.IsLoopback && joined()?.ProtocolOf(ServiceHosts.Of(target)) is not null;
 
+    /// <summary>Whether the host is the name of a service or a Destination.</summary>
     /// <param name="hop">What the client would connect to: the request's target, or its proxy.</param>
-    /// <param name="usesDns">False if the app has a connect callback, which may not use DNS at all, as for a Unix socket.</param>
     /// <exception cref="HttpRequestException">The app has not joined the mesh.</exception>
-    public async ValueTask<Route> FindAsync(Uri hop, bool usesDns, CancellationToken cancellation)
+    public async ValueTask<bool> HasHostAsync(Uri hop, CancellationToken cancellation)
+    {
+        if (hop.IsLoopback)
+        {
+            return false;
+        }
+
+        var dialer = await GetDialerAsync(cancellation).ConfigureAwait(false);
+        var isHttp = hop.Scheme is "http" or "ws";
+        return await dialer.ServesAsync(ServiceHosts.Of(hop), ServiceHosts.PortOf(hop), isHttp).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc cref="HasHostAsync" path="/param|/exception"/>
+    /// <param name="connectTimeout">That of the client's handler, which also covers its wait for DNS.</param>
+    public async ValueTask<Route> FindAsync(Uri hop, TimeSpan connectTimeout, CancellationToken cancellation)
     {
         if (hop.IsLoopback)
         {
             return default;
         }
 
-        var dialer = await GetDialerAsync(cancellation).ConfigureAwait(false);
-        var host = ServiceHosts.Of(hop);
-
-        // Only the address of a SOCKS proxy can lack a port.
-        var port = hop.Port < 0 ? SocksPort : hop.Port;
-        if (await dialer.ServesAsync(host, port, isHttp: hop.Scheme is "http" or "ws").ConfigureAwait(false))
+        if (await HasHostAsync(hop, cancellation).ConfigureAwait(false))
         {
             return Route.Meshed;
         }
 
-        if (!usesDns)
-        {
-            return default;
-        }
-
-        var addresses = await _addresses.GetAsync(hop.IdnHost, cancellation).ConfigureAwait(false);
+        var dialer = await GetDialerAsync(cancellation).ConfigureAwait(false);
+        var port = ServiceHosts.PortOf(hop);
+        var (addresses, failure) = await ResolveAsync(hop.IdnHost, connectTimeout, cancellation).ConfigureAwait(false);
         foreach (var address in addresses)
         {
             if (await dialer.ServesAsync(new IPEndPoint(address, port)).ConfigureAwait(false))
@@ -76,8 +82,34 @@ internal sealed class MeshRoutes(Func<InProcessDialer?> joined, Func<Task<InProc
 
         // A name that did not resolve here may do so a moment later, and must then not pass the egress rules.
         return addresses is [var first, ..]
-            ? new Route(IsMeshed: false, host, new IPEndPoint(first, port))
-            : new Route(IsMeshed: dialer.DeniesPassthrough);
+            ? new Route(IsMeshed: false, ServiceHosts.Of(hop), new IPEndPoint(first, port))
+            : new Route(IsMeshed: dialer.DeniesPassthrough) { LookupFailure = failure };
+    }
+
+    /// <inheritdoc cref="AddressCache.GetAsync"/>
+    public ValueTask<Resolution> ResolveAsync(string host, TimeSpan timeout, CancellationToken cancellation) =>
+        _addresses.GetAsync(host, timeout, cancellation);
+
+    /// <summary>Waits without a limit until the app has joined and the target, if it is a service, has an instance.</summary>
+    public async ValueTask WaitForInstanceAsync(Uri target, CancellationToken cancellation)
+    {
+        if (target.IsLoopback)
+        {
+            return;
+        }
+
+        var dialer = joined() ?? await join().WaitAsync(cancellation).ConfigureAwait(false);
+        IPAddress[] addresses = [];
+        if (!await HasHostAsync(target, cancellation).ConfigureAwait(false))
+        {
+            (addresses, _) = await ResolveAsync(target.IdnHost, Timeout.InfiniteTimeSpan, cancellation).ConfigureAwait(false);
+        }
+
+        var endPoint = addresses is [var first, ..] ? new IPEndPoint(first, target.Port) : null;
+        while (await (joined() ?? dialer).LacksInstanceAsync(ServiceHosts.Of(target), endPoint).ConfigureAwait(false))
+        {
+            await Task.Delay(InstancePollInterval, time, cancellation).ConfigureAwait(false);
+        }
     }
 
     private async Task<InProcessDialer> WaitForDialerAsync(CancellationToken cancellation)

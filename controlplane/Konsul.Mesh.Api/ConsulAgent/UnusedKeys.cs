@@ -9,6 +9,9 @@ namespace Konsul.Mesh.Api.ConsulAgent;
 public static class UnusedKeys
 {
     private const string Enterprise = "it is a Consul Enterprise feature";
+    private const string ApiLimits = "the server has limits of its own for its API";
+    private const string KeyExchange = "the system's TLS library chooses the key exchange";
+    private const string VirtualIps = "the range of virtual IPs is fixed";
     private const string ImportCa = "import your CA with konsulctl ca import";
     private const string Gossip = "there is no gossip; restrict who can join with -join-token";
     private const string SocketOwner = "the socket belongs to the server's user and group; use unix_sockets.mode";
@@ -48,7 +51,9 @@ public static class UnusedKeys
             default_query_time disable_http_unprintable_char_filter discard_check_output discovery_max_stale max_query_time performance
             raft_boltdb raft_logstore raft_prevote_disabled raft_protocol raft_snapshot_interval raft_snapshot_threshold raft_trailing_logs
             session_ttl_min xds limits.https_handshake_timeout http_config.max_header_bytes http_config.use_cache
+            disable_kv_key_validation federation_state_anti_entropy_sync_interval limits.rpc_max_header_bytes
             """),
+        .. Keys("http_config.", "idle_timeout read_header_timeout read_timeout write_timeout"),
         .. Keys("dns_config.", "allow_stale cache_max_age disable_compression max_stale prefer_namespace use_cache"),
         .. Keys("autopilot.", "disable_upgrade_migration redundancy_zone_tag upgrade_version_tag"),
         .. Keys("connect.ca_config.", "cluster_id intermediate_cert_ttl rotation_period"),
@@ -80,7 +85,12 @@ public static class UnusedKeys
         ["connect.ca_config.private_key_bits"] = ("256", "use konsulctl ca rotate --key-bits"),
         ["connect.ca_config.private_key_type"] = ("ec", "use konsulctl ca rotate --key-type"),
         ["connect.ca_config.root_cert"] = ("", ImportCa),
+        ["connect.virtual_ip_cidr_v4"] = ("", VirtualIps),
+        ["connect.virtual_ip_cidr_v6"] = ("", VirtualIps),
         ["enable_agent_tls_for_checks"] = ("", "checks present no client certificate and trust the system's roots"),
+        ["feature_gates"] = ("", "there are no features to switch"),
+        ["limits.grpc_max_conns_per_client"] = ("", ApiLimits),
+        ["limits.http_max_request_body_size"] = ("", ApiLimits),
         ["non_voting_server"] = ("", Enterprise),
         ["partition"] = ("default", Enterprise),
         ["ports.sidecar_max_port"] = ("21255", SidecarPorts),
@@ -95,6 +105,11 @@ public static class UnusedKeys
         ["tls.grpc.tls_cipher_suites"] = ("", "use tls_min_version"),
         ["tls.https.tls_cipher_suites"] = ("", "use tls_min_version"),
         ["tls.internal_rpc.tls_cipher_suites"] = ("", "servers always use TLS 1.3 with each other"),
+        ["tls.defaults.tls_ecdh_curves"] = ("", KeyExchange),
+        ["tls.grpc.tls_ecdh_curves"] = ("", KeyExchange),
+        ["tls.https.tls_ecdh_curves"] = ("", KeyExchange),
+        ["tls.internal_rpc.tls_ecdh_curves"] = ("", KeyExchange),
+        ["token_dirs"] = ("", "checks read no tokens from files"),
         ["translate_wan_addrs"] = ("", "addresses are the same in every datacenter; use mesh gateways"),
         ["unix_sockets.group"] = ("", SocketOwner),
         ["unix_sockets.user"] = ("", SocketOwner),

@@ -75,9 +75,17 @@ internal sealed class CanonicalRequest(Utf8JsonWriter writer) : CanonicalJson(wr
 
     protected override void SkipUnknown(ref Utf8JsonReader reader, JsonTypeInfo owner, string name)
     {
-        if (!FieldsByType[owner].Rules.IsOpen)
+        var rules = FieldsByType[owner].Rules;
+        var path = DisplayText.Of(FieldPath.Join(Path.ToString(), name));
+        var known = rules.Unsupported.FirstOrDefault(field => field.IsNamed(name));
+        if (known?.Refusal(reader, path) is { } refusal)
         {
-            throw Refusal($"unknown field \"{DisplayText.Of(FieldPath.Join(Path.ToString(), name))}\"");
+            throw Refusal(refusal);
+        }
+
+        if (known is null && !rules.IsOpen)
+        {
+            throw Refusal($"unknown field \"{path}\"");
         }
 
         reader.Skip();

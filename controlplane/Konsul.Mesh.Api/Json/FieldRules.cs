@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Api.Json;
 
@@ -12,6 +13,8 @@ public sealed record FieldRules
 
     /// <summary>The fields that clients send, and whose values are skipped.</summary>
     public ImmutableArray<string> Ignored { get; init; } = [];
+
+    public ImmutableArray<UnsupportedField> Unsupported { get; init; } = [];
 
     /// <summary>Whether unknown fields are skipped instead of refused.</summary>
     public bool IsOpen { get; init; }

@@ -9,11 +9,14 @@ internal static class ReplyForwarder
 {
     private const int OptLength = 11;
 
+    /// <summary>The length of the whole response.</summary>
+    public static int LengthOf(in DnsQuery query, UpstreamReply reply) => reply.Message.Length + (query.HasEdns ? OptLength : 0);
+
     /// <returns>The reply's length.</returns>
     public static int Write(
         in DnsQuery query, UpstreamReply reply, TimeSpan age, bool udp, ResponseWriter writer, int udpSize, Span<byte> output)
     {
-        var length = reply.Message.Length + (query.HasEdns ? OptLength : 0);
+        var length = LengthOf(query, reply);
         if (length > writer.SizeFor(query, udp))
             return writer.WriteEmpty(query, reply.Code, truncated: true, output);
         reply.CopyTo(output, age);

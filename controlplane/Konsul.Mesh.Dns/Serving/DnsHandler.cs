@@ -87,7 +87,10 @@ internal sealed class DnsHandler
     {
         var (question, chased, remote) = Wanted(packet);
         if (_sources.Forwarder is { } forwarder && (question is null || chased is not null || remote is not null || !_recursor.IsAvailable))
-            return Relay(packet, await forwarder.ForwardAsync(packet, udp, () => Local(packet, udp)), output.Span);
+        {
+            var response = await forwarder.ForwardAsync(packet, udp, () => Local(packet, udp));
+            return Relay(packet, response, udp, output.Span);
+        }
         var ask = remote?.RemoteDatacenter is null ? (Func<Task<CachedReply?>>?)null : () => QueryRemoteAsync(remote, question!);
         var reply = question is null
             ? null
@@ -105,15 +108,38 @@ internal sealed class DnsHandler
         return output[..NewWriter().Write(query, prepared.Answer, (uint)view.Index, udp, output)];
     }
 
-    private int Relay(byte[] packet, byte[]? response, Span<byte> output)
+    private int Relay(byte[] packet, byte[]? response, bool udp, Span<byte> output)
     {
         Span<byte> name = stackalloc byte[DomainName.MaxLength];
         QueryReader.Read(packet, name, out var query);
-        var length = response is null ? NewWriter().WriteEmpty(query, ResponseCode.ServerFailure, truncated: false, output)
-            : response.AsSpan().TryCopyTo(output) ? response.Length
-            : NewWriter().WriteEmpty(query, ResponseCode.NoError, truncated: true, output);
+        var writer = NewWriter();
+        int length;
+        if (response is null)
+        {
+            length = writer.WriteEmpty(query, ResponseCode.ServerFailure, truncated: false, output);
+        }
+        else if (response.Length > writer.SizeFor(query, udp))
+        {
+            // A kept response may have been for a client with a larger buffer.
+            length = Shorten(query, response, TimeSpan.Zero, udp, writer, output);
+        }
+        else
+        {
+            response.CopyTo(output);
+            length = response.Length;
+        }
+
         Count(query, output);
         return length;
+    }
+
+    /// <summary>Some instances are as good as all, but a name outside the mesh needs its whole set of records (RFC 2181 9).</summary>
+    private int Shorten(in DnsQuery query, byte[] response, TimeSpan age, bool udp, ResponseWriter writer, Span<byte> output)
+    {
+        if (_view() is not { } view || Prepare(view, query.Name, query.Type) is not { } own)
+            return writer.WriteEmpty(query, ResponseCode.NoError, truncated: true, output);
+
+        return writer.Write(query, ReplyReader.Read(response, age, own.Answer.Zone), (uint)view.Index, udp, output);
     }
 
     private static ResponseCode? Refusal(in DnsQuery query, QueryFault fault) => fault switch
@@ -230,6 +256,10 @@ internal sealed class DnsHandler
         else if (Prepare(view, query.Name, query.Type) is { RemoteDatacenter: null } prepared)
         {
             length = writer.Write(query, prepared.Answer, (uint)view.Index, udp, output);
+        }
+        else if (kept is not null && ReplyForwarder.LengthOf(query, kept.Reply) > writer.SizeFor(query, udp))
+        {
+            length = Shorten(query, kept.Reply.Message, _recursor.Age(kept), udp, writer, output);
         }
         else if (kept is not null)
         {

@@ -6,6 +6,9 @@ public sealed record AclAuthMethod : AclRecord
     public const string LdapType = "ldap";
     public const string OidcType = "oidc";
 
+    /// <summary>Consul stores this in every auth method that has no other format for the names of its tokens.</summary>
+    public const string DefaultTokenNameFormat = "${auth_method_type}-${auth_method_name}";
+
     /// <summary><c>jwt</c>, <c>kubernetes</c>, <c>ldap</c> or <c>oidc</c>.</summary>
     public string Type { get; init => field = value ?? ""; } = "";
 

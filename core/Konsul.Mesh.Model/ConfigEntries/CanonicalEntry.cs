@@ -95,7 +95,7 @@ internal sealed class CanonicalEntry(Utf8JsonWriter writer, string? entryName = 
     protected override void SkipUnknown(ref Utf8JsonReader reader, JsonTypeInfo owner, string name)
     {
         var key = Key(name);
-        if (IsReference(key, QualifiedField(owner)))
+        if (IsReference(key, QualifiedField(owner)) || ForeignFields.IsAlwaysOn(owner.Type, key))
         {
             reader.Skip();
             return;
@@ -116,7 +116,14 @@ internal sealed class CanonicalEntry(Utf8JsonWriter writer, string? entryName = 
                 reader.Skip();
                 break;
             default:
-                throw ConfigEntryException.Form(full, $"unknown field \"{full}\"");
+                var known = ForeignFields.FindUnsupported(owner.Type, name);
+                if ((known is null ? $"unknown field \"{full}\"" : known.Refusal(reader, full)) is { } refusal)
+                {
+                    throw ConfigEntryException.Form(full, refusal);
+                }
+
+                reader.Skip();
+                break;
         }
     }
 

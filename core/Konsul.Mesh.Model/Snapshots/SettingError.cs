@@ -14,6 +14,7 @@ public sealed record SettingError(string Kind, string Setting, string Reason)
     public const string Port = "port";
     public const string Proxyless = "proxyless";
     public const string Redis = "redis";
+    public const string RedisEviction = "redis-eviction";
     public const string Restart = "restart";
     public const string Secrets = "secrets";
     public const string Token = "token";

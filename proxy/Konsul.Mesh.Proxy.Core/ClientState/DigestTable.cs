@@ -20,7 +20,9 @@ internal sealed class DigestTable<TDigest, TValue>
 
     public int Count { get; private set; }
 
-    public IEnumerable<TDigest> Digests => (_parts ?? []).SelectMany(part => part?.Keys ?? Enumerable.Empty<TDigest>());
+    public IEnumerable<KeyValuePair<TDigest, TValue>> Entries => (_parts ?? []).SelectMany(part => part ?? []);
+
+    public IEnumerable<TDigest> Digests => Entries.Select(entry => entry.Key);
 
     public bool TryGetValue(TDigest digest, out TValue value)
     {

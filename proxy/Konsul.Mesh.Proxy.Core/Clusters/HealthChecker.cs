@@ -56,21 +56,24 @@ internal sealed class HealthChecker : IDisposable
         }
 
         using var deadline = new Deadline(_check.Timeout, endpoint.TransportTime, stop);
-        bool healthy;
+        ProbeResult result;
         try
         {
-            healthy = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, deadline.Token);
+            result = await HealthProbe.ProbeAsync(endpoint, _cluster.Model.Config, _check, credentials, deadline.Token);
         }
-        catch (Exception e) when (e is IOException or HttpRequestException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (HealthProbe.IsFailure(e))
         {
             if (stop.IsCancellationRequested)
             {
                 return;
             }
 
-            healthy = false;
+            result = ProbeResult.Unhealthy;
         }
 
-        _cluster.RecordHealthCheck(endpoint, healthy, _check, stop);
+        if (result != ProbeResult.Limited)
+        {
+            _cluster.RecordHealthCheck(endpoint, result == ProbeResult.Healthy, _check, stop);
+        }
     }
 }

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using System.Net;
 using Konsul.Mesh.Model.Text;
+using Konsul.Mesh.Net;
 
 namespace Konsul.Mesh.Proxy.Core.Configuration;
 
@@ -38,6 +40,8 @@ public sealed record RedisOptions
 
     /// <summary>The command timeout. Default 50 ms.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMilliseconds(50);
+
+    internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = static host => OwnLookups.ResolveAsync(host, CancellationToken.None);
 
     public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
 }

@@ -25,6 +25,9 @@ internal static class HeaderRules
     /// <summary>The address that an app dialed, for a Destination that does not contain the Host.</summary>
     public const string OriginalAddress = "x-konsul-original-address";
 
+    /// <summary>Marks a proxy's active health check. A caller's proxy removes it from every request that it forwards.</summary>
+    public const string Probe = "x-konsul-probe";
+
     /// <summary>Under this name Kestrel keeps a Content-Length that a Transfer-Encoding overrules.</summary>
     private const string DroppedLength = "X-Content-Length";
 

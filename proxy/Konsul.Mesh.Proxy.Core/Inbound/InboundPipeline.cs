@@ -24,6 +24,8 @@ internal sealed class InboundPipeline(
 {
     private const int MaxAttempts = 3;
 
+    private readonly ProbeResponder _probes = new(rateLimiter, apps, authorizer, services.Time);
+
     public override RequestDestination Resolve(ProxyRequest request) => new(request.Connection.ExternalService);
 
     public override FallbackReason? NeedsGeneralPath(ProxyRequest request)
@@ -49,6 +51,11 @@ internal sealed class InboundPipeline(
         if (Authorize(request, decision) is { } denied)
         {
             return denied;
+        }
+
+        if (_probes.Find(request) is { } probe)
+        {
+            return await _probes.RespondAsync(request, probe);
         }
 
         if (await rateLimiter.TakeAsync(request) is { } limited)

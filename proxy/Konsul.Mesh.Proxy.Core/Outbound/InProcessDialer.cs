@@ -6,6 +6,7 @@ using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.Egress;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Listeners.Capture;
 using Konsul.Mesh.Proxy.Core.Outbound.Egress;
@@ -77,6 +78,28 @@ public sealed class InProcessDialer
         return !IPAddress.IsLoopback(address.Address) && (!await LoadAsync(address.Address) || IsCaptured(address, out _));
     }
 
+    /// <summary>Whether the address is that of a service, an instance or a Destination, as opposed to merely forbidden.</summary>
+    public async ValueTask<bool> HasAddressAsync(IPEndPoint address)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        return !await LoadAsync(address.Address) || IsListed(address, out _);
+    }
+
+    /// <summary>Whether the host, or else the address, is that of a service whose calls have no instance to go to.</summary>
+    public async ValueTask<bool> LacksInstanceAsync(string host, IPEndPoint? address)
+    {
+        await (address is null ? LoadAsync(host) : LoadAsync(address.Address));
+        var service = address is null ? _byHost(host) : _listener.Model.Capture?.FindForConnection(address);
+        if (service is null)
+        {
+            return _called.ContainsKey(host);
+        }
+
+        // A route that responds by itself has no target.
+        List<ClusterState> targets = [.. service.Routes?.Targets ?? [service]];
+        return targets.Count > 0 && !targets.Exists(HasInstance);
+    }
+
     /// <summary>Connects to the service or the Destination that has this host.</summary>
     /// <param name="isHttp">Whether the app sends plain HTTP, rather than its own TLS.</param>
     /// <returns>Null if there is none.</returns>
@@ -137,6 +160,14 @@ public sealed class InProcessDialer
     public void ReportFailure(IPEndPoint address, string host) =>
         _passthrough.Begin(_listener, client: null, Unmapped(address), ExternalHost.Normalize(host), ResponseFlag.UF).End();
 
+    /// <summary>The same for one that the egress rules forbid.</summary>
+    /// <param name="address">Null if it is unknown.</param>
+    public void ReportDenial(IPEndPoint? address, string host)
+    {
+        var destination = address is null ? new IPEndPoint(Unresolved, 0) : Unmapped(address);
+        _passthrough.Begin(_listener, client: null, destination, ExternalHost.Normalize(host), ResponseFlag.INT).End();
+    }
+
     internal void Publish(ProxySnapshot snapshot, CaptureModel? capture) =>
         _listener.Model = new ListenerModel("in-process", snapshot.Service, ServiceProtocol.Auto, null, null)
         {
@@ -148,13 +179,19 @@ public sealed class InProcessDialer
 
     private static IPEndPoint Unmapped(IPEndPoint address) => (IPEndPoint)DualStack.Unmap(address)!;
 
+    /// <summary>A ready instance counts even if its calls have failed, because only a call can show that it is back.</summary>
+    private static bool HasInstance(ClusterState cluster) => cluster.HasUsableEndpoint || cluster.Held is not null
+        || cluster.Failover.Prepend(cluster).Any(target => target.Model.Endpoints.Length > target.Model.Silent.Length);
+
     private ValueTask<bool> LoadAsync(IPAddress address) => _listener.Model.Capture?.Loader?.LoadAsync(address) ?? new(true);
 
     private ServiceProtocol? FindService(string host, int port, bool isHttp) =>
         IsPod && IsOtherPort(host, port, isHttp) ? null : ProtocolOf(host);
 
     /// <summary>Whether the address is that of a service or a Destination, or is forbidden.</summary>
-    private bool IsCaptured(IPEndPoint address, out ServiceProtocol? protocol)
+    private bool IsCaptured(IPEndPoint address, out ServiceProtocol? protocol) => IsListed(address, out protocol) || DeniesPassthrough;
+
+    private bool IsListed(IPEndPoint address, out ServiceProtocol? protocol)
     {
         protocol = null;
         if (_listener.Model.Capture is not { } capture)
@@ -165,7 +202,7 @@ public sealed class InProcessDialer
         var route = capture.FindDestination(ExternalHost.Of(address.Address), address.Port);
         var service = capture.FindForConnection(address) ?? (route is null ? null : capture.ClusterOf(route));
         protocol = service?.Model.Config.Protocol;
-        return service is not null || route is not null || capture.MeshOnly;
+        return service is not null || route is not null;
     }
 
     /// <summary>Each port of a Kubernetes Service is a service of its own, which only its cluster IP and port identify.</summary>

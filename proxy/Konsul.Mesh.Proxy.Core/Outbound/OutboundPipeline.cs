@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
+using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Routing;
@@ -72,6 +73,11 @@ internal sealed class OutboundPipeline(
         {
             request.IsRepeat = true;
             request.EditHeaders().Remove(InProcessDialer.RepeatHeader);
+        }
+
+        if (request.Header(HeaderRules.Probe).Count > 0)
+        {
+            request.EditHeaders().Remove(HeaderRules.Probe);
         }
 
         if (request.Connection.InProcess is { StandsInForTls: true })

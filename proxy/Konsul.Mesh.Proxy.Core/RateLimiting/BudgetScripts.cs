@@ -2,8 +2,8 @@ namespace Konsul.Mesh.Proxy.Core.RateLimiting;
 
 /// <summary>
 /// Atomic Lua scripts for Redis. They use only its clock, in microseconds since 2025, so that a 53-bit mantissa has room for fractions. A
-/// key expires when its budget is full. Each returns the units granted, the microseconds until enough are available (if too few were), and
-/// the microseconds until the key expires.
+/// key expires when its budget is full. The fifth argument is <see cref="BudgetRequest.UsedAtLeast"/>. Each returns the units granted, the
+/// microseconds until enough are available (if too few were), the microseconds until the key expires, and <see cref="BudgetGrant.Used"/>.
 /// </summary>
 internal static class BudgetScripts
 {
@@ -43,14 +43,19 @@ internal static class BudgetScripts
         end
 
         full = math.max(full, now)
+        local seeded = now + tonumber(ARGV[5]) * each
+        if seeded > full then
+            full = seeded
+            save(full)
+        end
         local free = burst - (full - now) / each
         if free < least - 0.000001 then
-            return {'0', string.format('%.0f', math.ceil((least - free) * each)), string.format('%.0f', full - now)}
+            return {'0', string.format('%.0f', math.ceil((least - free) * each)), string.format('%.0f', full - now), '0'}
         end
         local units = math.max(least, math.min(most, math.floor(free + 0.000001)))
         full = math.max(now, full + units * each)
         save(full)
-        return {string.format('%.0f', units), '0', string.format('%.0f', full - now)}
+        return {string.format('%.0f', units), '0', string.format('%.0f', full - now), '0'}
         """;
 
     /// <summary>
@@ -62,15 +67,22 @@ internal static class BudgetScripts
           for _, newest in ipairs(redis.call('ZRANGE', KEYS[1], units, -1)) do redis.call('ZADD', KEYS[1], '-inf', newest) end
         end
         redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now - window)
-        local over = redis.call('ZCARD', KEYS[1]) + units - limit
+        local used = redis.call('ZCARD', KEYS[1])
+        local seeded = math.floor(tonumber(ARGV[5]) + 0.5)
+        if seeded > used then
+            for i = used + 1, seeded do redis.call('ZADD', KEYS[1], now, ARGV[4] .. 's' .. i) end
+            redis.call('PEXPIRE', KEYS[1], math.ceil(window / 1000) + 1)
+            used = seeded
+        end
+        local over = used + units - limit
         if over > 0 then
             local last = redis.call('ZRANGE', KEYS[1], over - 1, over - 1, 'WITHSCORES')
-            return {'0', string.format('%.0f', (last[2] or now) + window - now), ARGV[1]}
+            return {'0', string.format('%.0f', (last[2] or now) + window - now), ARGV[1], tostring(used)}
         end
         for i = 1, units do
             redis.call('ZADD', KEYS[1], now, ARGV[4] .. i)
         end
         redis.call('PEXPIRE', KEYS[1], math.ceil(window / 1000) + 1)
-        return {ARGV[3], '0', ARGV[1]}
+        return {ARGV[3], '0', ARGV[1], tostring(used + math.max(units, 0))}
         """;
 }

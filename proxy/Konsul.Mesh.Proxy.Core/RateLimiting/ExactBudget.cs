@@ -36,7 +36,7 @@ internal sealed class ExactBudget(LimitState limit, IBudgetStore store, string k
             }
         }
 
-        if (await store.TakeAsync(Limit.Model.Request(key, units, units)) is not { } grant)
+        if (await store.TakeAsync(RequestFor(key, units, units, asked)) is not { } grant)
         {
             return TakeWithoutStore(units);
         }

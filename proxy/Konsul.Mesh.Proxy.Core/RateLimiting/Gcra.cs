@@ -9,6 +9,12 @@ internal struct Gcra
     private const double Rounding = 1e-6;
     private double _fullAt;
 
+    /// <summary>A budget of which so many units are used, or all of it.</summary>
+    public static Gcra With(double used, Budget budget, double now) =>
+        used > 0 ? new() { _fullAt = now + (Math.Min(used, budget.Burst) / budget.PerSecond) } : default;
+
+    public readonly double Used(Budget budget, double now) => Math.Max(0, _fullAt - now) * budget.PerSecond;
+
     public readonly bool IsFull(double now) => _fullAt <= now;
 
     public void Refund(Budget budget, double units) => _fullAt -= Math.Min(units, budget.MaxCost) / budget.PerSecond;

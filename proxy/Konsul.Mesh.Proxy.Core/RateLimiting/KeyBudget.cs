@@ -5,6 +5,7 @@ internal abstract class KeyBudget(LimitState limit)
 {
     private Gcra _own;
     private double _keptUntil;
+    private float _usedInStore;
     private long _refused;
     private double _lastRefused = double.NegativeInfinity;
     private ActiveKey _key = null!;
@@ -26,7 +27,7 @@ internal abstract class KeyBudget(LimitState limit)
         {
             lock (Gate)
             {
-                return new RestingBucket(_own, _keptUntil, Refused);
+                return new RestingBucket(_own, _keptUntil, _usedInStore, int.CreateSaturating(Refused));
             }
         }
     }
@@ -35,7 +36,7 @@ internal abstract class KeyBudget(LimitState limit)
     public void Wake(ActiveKey key, RestingBucket bucket)
     {
         _key = key;
-        (_own, _keptUntil, _refused) = bucket;
+        (_own, _keptUntil, _usedInStore, _refused) = (bucket.Own, bucket.KeptUntil, bucket.UsedInStore, bucket.Refused);
     }
 
     public abstract ValueTask<RateLimitResult> TakeAsync(double units);
@@ -66,7 +67,22 @@ internal abstract class KeyBudget(LimitState limit)
     }
 
     /// <summary>Under the lock.</summary>
-    protected void Remember(BudgetGrant grant, double asked) => _keptUntil = asked + grant.Kept;
+    protected void Remember(BudgetGrant grant, double asked) => (_keptUntil, _usedInStore) = (asked + grant.Kept, (float)grant.Used);
+
+    /// <summary>The first request after a change of mode says what the key has used. See <see cref="BucketHandover"/>.</summary>
+    protected BudgetRequest RequestFor(string key, double least, double most, double now)
+    {
+        var request = limit.Model.Request(key, least, most);
+        if (now >= limit.SeedsStoreUntil)
+        {
+            return request;
+        }
+
+        lock (Gate)
+        {
+            return _keptUntil > 0 ? request : request with { UsedAtLeast = _own.Used(limit.Model.Budget, now) };
+        }
+    }
 
     protected RateLimitResult TakeOwn(Budget budget, double units)
     {

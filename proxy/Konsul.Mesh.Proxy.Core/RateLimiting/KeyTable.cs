@@ -144,6 +144,20 @@ internal sealed class KeyTable(LimitRoom room, int maxKeys, Func<KeyDigest, KeyB
         }
     }
 
+    /// <summary>Copies the buckets of a table that is about to retire and give up its room.</summary>
+    public void TakeOver(KeyTable predecessor, Func<RestingBucket, RestingBucket> convert)
+    {
+        var buckets = predecessor.ListBuckets();
+        lock (_lock)
+        {
+            foreach (var (digest, bucket) in buckets.Take(maxKeys))
+            {
+                _keys.TakeAnyway();
+                _resting.Set(digest, convert(bucket));
+            }
+        }
+    }
+
     /// <summary>Forgets all keys. Requests in flight finish on their objects.</summary>
     public void Clear()
     {
@@ -173,6 +187,14 @@ internal sealed class KeyTable(LimitRoom room, int maxKeys, Func<KeyDigest, KeyB
     {
         active.Seat = seats.TryTake() ? seats : null;
         return active.Seat is not null;
+    }
+
+    private List<KeyValuePair<KeyDigest, RestingBucket>> ListBuckets()
+    {
+        lock (_lock)
+        {
+            return [.. _active.Values.Select(active => KeyValuePair.Create(active.Digest, active.Budget.Bucket)), .. _resting.Entries];
+        }
     }
 
     private ActiveKey Use(ActiveKey active)

@@ -102,7 +102,7 @@ internal sealed class LeasedBudget(LimitState limit, IBudgetStore store, string 
 
     private async Task RequestLeaseAsync(double wanted, double now, TaskCompletionSource answered)
     {
-        var grant = await store.TakeAsync(Limit.Model.Request(key, 1, wanted));
+        var grant = await store.TakeAsync(RequestFor(key, 1, wanted, now));
         lock (Gate)
         {
             _leaseRequest = null;

@@ -24,13 +24,22 @@ internal sealed class LimitState
 
     /// <param name="store">Null: no budget is shared.</param>
     /// <param name="room">Null: only the limit's own maximum bounds its keys.</param>
-    public LimitState(LimitModel model, IBudgetStore? store, TimeProvider time, RateLimitSeries series, LimitRoom? room = null)
+    /// <param name="predecessor">The limit before an edit, whose buckets this one takes over.</param>
+    public LimitState(
+        LimitModel model, IBudgetStore? store, TimeProvider time, RateLimitSeries series, LimitRoom? room = null,
+        LimitState? predecessor = null)
     {
-        (_model, _store, _time, _began, Series) = (model, store, time, time.GetTimestamp(), series);
+        (_model, _store, _time, _began, Series) = (model, store, time, predecessor?._began ?? time.GetTimestamp(), series);
         _keys = new KeyTable(room ?? new LimitRoom(default), model.MaxKeys, CreateBudget);
 
         // A sliding log and a GCRA timestamp cannot share a Redis key.
         _prefix = $"{model.Service}:{model.Config.Name}:{(model.Mode == LimitMode.SlidingLog ? "log:" : "")}";
+        if (predecessor is not null)
+        {
+            var handover = new BucketHandover(predecessor.Model, model, hasStore: store is not null, Now);
+            _keys.TakeOver(predecessor._keys, handover.Convert);
+            SeedsStoreUntil = handover.MovesIntoStore ? Now + (model.Budget.Burst / model.Budget.PerSecond) : predecessor.SeedsStoreUntil;
+        }
     }
 
     public LimitModel Model => _model;
@@ -39,6 +48,9 @@ internal sealed class LimitState
 
     /// <summary>Seconds since creation. Small values keep more floating-point precision.</summary>
     public double Now => (_time.GetTimestamp() - _began) / (double)_time.TimestampFrequency;
+
+    /// <summary>Until then, a key's first request to the store says what the key had used before the limit moved there.</summary>
+    public double SeedsStoreUntil { get; }
 
     /// <summary>The prefix of its keys in the store.</summary>
     public string Prefix => _prefix;

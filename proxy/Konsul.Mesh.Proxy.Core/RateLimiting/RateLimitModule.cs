@@ -33,6 +33,8 @@ public sealed class RateLimitModule
 
     internal RateLimiter Limiter { get; }
 
+    private IEnumerable<LimitMode> Modes => Limiter.Services.Values.SelectMany(service => service.All).Select(limit => limit.Model.Mode);
+
     /// <summary>Null without Redis. An ingress gateway keeps its sessions there too.</summary>
     internal RedisLink? Redis { get; }
 
@@ -85,7 +87,11 @@ public sealed class RateLimitModule
         return selected.Count;
     }
 
-    internal void Publish(ProxySnapshot snapshot) => Limiter.Publish(snapshot.RateLimits);
+    internal void Publish(ProxySnapshot snapshot)
+    {
+        Limiter.Publish(snapshot.RateLimits);
+        _budgets?.RequireScriptsOf(Modes);
+    }
 
     internal void Sweep() => Limiter.Sweep();
 
@@ -94,11 +100,16 @@ public sealed class RateLimitModule
     /// <summary>Not <see cref="IAsyncDisposable"/>, because only the engine may call it.</summary>
     internal ValueTask CloseAsync() => Redis?.DisposeAsync() ?? ValueTask.CompletedTask;
 
+    private static SettingError EvictionError(string addresses, string policy) => new(
+        SettingError.RedisEviction, $"Redis at {addresses} for dependable rate limits",
+        $"Its maxmemory-policy is {policy}, so it refills buckets by evicting them when its memory is full.");
+
     private IEnumerable<SettingError> FindRedisErrors() => Redis switch
     {
         null => FindUnsharedLimits(),
         { PendingError: { Length: > 0 } reason } => [new SettingError(SettingError.Redis, "the changed Redis options", reason)],
         { Error: { Length: > 0 } reason } => [new SettingError(SettingError.Redis, $"Redis at {Redis.Addresses}", reason)],
+        { EvictionPolicy: { } policy } when Modes.Any(mode => mode != LimitMode.Local) => [EvictionError(Redis.Addresses, policy)],
         _ => [],
     };
 

@@ -29,7 +29,7 @@ internal sealed class RateLimiter(
 
     public IReadOnlyDictionary<string, ServiceLimits> Services => _services;
 
-    /// <summary>Applies new policies. Unchanged limits keep their counters.</summary>
+    /// <summary>Applies new policies. What a key has used of a limit still counts after an edit.</summary>
     public void Publish(ImmutableDictionary<string, RateLimitPolicy> policies)
     {
         var before = _services;
@@ -49,6 +49,9 @@ internal sealed class RateLimiter(
             }
         }
     }
+
+    public bool LimitsRequestsTo(string service) =>
+        _services.Count > 0 && _services.GetValueOrDefault(service) is { Requests.IsEmpty: false } or { Alternatives.IsEmpty: false };
 
     /// <summary>Charges a request to all matching limits. Call once per request.</summary>
     /// <returns>Null if the request is allowed.</returns>
@@ -174,7 +177,8 @@ internal sealed class RateLimiter(
                 return known;
             }
 
-            return new LimitState(model, store, time, metrics.RateLimits.For(service, rule.Name), _room);
+            var predecessor = before?.All.FirstOrDefault(l => model.Replaces(l.Model) && l.Model.Config.Key.SequenceEqual(rule.Key));
+            return new LimitState(model, store, time, metrics.RateLimits.For(service, rule.Name), _room, predecessor);
         })];
     }
 

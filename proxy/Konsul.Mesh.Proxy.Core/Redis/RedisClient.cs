@@ -15,6 +15,8 @@ internal sealed class RedisClient : IAsyncDisposable
 {
     /// <summary>The node name for keys that map to no known cluster node.</summary>
     private const string Unknown = "";
+
+    private const string ProbeKind = "probe";
     private static readonly TimeSpan StartupTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DiagnosisInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RedialInterval = TimeSpan.FromSeconds(1);
@@ -25,6 +27,8 @@ internal sealed class RedisClient : IAsyncDisposable
     private readonly RedisMetrics _metrics;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stop = new();
+    private readonly RedisProbe? _required;
+    private readonly EvictionWatch _eviction;
     private readonly Task _connecting;
     private Task _following = Task.CompletedTask;
     private RedisConfiguration? _configuration;
@@ -46,9 +50,13 @@ internal sealed class RedisClient : IAsyncDisposable
     private string _reported = "";
     private int _isDiagnosing;
 
-    public RedisClient(RedisOptions options, TimeProvider time, IRandom random, RedisMetrics metrics, ILogger log)
+    /// <param name="required">Is part of every probe, after a plain write.</param>
+    public RedisClient(
+        RedisOptions options, TimeProvider time, IRandom random, RedisMetrics metrics, ILogger log, RedisProbe? required = null)
     {
         (_options, _time, _random, _metrics, _log) = (options, time, random, metrics, log);
+        _required = required;
+        _eviction = new EvictionWatch(() => _connection, time);
         _connecting = ConnectAsync();
     }
 
@@ -63,6 +71,9 @@ internal sealed class RedisClient : IAsyncDisposable
     public TimeSpan Timeout => _options.Timeout;
 
     public string Addresses => string.Join(',', _options.Addresses);
+
+    /// <inheritdoc cref="EvictionWatch.Policy"/>
+    public string? EvictionPolicy => _eviction.Policy;
 
     /// <summary>Why Redis is unusable; empty while it is up.</summary>
     public string Error => IsUp ? "" : _reported.Length > 0 ? _reported : _problem.Length > 0 ? _problem : "Redis does not respond.";
@@ -80,6 +91,16 @@ internal sealed class RedisClient : IAsyncDisposable
 
         var key = KeyOf(kind, name);
         return NodeOf(key).ExecuteAsync(name, () => command(connection.GetDatabase(), key));
+    }
+
+    /// <summary>Probes at once, so that a refusal shows before a request meets it. Never throws.</summary>
+    public async Task VerifyAsync()
+    {
+        await _connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!await ProbeAsync(name: "") && _refusing is not null)
+        {
+            NodeOf(KeyOf(ProbeKind, "")).Trip(name: "", _problem);
+        }
     }
 
     /// <summary>Deletes the keys of a kind by name prefix, or only the known ones if the user may not SCAN.</summary>
@@ -187,7 +208,7 @@ internal sealed class RedisClient : IAsyncDisposable
     {
         try
         {
-            _configuration = new RedisConfiguration(_options);
+            _configuration = new RedisConfiguration(_options, _time);
             if (_options.SentinelMaster.Length == 0)
             {
                 await UseAsync(_options.Addresses);
@@ -204,6 +225,7 @@ internal sealed class RedisClient : IAsyncDisposable
             using var any = Node(Addresses, _ => ProbeAsync($"{tries++}"));
             await any.ProbeAsync("");
             _isReady = !_stop.IsCancellationRequested;
+            _ = _eviction.RunAsync(_stop.Token);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -242,7 +264,7 @@ internal sealed class RedisClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether the node accepts a write. A replica or a node that is out of memory does not.</summary>
+    /// <summary>Whether the node accepts a write and the required commands. A replica or a node that is out of memory does not.</summary>
     private async Task<bool> ProbeAsync(string name)
     {
         if (_connection is not { } connection)
@@ -259,8 +281,9 @@ internal sealed class RedisClient : IAsyncDisposable
 
         try
         {
-            await connection.GetDatabase().StringSetAsync(KeyOf("probe", name), 1, TimeSpan.FromSeconds(1))
-                .WaitAsync(_options.Timeout, _time, _stop.Token);
+            var (database, key) = (connection.GetDatabase(), KeyOf(ProbeKind, name));
+            await database.StringSetAsync(key, 1, TimeSpan.FromSeconds(1)).WaitAsync(_options.Timeout, _time, _stop.Token);
+            await (_required?.Invoke(database, key) ?? Task.CompletedTask).WaitAsync(_options.Timeout, _time, _stop.Token);
             _reported = "";
             _refusing = null;
             return true;

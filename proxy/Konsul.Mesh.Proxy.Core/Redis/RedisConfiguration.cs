@@ -11,13 +11,18 @@ namespace Konsul.Mesh.Proxy.Core.Redis;
 /// <summary>Translates <see cref="RedisOptions"/> into the client's options.</summary>
 internal sealed class RedisConfiguration
 {
+    /// <summary>TCP, TLS and the login each take a round trip or two, which the command timeout must allow for.</summary>
+    private const int RoundTripsToConnect = 5;
+
     private readonly RedisOptions _options;
+    private readonly SlowNames _names;
     private readonly X509Certificate2Collection _trusted = [];
 
     /// <exception cref="CryptographicException">The CA file contains no valid certificate.</exception>
-    public RedisConfiguration(RedisOptions options)
+    public RedisConfiguration(RedisOptions options, TimeProvider time)
     {
         _options = options;
+        _names = new SlowNames(options.Resolve, time);
         if (options.CaFile.Length > 0)
         {
             _trusted.ImportPemFile(options.CaFile);
@@ -47,9 +52,13 @@ internal sealed class RedisConfiguration
 
     private ConfigurationOptions Create(IEnumerable<string> addresses, string user, string password, string unusedCommand)
     {
+        var connectTimeout = Math.Max(250, RoundTripsToConnect * (int)_options.Timeout.TotalMilliseconds);
         var configuration = new ConfigurationOptions
         {
             AbortOnConnectFail = false,
+
+            // For INFO.
+            AllowAdmin = true,
             BacklogPolicy = BacklogPolicy.FailFast,
             ClientName = "konsul-proxy",
 
@@ -63,7 +72,7 @@ internal sealed class RedisConfiguration
             ConnectRetry = 1,
 
             // Also how long a search for the primary waits for servers that are down.
-            ConnectTimeout = 250,
+            ConnectTimeout = connectTimeout,
             HeartbeatInterval = TimeSpan.FromMilliseconds(250),
 
             // Omits the client's counters from exception messages.
@@ -77,6 +86,7 @@ internal sealed class RedisConfiguration
             ReconnectRetryPolicy = new ExponentialRetry(100, 500),
             Ssl = _options.Tls,
             SslClientAuthenticationOptions = _options.Tls ? TlsFor : null,
+            Tunnel = _names,
             User = user.Length > 0 ? user : null,
         };
         foreach (var address in addresses)

@@ -18,11 +18,12 @@ internal sealed class RedisLink : IAsyncDisposable
     private volatile RedisOptions _wanted;
     private volatile RedisClient _client;
     private volatile RedisClient? _pending;
+    private volatile RedisProbe _required = (_, _) => Task.CompletedTask;
     private Task _switching = Task.CompletedTask;
 
     public RedisLink(RedisOptions options, TimeProvider time, IRandom random, RedisMetrics metrics, ILogger log)
     {
-        _connect = wanted => new RedisClient(wanted, time, random, metrics, log);
+        _connect = wanted => new RedisClient(wanted, time, random, metrics, log, (database, key) => _required(database, key));
         (_wanted, _time, _client) = (options, time, _connect(options));
         _up = metrics.ObserveUp(() => IsUp);
         _connections = metrics.ObserveConnections(() => _client.Connections);
@@ -40,6 +41,9 @@ internal sealed class RedisLink : IAsyncDisposable
 
     public string Error => _client.Error;
 
+    /// <inheritdoc cref="EvictionWatch.Policy"/>
+    public string? EvictionPolicy => _client.EvictionPolicy;
+
     /// <summary>Why changed options are not in use yet; otherwise empty.</summary>
     public string PendingError => _pending?.Error ?? "";
 
@@ -54,6 +58,13 @@ internal sealed class RedisLink : IAsyncDisposable
     /// <inheritdoc cref="RedisClient.ScanAsync"/>
     public Task ScanAsync(string kind, string beginning, Func<RedisKey, Task> visit, CancellationToken cancellation) =>
         _client.ScanAsync(kind, beginning, visit, cancellation);
+
+    /// <summary>From now on Redis counts as available only if it also runs these commands.</summary>
+    public void Require(RedisProbe probe)
+    {
+        _required = probe;
+        _ = _client.VerifyAsync();
+    }
 
     /// <summary>Switches in the background if the options differ. Calls must not overlap.</summary>
     public void Reconfigure(RedisOptions options)

@@ -101,6 +101,15 @@ internal sealed class RedisNode : IDisposable
         }
     }
 
+    /// <summary>For a failure that no command has met yet.</summary>
+    public void Trip(string name, string reason)
+    {
+        if (Volatile.Read(ref _open) is { } open)
+        {
+            Close(open, name, reason);
+        }
+    }
+
     /// <summary>Releases all waiters.</summary>
     public void Dispose()
     {

@@ -32,7 +32,7 @@ internal static class AclCommands
             AclField.Text("--description", "Description", "Human-readable description"),
             .. Grants,
             AclField.Links("--role-name", "Roles", "Role to attach, by name or ID"),
-            AclField.Text("--ttl", "ExpirationTTL", "Lifetime of the token, 1m to 24h (create only)"),
+            AclField.Text("--ttl", "ExpirationTTL", "Lifetime of the token, at least 1m (create only)"),
             AclField.Text("--accessor", "AccessorID", "Accessor ID of the token (create only)"),
             AclField.Text("--secret", "SecretID", "Secret ID of the token (create only)"),
             AclField.Flag("--local", "Local", "Make the token valid in this datacenter only"),

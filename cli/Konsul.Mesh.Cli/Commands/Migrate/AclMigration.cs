@@ -56,6 +56,8 @@ internal sealed class AclMigration(Migration migration)
         _ => null,
     };
 
+    private static string UnsupportedTemplate(string name) => $"the templated policy \"{name}\" is not supported";
+
     private string? Missing(string kind, string name) =>
         _copied.Contains((kind, name)) ? null : $"it depends on {kind} \"{name}\", which was not copied";
 
@@ -63,7 +65,7 @@ internal sealed class AclMigration(Migration migration)
         record.Items("Policies").Where(p => !AclRecords.IsBuiltIn(p)).Select(p => Missing(Policy, p.Text("Name")))
             .Concat(record.Items("Roles").Select(r => Missing(Role, r.Text("Name"))))
             .Concat(record.Items("TemplatedPolicies").Select(t => t.Text("TemplateName")).Where(t => !AclTemplate.All.ContainsKey(t))
-                .Select(t => $"the templated policy \"{t}\" is not supported"))
+                .Select(UnsupportedTemplate))
             .FirstOrDefault(problem => problem is not null);
 
     private string? TokenProblem(JsonObject token) => token switch
@@ -78,6 +80,11 @@ internal sealed class AclMigration(Migration migration)
     private string? RuleProblem(JsonObject rule)
     {
         var (type, name) = (rule.Text("BindType"), rule.Text("BindName"));
+        if (type == "templated-policy" && !AclTemplate.All.ContainsKey(name))
+        {
+            return UnsupportedTemplate(name);
+        }
+
         return Missing(Method, rule.Text("AuthMethod"))
             ?? (!_incomplete.Contains(type) || _copied.Contains((type, name)) ? null
                 : name.Contains("${", StringComparison.Ordinal) ? $"it could bind to a {type} that was not copied"
@@ -108,6 +115,11 @@ internal sealed class AclMigration(Migration migration)
         var (response, refusal) = await migration.GetAsync(api, $"/v1/acl/{kind}/{ApiPath.Segment(listed.Text(idField))}");
         if (response is { IsFound: true })
         {
+            if (response.Object().Text("TokenNameFormat") is not ("" or AclAuthMethod.DefaultTokenNameFormat))
+            {
+                migration.Report.Warn($"the TokenNameFormat of {kind} \"{name}\" is not copied, because tokens have no name at the target");
+            }
+
             return AclRecords.Portable(response.Object());
         }
 
@@ -229,7 +241,11 @@ internal sealed class AclMigration(Migration migration)
     private async Task WriteAsync(string kind, string name, JsonObject record, string? id)
     {
         var path = id is null ? $"/v1/acl/{kind}" : $"/v1/acl/{kind}/{ApiPath.Segment(id)}";
-        Track(kind, name, await migration.WriteAsync(kind, name, id is not null, path, Encoding.UTF8.GetBytes(record.ToJsonString())));
+        var body = Encoding.UTF8.GetBytes(record.ToJsonString());
+        if (!Refuse(kind, name, await migration.PredictRefusalAsync(kind, body)))
+        {
+            Track(kind, name, await migration.WriteAsync(kind, name, id is not null, path, body));
+        }
     }
 
     private bool Refuse(string kind, string name, string? problem)

@@ -11,6 +11,8 @@ internal static class AclRecords
 {
     public const string Hidden = "<hidden>";
 
+    private const string UsesPkce = "OIDCClientUsePKCE";
+
     /// <summary>
     /// Fields that each cluster assigns for itself. Any field that is not known here is kept, so the target rejects it by name.
     /// </summary>
@@ -26,6 +28,13 @@ internal static class AclRecords
     {
         var copy = record.DeepClone().AsObject();
         Array.ForEach(Assigned, field => copy.Remove(field));
+        RemoveLabels(copy);
+        if (copy.Text("TokenLocality") == "local")
+        {
+            // It is the default, which Consul leaves out.
+            copy.Remove("TokenLocality");
+        }
+
         foreach (var link in copy.Items("Policies").Concat(copy.Items("Roles")))
         {
             link.AsObject().Remove(IsBuiltIn(link) ? "Name" : "ID");
@@ -52,6 +61,12 @@ internal static class AclRecords
         }
 
         var portable = Prune(copy)?.AsObject() ?? [];
+        if (copy["Config"].Member(UsesPkce)?.GetValueKind() == JsonValueKind.False)
+        {
+            // Unlike the other flags it is on by default.
+            (portable["Config"] ??= new JsonObject())[UsesPkce] = false;
+        }
+
         foreach (var field in Sets.Where(f => portable[f] is JsonArray))
         {
             portable[field] = portable[field]!.AsArray().SortedBy(item => item!.ToJsonString());
@@ -88,6 +103,16 @@ internal static class AclRecords
         DateTimeOffset.TryParse(token.Text("ExpirationTime"), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var end)
             ? end
             : null;
+
+    /// <summary>A token's name is only a label, which grants nothing. Here the description serves that purpose.</summary>
+    private static void RemoveLabels(JsonObject record)
+    {
+        record.Remove("TokenNameFormat");
+        if (record.ContainsKey("AccessorID") && record.Remove("Name", out var name) && record.Text("Description").Length == 0)
+        {
+            record["Description"] = name;
+        }
+    }
 
     /// <summary>Consul's servers write this one field in lower case.</summary>
     private static void CapitalizeName(JsonObject variables)

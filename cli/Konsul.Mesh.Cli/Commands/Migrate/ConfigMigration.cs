@@ -18,7 +18,7 @@ internal sealed class ConfigMigration(Migration migration)
     private static readonly string[] UnsupportedKinds =
     [
         "api-gateway", "http-route", "tcp-route", "inline-certificate", "file-system-certificate", "sameness-group",
-        "control-plane-request-limit",
+        "control-plane-request-limit", "inference-gateway",
     ];
 
     private readonly TargetEntries _target = new();

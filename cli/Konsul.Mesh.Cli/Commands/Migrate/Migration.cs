@@ -137,6 +137,27 @@ internal sealed class Migration(Invocation run, HttpApi source, bool dryRun, boo
         }
     }
 
+    /// <summary>In a dry run, asks the target about an ACL record. A target of 0.5.0 cannot tell, and responds with 404.</summary>
+    /// <returns>Why a real run would fail to write it; otherwise null.</returns>
+    public async Task<string?> PredictRefusalAsync(string kind, byte[] record)
+    {
+        if (!dryRun)
+        {
+            return null;
+        }
+
+        try
+        {
+            run.Progress();
+            await Target.PostAsync($"/v1/acl/validate/{kind}", record, run.Cancellation);
+            return null;
+        }
+        catch (CliException e) when (IsRejection(e))
+        {
+            return $"the target would refuse it: {e.Message}";
+        }
+    }
+
     /// <summary>Writes one object and reports the outcome.</summary>
     public async Task<bool> WriteAsync(string kind, string name, bool exists, string path, byte[] body)
     {

@@ -42,5 +42,6 @@ internal sealed class CatalogRequest : IHasFieldRules
     {
         SnakeCase = ["tagged_addresses", "node_meta", "skip_node_update"],
         Ignored = ["WriteRequest", "Partition", "Locality"],
+        Unsupported = [new("PeerName", "only a peering writes the nodes of a peer")],
     };
 }

@@ -135,6 +135,7 @@ public class CheckFields : IHasFieldRules
             "os_service",
         ],
         Ignored = ["Shell", "Token", "ProxyHTTP", "ProxyGRPC"],
+        Unsupported = [new("SessionName", "use a TTL check")],
         Synonyms = [("Args", nameof(ScriptArgs))],
     };
 

@@ -26,5 +26,6 @@ internal sealed class DeregisterRequest : IHasFieldRules
     {
         SnakeCase = ["service_id", "check_id"],
         Ignored = ["Address", "WriteRequest", "Partition"],
+        Unsupported = [new("PeerName", "only a peering writes the nodes of a peer")],
     };
 }

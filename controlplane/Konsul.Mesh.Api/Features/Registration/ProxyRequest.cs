@@ -6,6 +6,7 @@ using System.Text.Json.Serialization;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Api.Features.Registration;
 
@@ -52,6 +53,7 @@ public sealed class ProxyRequest : IHasFieldRules
             "destination_service_name", "destination_service_id", "local_service_address", "local_service_socket_path",
             "local_service_port", "transparent_proxy", "mesh_gateway", "access_logs",
         ],
+        Unsupported = [new("LocalServicePorts", UnsupportedField.Enterprise), new("EnvoyExtensions", "put them in service-defaults")],
     };
 
     /// <summary>The upstreams of a proxy in namespace <paramref name="ns"/>, with qualified destinations.</summary>

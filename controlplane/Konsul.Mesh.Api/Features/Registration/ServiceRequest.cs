@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Api.Features.Registration;
 
@@ -65,7 +66,11 @@ public abstract class ServiceRequest
     [JsonIgnore]
     public bool HasChecks { get; protected init; }
 
-    protected static FieldRules CommonRules => new() { SnakeCase = ["socket_path", "tagged_addresses", "enable_tag_override"] };
+    protected static FieldRules CommonRules => new()
+    {
+        SnakeCase = ["socket_path", "tagged_addresses", "enable_tag_override"],
+        Unsupported = [new("Ports", "set Port, and register one service for each port"), new("AI", UnsupportedField.Enterprise)],
+    };
 
     private static ServiceKind KindOf(string word, FieldPath path) => word switch
     {
@@ -74,6 +79,7 @@ public abstract class ServiceRequest
         "mesh-gateway" => ServiceKind.MeshGateway,
         "ingress-gateway" => ServiceKind.IngressGateway,
         "terminating-gateway" => ServiceKind.TerminatingGateway,
+        "api-gateway" or "inference-gateway" => throw new DecodeException($"field \"{path}\": the kind \"{word}\" is not supported"),
         _ => throw new DecodeException($"field \"{path}\": unknown kind \"{JsonValues.Shown(word)}\""),
     };
 

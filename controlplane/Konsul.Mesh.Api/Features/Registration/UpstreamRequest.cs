@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Api.Features.Registration;
 
@@ -46,6 +47,12 @@ public sealed class UpstreamRequest : IJsonOnDeserialized, IHasFieldRules
             "local_bind_address", "local_bind_port", "mesh_gateway",
         ],
         Ignored = ["CentrallyConfigured"],
+        Unsupported =
+        [
+            new("DestinationPort", UnsupportedField.Enterprise),
+            new("LocalBindSocketPath", "use LocalBindPort"),
+            new("LocalBindSocketMode", "use LocalBindPort"),
+        ],
     };
 
     private bool IsQualified =>

@@ -37,12 +37,13 @@ public sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeat
         var definition = app.Definition with { Ttl = WorkloadChecks.MonitoredTtl, DeregisterCriticalServiceAfter = default };
         var aliases = checks.Where(c => c != app).Select(c => c with { Status = app.Status });
         var holds = service.IsGuarded() ? VersionHolds.For(view, services) : [];
+        var maintenance = LastingMaintenance.ChecksFor(view, caller.Node, services);
         var register = new Register
         {
             Node = node ?? view.Catalog.Node(caller.Node)!,
             SkipNodeUpdate = node is null,
             Services = [.. services.Select(s => WorkloadPlacement.WithPort(view, s))],
-            Checks = [app with { Definition = definition }, .. aliases, .. holds],
+            Checks = [app with { Definition = definition }, .. aliases, .. holds, .. maintenance],
             ReplaceChecks = caller.Version.Since == 0,
         };
 
@@ -51,9 +52,14 @@ public sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeat
         if (ModifyIndex(view.Catalog, caller.Node, service.Id) == 0)
             ThrowIfDeregistered(view, caller, service.Id);
         heartbeats.Record(app);
-        await state.WriteAsync(
-            context.Access, register, context.Aborted,
-            (now, c) => new Batch { Commands = [c, .. WorkloadPlacement.Superseded(now, service), .. LiftStaleHolds(now, register)] });
+        await state.WriteAsync(context.Access, register, context.Aborted, (now, authorized) => new Batch
+        {
+            Commands =
+            [
+                authorized, .. WorkloadPlacement.Superseded(now, service), .. LiftStaleHolds(now, register),
+                .. LastingMaintenance.Forget(now, register),
+            ],
+        });
         if (service.IsGuarded())
             context.Http.Response.Headers[GuardedVersions.SupportHeader] = "true";
         var since = caller.Version.Since > 0 ? caller.Version.Since : Math.Max(view.Index, 1);
@@ -126,7 +132,9 @@ public sealed class WorkloadRegistry(ReplicatedState state, Heartbeats heartbeat
         {
             CatalogPermissions.RequireWrite(context.Access, check);
             var ids = SidecarTranslator.WithSidecar(catalog, caller.Node, check.ServiceId);
-            await state.WriteAsync(context.Access, new Deregister { Node = caller.Node, ServiceIds = [.. ids] }, context.Aborted);
+            var removal = new Deregister { Node = caller.Node, ServiceIds = [.. ids] };
+            await state.WriteAsync(context.Access, removal, context.Aborted, (now, authorized) =>
+                new Batch { Commands = [.. LastingMaintenance.Save(now.Catalog, removal), authorized] });
         }
 
         await RespondAsync(context, caller);

@@ -11,7 +11,6 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
 {
     private const string Clone = "/clone";
     private static readonly TimeSpan MinTtl = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan MaxTtl = TimeSpan.FromHours(24);
 
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -162,8 +161,8 @@ internal sealed class AclTokenEndpoints(AclApi api, IAclResolver resolver, ApiSe
             throw ApiException.BadRequest("Expiration TTL and Expiration Time cannot both be set");
         if ((body.ExpirationTtl > TimeSpan.Zero ? now + body.ExpirationTtl : body.ExpirationTime) is not { } end)
             return null;
-        return end - now < MinTtl ? throw ApiException.BadRequest($"ExpirationTime cannot be less than {DurationText.Format(MinTtl)} in the future")
-            : end - now > MaxTtl ? throw ApiException.BadRequest($"ExpirationTime cannot be more than {DurationText.Format(MaxTtl)} in the future")
+        return end - now < MinTtl
+            ? throw ApiException.BadRequest($"ExpirationTime cannot be less than {DurationText.Format(MinTtl)} in the future")
             : end;
     }
 }

@@ -37,8 +37,9 @@ internal sealed class AclTokenRequest : AclGrantsRequest, IHasFieldRules
         Ignored =
         [
             "ID", "AuthMethod", "AuthMethodNamespace", "Username", "CreateTime", "Hash", "Legacy", "Rules", "CreateIndex",
-            "ModifyIndex", "Namespace", "Partition",
+            "ModifyIndex", "Namespace", "Partition", "IDPLogoutURL",
         ],
+        Unsupported = [new("Name", "use Description")],
     };
 
     private static DateTimeOffset? Time(string text, FieldPath path) =>

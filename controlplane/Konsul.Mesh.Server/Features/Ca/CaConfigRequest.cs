@@ -86,6 +86,7 @@ internal sealed class CaConfigRequest : IHasFieldRules
         FieldRules IHasFieldRules.FieldRules => new()
         {
             Ignored = ["RotationPeriod", "SkipValidate"],
+            Unsupported = [new("DisableCrossSigning", "use ForceWithoutCrossSigning")],
             SnakeCase = [.. VaultSnakeCase, "intermediate_cert_ttl"],
         };
     }

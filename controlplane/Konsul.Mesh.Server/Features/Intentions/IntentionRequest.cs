@@ -7,6 +7,7 @@ using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Json;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Text;
 
 namespace Konsul.Mesh.Server.Features.Intentions;
 
@@ -55,6 +56,7 @@ internal sealed class IntentionRequest : IHasFieldRules
     FieldRules IHasFieldRules.FieldRules => new()
     {
         Ignored = ["DefaultAddr", "DefaultPort", "ID", "Precedence", "CreatedAt", "UpdatedAt", "CreateIndex", "ModifyIndex", "Hash"],
+        Unsupported = [new("SourceSamenessGroup", UnsupportedField.Enterprise), new("JWT", "put it in a service-intentions entry")],
     };
 
     /// <summary>The qualified source. What the body omits, namespace or name, is taken from <paramref name="fallback"/>.</summary>

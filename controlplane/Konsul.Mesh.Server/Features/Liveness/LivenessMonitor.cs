@@ -125,7 +125,8 @@ internal sealed class LivenessMonitor : IAsyncDisposable
         foreach (var dead in reaped)
             _log.LogInformation("Reaping {ServiceId} on node {Node}: no heartbeat", dead.ServiceIds[0], dead.Node);
         var (failed, gone) = _agents.Evaluate(before, connected);
-        foreach (var some in reaped.Concat(gone).Concat(_workloads.EmptyNodes(_state.View.Catalog)).Chunk(MaxChecksPerCommand))
+        var saved = reaped.SelectMany(dead => LastingMaintenance.Save(before, dead));
+        foreach (var some in saved.Concat(reaped).Concat(gone).Concat(_workloads.EmptyNodes(_state.View.Catalog)).Chunk(MaxChecksPerCommand))
             await _reporter.ProposeAsync(new Batch { Commands = [.. some] }, _stopping.Token);
 
         var observed = _time.GetElapsedTime(_observingSince) - _pace.FailoverGrace;

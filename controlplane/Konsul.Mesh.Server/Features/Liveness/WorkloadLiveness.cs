@@ -18,7 +18,7 @@ internal sealed class WorkloadLiveness(WorkloadChecks checks, TimeProvider time)
 
     public static readonly TimeSpan ReapAfter = TimeSpan.FromMinutes(5);
 
-    /// <summary>Reaping drops maintenance mode and added checks, which a returning proxy cannot restore.</summary>
+    /// <summary>Reaping drops added checks, which a returning proxy cannot restore.</summary>
     public static readonly TimeSpan ReapCustomizedAfter = TimeSpan.FromMinutes(30);
 
     /// <summary>With more silent workloads than this, a partition is likelier than their death, and reaping is suspended.</summary>

@@ -30,6 +30,11 @@ internal sealed class AclAuthMethodRequest : IHasFieldRules
 
     FieldRules IHasFieldRules.FieldRules => new()
     {
-        Ignored = ["NamespaceRules", "CreateIndex", "ModifyIndex", "Namespace", "Partition"],
+        Ignored = ["CreateIndex", "ModifyIndex", "Namespace", "Partition"],
+        Unsupported =
+        [
+            new("NamespaceRules", "use binding rules"),
+            new("TokenNameFormat", "tokens have a description and no name") { Default = AclAuthMethod.DefaultTokenNameFormat },
+        ],
     };
 }

@@ -26,6 +26,15 @@ internal sealed class AuthMethodEndpoints(
             .Get(AclApi.Reads, RuleAsync).Put(AclApi.Writes, PutRuleAsync).Delete(AclApi.Writes, DeleteRuleAsync),
     ];
 
+    /// <exception cref="ApiException">400: the method's own content is invalid.</exception>
+    public static void Validate(AclAuthMethod method)
+    {
+        AclApi.CheckName(method.Id, "Auth Method");
+        if (method.TokenLocality is not ("local" or "global" or ""))
+            throw ApiException.BadRequest("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
+        Checked("Auth Method", () => AuthMethodTypes.Sample(method));
+    }
+
     private async Task ListAsync(ApiContext context)
     {
         var acl = await api.ReadAsync(context);
@@ -46,10 +55,8 @@ internal sealed class AuthMethodEndpoints(
         var method = (await context.DecodeAsync(AclAuthMethodRequest.Shape)).Method;
         if (context.Parameter.Length > 0 && method.Id.Length > 0 && method.Id != context.Parameter)
             throw ApiException.BadRequest("AuthMethod Name in URL and payload do not match");
-        method = method with { Id = AclApi.CheckName(context.Parameter.Length > 0 ? context.Parameter : method.Id, "Auth Method") };
-        if (method.TokenLocality is not ("local" or "global" or ""))
-            throw ApiException.BadRequest("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
-        Checked("Auth Method", () => AuthMethodTypes.Sample(method));
+        method = method with { Id = context.Parameter.Length > 0 ? context.Parameter : method.Id };
+        Validate(method);
         var old = (await api.ReadConsistentAsync(context)).AuthMethod(method.Id);
         if (old is not null && old.Type != method.Type)
             throw ApiException.BadRequest("Changing an auth method's type is not permitted");

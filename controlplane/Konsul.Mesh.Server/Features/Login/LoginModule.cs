@@ -16,6 +16,7 @@ internal static class LoginModule
         var logins = new LoginService(acl, authenticator, health, server.Datacenter, server.Time, server.Logger<LoginEndpoints>());
         server.Map(
             new AuthMethodEndpoints(acl, new AuthMethodPreparer(cipher, server.Time), probe),
+            new AclValidationEndpoints(acl),
             new LoginEndpoints(acl, logins),
             new VaultLoginEndpoints(acl, logins, new VaultAuth(server.Datacenter, server.Time)));
         return logins;

@@ -8,8 +8,10 @@ using Konsul.Mesh.Jwt;
 namespace Konsul.Mesh.Server.Features.Login;
 
 /// <summary>The <c>Config</c> of an auth method of type <c>oidc</c>.</summary>
-internal sealed class OidcConfig
+internal sealed class OidcConfig : IHasFieldRules
 {
+    private const string LocalLogout = "a logout does not end the session at the provider";
+
     [JsonIgnore]
     public JwksLocation Provider { get; private init; } = new("", IsDiscovery: true, "");
 
@@ -61,6 +63,11 @@ internal sealed class OidcConfig
     /// <summary>How ID tokens are verified, and how their claims are mapped.</summary>
     [JsonIgnore]
     public JwtConfig IdToken { get; private set; } = new();
+
+    FieldRules IHasFieldRules.FieldRules => new()
+    {
+        Unsupported = [new("OIDCLogoutURL", LocalLogout), new("OIDCPostLogoutRedirectURIs", LocalLogout)],
+    };
 
     /// <exception cref="FormatException">The configuration is invalid.</exception>
     public static OidcConfig Parse(string json)

@@ -130,6 +130,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
         SettingError.Proxyless => ProxylessFindings.Fix,
         SettingError.XdsServer => "Start the app's server with xDS credentials, after bootstrap.json exists.",
         SettingError.Redis => "Give the proxies a working `--redis`, or set the limit's Mode to local.",
+        SettingError.RedisEviction => "Set maxmemory-policy to noeviction in Redis. Buckets expire by themselves.",
         SettingError.Restart => "Restart the proxy.",
         SettingError.Token => "Give the gateway's token service:write on that service.",
         SettingError.Tracing => "Start the collector, or correct its endpoint and protocol.",
