@@ -83,7 +83,7 @@ internal sealed class ObservedConnections
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
-        var asked = context.DnsEndPoint;
+        var asked = new DnsEndPoint(context.DnsEndPoint.Host.Trim('[', ']'), context.DnsEndPoint.Port);
         var stream = await _connect(context, cancellation).ConfigureAwait(false);
         try
         {

@@ -109,7 +109,7 @@ public static class UnusedKeys
         ["tls.grpc.tls_ecdh_curves"] = ("", KeyExchange),
         ["tls.https.tls_ecdh_curves"] = ("", KeyExchange),
         ["tls.internal_rpc.tls_ecdh_curves"] = ("", KeyExchange),
-        ["token_dirs"] = ("", "checks read no tokens from files"),
+        ["token_dirs"] = ("", "give the server its tokens in its configuration"),
         ["translate_wan_addrs"] = ("", "addresses are the same in every datacenter; use mesh gateways"),
         ["unix_sockets.group"] = ("", SocketOwner),
         ["unix_sockets.user"] = ("", SocketOwner),

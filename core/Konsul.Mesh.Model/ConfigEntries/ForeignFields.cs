@@ -11,7 +11,7 @@ internal static class ForeignFields
 
     private static readonly (Type Owner, UnsupportedField Field)[] Unsupported =
     [
-        (typeof(ServiceDefaults), new("MaxRequestHeadersKB", "the size of headers is an option of each proxy")),
+        (typeof(ServiceDefaults), new("MaxRequestHeadersKB", "start the proxies with --max-head-bytes")),
         (typeof(PassiveHealthCheck), new("Consecutive5xx", "use MaxFailures")),
         (typeof(PassiveHealthCheck), new("ConsecutiveGatewayFailure", GatewayFailures)),
         (typeof(PassiveHealthCheck), new("EnforcingConsecutiveGatewayFailure", GatewayFailures)),

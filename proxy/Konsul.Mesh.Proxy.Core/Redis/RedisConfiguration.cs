@@ -11,9 +11,6 @@ namespace Konsul.Mesh.Proxy.Core.Redis;
 /// <summary>Translates <see cref="RedisOptions"/> into the client's options.</summary>
 internal sealed class RedisConfiguration
 {
-    /// <summary>TCP, TLS and the login each take a round trip or two, which the command timeout must allow for.</summary>
-    private const int RoundTripsToConnect = 5;
-
     private readonly RedisOptions _options;
     private readonly SlowNames _names;
     private readonly X509Certificate2Collection _trusted = [];
@@ -52,7 +49,6 @@ internal sealed class RedisConfiguration
 
     private ConfigurationOptions Create(IEnumerable<string> addresses, string user, string password, string unusedCommand)
     {
-        var connectTimeout = Math.Max(250, RoundTripsToConnect * (int)_options.Timeout.TotalMilliseconds);
         var configuration = new ConfigurationOptions
         {
             AbortOnConnectFail = false,
@@ -72,7 +68,7 @@ internal sealed class RedisConfiguration
             ConnectRetry = 1,
 
             // Also how long a search for the primary waits for servers that are down.
-            ConnectTimeout = connectTimeout,
+            ConnectTimeout = 250,
             HeartbeatInterval = TimeSpan.FromMilliseconds(250),
 
             // Omits the client's counters from exception messages.

@@ -148,6 +148,19 @@ public sealed class MigrateTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Migrate_OidcMethodWithoutPkce_KeepsItOff_AndWarnsOfItsTokenNames()
+    {
+        _consul.On("GET /v1/acl/auth-methods", """[{"Name":"sso","Type":"oidc"}]""").On(
+            "GET /v1/acl/auth-method/sso", """{"Name":"sso","Type":"oidc","TokenNameFormat":"x","Config":{"OIDCClientUsePKCE":false}}""");
+
+        var (_, report) = await MigrateAsync("--only", "acl");
+
+        var written = Assert.Single(Written("PUT /v1/acl/auth-method"));
+        Assert.Equal((false, null), ((bool?)written["Config"]?["OIDCClientUsePKCE"], written["TokenNameFormat"]));
+        Assert.Contains("TokenNameFormat", report["Warnings"]!.ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Migrate_TransactionFails_ReportsOnlyTheKeyThatWasRejected()
     {
         _consul.On("GET /v1/kv/?recurse", """[{"Key":"a","Flags":1,"Value":"AP8="},{"Key":"b","Flags":0,"Value":null}]""");

@@ -91,6 +91,12 @@ public sealed class DotnetClientTests
         await ForbiddenAsync(
             () => Task.FromResult(new ConfigurationBuilder().AddKonsulSecret(client, "apps/bank", optional: true).Build()));
 
+        // A value that the app sets stays until its own key changes in Konsul.
+        (configuration["Db:Password"], configuration["Db:Pool"]) = ("overridden", "5");
+        await PutSecretAsync("apps/shop/db", """{"password":"one","port":6432}""");
+        await Eventually.TrueAsync(() => configuration["Db:Port"] == "6432", () => "not changed");
+        Assert.Equal(("overridden", "5"), (configuration["Db:Password"], configuration["Db:Pool"]));
+
         await PutSecretAsync("apps/shop/db", """{"password":"two"}""");
         await PutSecretAsync("apps/shop/later", """{"Stripe:Key":"k"}""");
         await Eventually.TrueAsync(() => configuration["Db:Password"] == "two" && configuration["Stripe:Key"] == "k", () => "not rotated");

@@ -34,7 +34,8 @@ public sealed class EchoService : IServiceMethodProvider<EchoService>
 
     public sealed class Client(CallInvoker invoker)
     {
-        public Task<string> CallAsync(string text) => invoker.AsyncUnaryCall(Unary, null, default, text).ResponseAsync;
+        public Task<string> CallAsync(string text, CallOptions options = default) =>
+            invoker.AsyncUnaryCall(Unary, null, options, text).ResponseAsync;
 
         public AsyncDuplexStreamingCall<string, string> Stream() => invoker.AsyncDuplexStreamingCall(Duplex, null, default);
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
@@ -83,6 +84,33 @@ public sealed class EditedLimitTests : IDisposable
         await Eventually.HoldsAsync("requests pass", async () => (await raised.TakeAsync("", 1)).IsPassed);
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(true, 5)]
+    [InlineData(false, 2)]
+    public async Task ChangeOfMode_BetweenAnyTwo_KeepsWhatWasUsed(bool hasRedis, int used)
+    {
+        await using var clients = new RedisClients();
+        var store = hasRedis ? new RedisBudgets(await ConnectAsync(clients), SystemRandom.Instance) : null;
+        var limiter = new RateLimiter(store, _time, new MeshMetrics(_registry), NullLogger.Instance);
+        string[] modes = ["local", "leased", "exact", "sliding-log"];
+
+        foreach (var (from, to) in modes.SelectMany(_ => modes, (from, to) => (from, to)))
+        {
+            var rule = new RateLimitRule { Name = $"{from}-to-{to}", Limit = 5, Window = Day, Mode = from };
+            Assert.Equal(used, await CountAsync(Publish(rule), used));
+            _time.Advance(TimeSpan.FromSeconds(1));
+
+            Assert.Equal((rule.Name, 5 - used), (rule.Name, await CountAsync(Publish(rule with { Mode = to }), 10)));
+        }
+
+        LimitState Publish(RateLimitRule rule)
+        {
+            limiter.Publish(Policies("api", rule));
+            return limiter.Services["api"].All.Single();
+        }
+    }
+
     [Fact]
     public async Task UnchangedLimit_IsSharedWithThePreviousRelease()
     {
@@ -100,7 +128,7 @@ public sealed class EditedLimitTests : IDisposable
     }
 
     [Fact]
-    public async Task Edit_LocalLimit_ReplacesOnlyThatLimit()
+    public async Task Edit_LocalLimit_CountsUsedUnitsAgainstTheNewLimit()
     {
         var edited = new RateLimitRule { Name = "edited", Limit = 3, Window = Day, Mode = "local" };
         var kept = edited with { Name = "kept" };
@@ -109,7 +137,7 @@ public sealed class EditedLimitTests : IDisposable
 
         var after = Publish(edited with { Limit = 10 }, kept);
 
-        Assert.Equal((10, 0), (await CountAsync(after[0], 20), await CountAsync(after[1], 20)));
+        Assert.Equal((7, 0), (await CountAsync(after[0], 20), await CountAsync(after[1], 20)));
     }
 
     [Theory]

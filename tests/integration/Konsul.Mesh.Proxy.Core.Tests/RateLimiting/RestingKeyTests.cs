@@ -159,13 +159,13 @@ public sealed class RestingKeyTests : IDisposable
     }
 
     [Fact]
-    public async Task EditOrReset_OfALimitThatHasAllTheRoom_GivesItBack()
+    public async Task LimitThatHasAllTheRoom_KeepsItsKeysThroughAnEdit_AndGivesThemBackAtAReset()
     {
         var users = (int)Room.LimitKeys;
         await CallEachAsync(Publish(Daily("quota", 1))[0], users);
 
         var edited = Publish(Daily("quota", 1) with { MaxKeys = 200_000 })[0];
-        Assert.Equal(users, await CallEachAsync(edited, users));
+        Assert.Equal((users, 0), (edited.Keys, await CallEachAsync(edited, users)));
 
         edited.Clear();
         Assert.Equal(users, await CallEachAsync(edited, users));

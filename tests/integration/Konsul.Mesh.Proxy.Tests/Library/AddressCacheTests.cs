@@ -48,12 +48,39 @@ public sealed class AddressCacheTests
     public async Task Failure_IsNotRemembered()
     {
         _answer = Failure;
-        Assert.Empty(await GetAsync());
+        Assert.IsType<SocketException>((await ResolveAsync(Timeout.InfiniteTimeSpan)).Failure);
 
         _answer = Task.FromResult(First);
 
         Assert.Equal(First, await GetAsync());
     }
 
-    private ValueTask<IPAddress[]> GetAsync() => _cache.GetAsync("host.test", TestContext.Current.CancellationToken);
+    [Fact]
+    public async Task IdleHost_WaitsOneSecondForASilentServer()
+    {
+        await GetAsync();
+        _answer = new TaskCompletionSource<IPAddress[]>().Task;
+        _time.Advance(TimeSpan.FromMinutes(2));
+
+        var waiting = GetAsync();
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.Equal(First, await waiting);
+    }
+
+    [Fact]
+    public async Task NewHost_WaitsNoLongerThanTheConnectTimeout()
+    {
+        _answer = new TaskCompletionSource<IPAddress[]>().Task;
+
+        var waiting = ResolveAsync(TimeSpan.FromSeconds(2));
+        _time.Advance(TimeSpan.FromSeconds(2));
+
+        Assert.IsType<TimeoutException>((await Assert.ThrowsAsync<TaskCanceledException>(() => waiting)).InnerException);
+    }
+
+    private Task<Resolution> ResolveAsync(TimeSpan timeout) =>
+        _cache.GetAsync("host.test", timeout, TestContext.Current.CancellationToken).AsTask();
+
+    private async Task<IPAddress[]> GetAsync() => (await ResolveAsync(Timeout.InfiniteTimeSpan)).Addresses;
 }

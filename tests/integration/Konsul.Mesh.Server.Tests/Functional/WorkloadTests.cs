@@ -64,6 +64,41 @@ public sealed class WorkloadTests
         Assert.InRange(entry.GetProperty("ServicePort").GetInt32(), 21128, 21255);
     }
 
+    [Theory]
+    [InlineData("hot restart", "", true)]
+    [InlineData("restart", "", true)]
+    [InlineData("restart", "?ns=team", true)]
+    [InlineData("deregistration", "", false)]
+    public async Task Maintenance_LastsUntilAnOperatorEndsIt(string change, string space, bool lasts)
+    {
+        await using var server = await TestServer.StartAsync();
+        var query = space.Length == 0 ? "?" : $"{space}&";
+        var version = (await AsProxyAsync(server, Register + space, Shop)).Headers[RegistrationVersion.Header];
+        await server.MustPutAsync($"/v1/agent/service/maintenance/shop{query}enable=true&reason=patching", "");
+
+        await ChangeAsync();
+        Assert.Equal(lasts, await IsInMaintenanceAsync());
+
+        await server.MustPutAsync($"/v1/agent/service/maintenance/shop{query}enable=false", "");
+        await ChangeAsync();
+        Assert.False(await IsInMaintenanceAsync());
+
+        async Task ChangeAsync()
+        {
+            var deregister = $"/v1/agent/service/deregister/shop{space}";
+            await (change switch
+            {
+                "restart" => AsProxyAsync(server, deregister, "", version),
+                "deregistration" => server.PutAsync(deregister),
+                _ => Task.CompletedTask,
+            });
+            Assert.Equal(HttpStatusCode.OK, (await AsProxyAsync(server, Register + space, Shop)).Status);
+        }
+
+        async Task<bool> IsInMaintenanceAsync() =>
+            (await server.GetAsync($"/v1/health/checks/shop{space}")).Text.Contains("patching", StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task AddedCheck_OnAWorkloadNode_IsRunByTheLeader()
     {
