@@ -46,9 +46,7 @@ internal static class HandlerCopy
         RequestHeaderEncodingSelector = own.RequestHeaderEncodingSelector,
         ResponseDrainTimeout = own.ResponseDrainTimeout,
         ResponseHeaderEncodingSelector = own.ResponseHeaderEncodingSelector,
-#pragma warning disable SYSLIB5008 // The app has opted in to the experiment if it has set this.
         ShouldEvictConnection = own.ShouldEvictConnection,
-#pragma warning restore SYSLIB5008
         SslOptions = own.SslOptions,
         UseCookies = own.UseCookies,
         UseProxy = own.UseProxy,
