@@ -51,8 +51,7 @@ internal sealed class SidecarHost : IAsyncDisposable
             Conditions = context.Logging.Conditions,
         });
         _workload = new WorkloadState(_member.Identity);
-        _hotRestart = new HotRestart(
-            options.HotRestart, options.HealthAddress is not null, options.Limits.Buffers.HotRestart, context.Time, _log);
+        _hotRestart = new HotRestart(options.HotRestart, options.HealthAddress is not null, context.Time, _log);
         _claim = new InstanceClaim(options);
         _reload = new OptionReload(context.Values, _member.Servers.Pool, _member.Servers.Trust, _member.State, _log);
         _endpoints = new LocalEndpoints(context, options, _member.Servers.Pool, _member.State, _log);

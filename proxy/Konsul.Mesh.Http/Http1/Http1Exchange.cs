@@ -64,7 +64,7 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
         var (length, lastChunk) = request.Content is null && options.Trailers is null ? default : FramingOf(request);
         var hasBody = request.Content is not null && (declaresLength || length != 0);
         var head = RequestHead.Write(request, options, length, hasBody, out var count);
-        if (request.GetBody() is not { } content || length == 0)
+        if (request.Content is not { } content || length == 0)
         {
             _wholeRequest = head;
             return connection.SendAsync(head.AsMemory(0, count));

@@ -31,7 +31,7 @@ public abstract partial class Http2Connection
     private bool IsInMemory => _stream is MemorySocket or ISocketWrapper { Socket: MemorySocket };
 
     /// <summary>Whether it holds a receive buffer only while it processes what has arrived.</summary>
-    private bool SavesMemory => IsPublic || _buffers.HasManySockets || _buffers.HasSmallChunks;
+    private bool SavesMemory => IsPublic || _buffers.SavesMemory;
 
     /// <summary>The connection error that this end has reported.</summary>
     private protected Http2Exception? Error { get; private set; }
@@ -100,11 +100,6 @@ public abstract partial class Http2Connection
             {
                 await new LoopSwitch(_loop);
                 _ = await _stream.ReadAsync(Memory<byte>.Empty);
-                if (_buffers.HasManySockets && _stream is ISocketWrapper { Socket: var socket } && this is Http2ServerConnection)
-                {
-                    await socket.WaitBeforeBulkReadAsync();
-                }
-
                 buffer = SavesMemory ? _buffers.Pool.Rent(2 * FrameHeader.MaxLength) : MemoryPool<byte>.Shared.Rent(ReadSize);
             }
 

@@ -40,7 +40,7 @@ public abstract partial class Http2Connection
     /// <summary>
     /// Bytes of DATA that the next flush can still take. Room is left for other frames, which would otherwise make the buffer grow.
     /// </summary>
-    private int OutputRoom => ((_buffers.HasSmallChunks ? 15 : 127) * 1024) - _output.Count;
+    private int OutputRoom => ((_buffers.SavesMemory ? 15 : 127) * 1024) - _output.Count;
 
     internal ValueTask Write(Http2Stream stream, ReadOnlyMemory<byte> data, bool endStream)
     {

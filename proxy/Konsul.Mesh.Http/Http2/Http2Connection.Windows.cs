@@ -29,14 +29,10 @@ public abstract partial class Http2Connection
     /// <inheritdoc cref="IResettable.TryReset"/>
     internal bool TryShed(Http2Stream stream)
     {
-        var isOverdrawn = _buffers.Pressure == Pressure.Reset;
         DeferredWork after;
         lock (Sync)
         {
-            // An upload that waits for admission has not stalled. It is worth a reset only if it came before the small window applied.
-            var isQueued = IsPublic && !stream.WasRead;
-            var isWorthIt = isOverdrawn && stream.Received.Count > InitialStreamWindow;
-            if (stream.HasPeerEnded || (isQueued && !isWorthIt))
+            if (stream.HasPeerEnded)
             {
                 return false;
             }
@@ -102,17 +98,17 @@ public abstract partial class Http2Connection
         return true;
     }
 
-    /// <summary>Moves a window towards its share of the buffer budget. It shrinks by withholding credit.</summary>
+    /// <summary>Grows a window to its usual size. While memory is short, it shrinks to its first by withholding credit.</summary>
     private void FitWindow(Http2Stream stream)
     {
-        var (size, share) = (stream.Window.Size, Math.Min(_streamWindow, _buffers.WindowShare));
-        if (size < share)
+        var size = stream.Window.Size;
+        if (_buffers.Pressure > Pressure.None)
         {
-            ResizeWindow(stream, Math.Min(3 * size, share - size));
+            ResizeWindow(stream, -Math.Clamp(size - InitialStreamWindow, 0, stream.Window.Owed));
         }
-        else if (size > _buffers.WindowRoom && _buffers.Pressure >= Pressure.ShrinkBuffers)
+        else if (size < _streamWindow)
         {
-            ResizeWindow(stream, -Math.Min(stream.Window.Owed, size - share));
+            ResizeWindow(stream, Math.Min(3 * size, _streamWindow - size));
         }
     }
 
@@ -120,8 +116,7 @@ public abstract partial class Http2Connection
     private void GrowWindow(Http2Stream stream)
     {
         var growth = Math.Min(Math.Min(stream.Window.Size, MaxStreamWindow - stream.Window.Size), WindowGrowthBudget);
-        growth = Math.Min(growth, (_buffers.WindowRoom - stream.Window.Size) / 2);
-        if (growth <= 0 || _roundTrip is not { } roundTrip || roundTrip < MinRoundTrip)
+        if (growth <= 0 || _buffers.Pressure > Pressure.None || _roundTrip is not { } roundTrip || roundTrip < MinRoundTrip)
         {
             return;
         }
@@ -143,7 +138,6 @@ public abstract partial class Http2Connection
         stream.Window.Size += change;
         _window.Size += extension;
         WindowGrowthBudget -= extension;
-        stream.Received.Reserve(stream.Window.Size - InitialStreamWindow);
     }
 
     private void DiscardUnread(Http2Stream stream)

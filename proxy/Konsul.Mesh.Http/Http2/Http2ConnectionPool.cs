@@ -92,7 +92,7 @@ public sealed class Http2ConnectionPool : HttpMessageHandler
 
         // Empty content may only be there to carry headers such as Content-Type.
         var sentLength = length == 0 && !declaresLength ? null : length;
-        var outgoing = new Outgoing(request, length == 0 ? null : request.GetBody(), sentLength, trailers);
+        var outgoing = new Outgoing(request, length == 0 ? null : request.Content, sentLength, trailers);
         try
         {
             try

@@ -48,7 +48,7 @@ public sealed class Http2ServerConnection : Http2Connection
         if (options.IsPublic)
         {
             IsPublic = true;
-            InitialStreamWindow = options.Buffers.InitialWindow(options.StreamWindow, divisor: 8192, minimum: BufferBudget.MinChunk);
+            InitialStreamWindow = options.Buffers.InitialWindow(options.StreamWindow, divisor: 8192, minimum: BufferBudget.SmallChunk);
         }
 
         PutPreface(

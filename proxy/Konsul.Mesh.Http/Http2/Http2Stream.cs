@@ -79,9 +79,6 @@ public abstract class Http2Stream : IDisposable, IResettable, IValueTaskSource<i
 
     internal PendingWrite? Write { get; set; }
 
-    /// <summary>Whether its owner has begun to read the body.</summary>
-    internal bool WasRead { get; private set; }
-
     internal bool IsReading { get; private set; }
 
     /// <summary>Whether the pending read's event is queued. It still takes further data until the lock is released.</summary>
@@ -105,7 +102,6 @@ public abstract class Http2Stream : IDisposable, IResettable, IValueTaskSource<i
     /// <exception cref="IOException">The stream was reset or lost its connection.</exception>
     public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellation = default)
     {
-        WasRead = true;
         if (Connection.TryRead(this, buffer, out var count, out var failure, cancellation))
         {
             return failure is null ? new ValueTask<int>(count) : ValueTask.FromException<int>(failure);

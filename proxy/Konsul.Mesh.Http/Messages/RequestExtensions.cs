@@ -15,9 +15,6 @@ public static class RequestExtensions
     internal static Func<IEnumerable<(string Name, string Value)>>? GetTrailers(this HttpRequestMessage request) =>
         request.GetSendOptions().Trailers;
 
-    internal static HttpContent? GetBody(this HttpRequestMessage request) =>
-        request.Content is { } content ? request.GetSendOptions().Body ?? content : null;
-
     internal static IInformationalResponseWriter? GetInformationalWriter(this HttpRequestMessage request) =>
         request.GetSendOptions().InformationalWriter;
 

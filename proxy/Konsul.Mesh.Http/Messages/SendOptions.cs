@@ -23,9 +23,6 @@ public sealed class SendOptions
     /// <summary>A Keep-Alive header for the next hop. HTTP/1.1 only.</summary>
     public string? KeepAlive { get; set; }
 
-    /// <summary>Written in place of the message's content, which YARP does not let a transform replace. Its headers are unused.</summary>
-    public HttpContent? Body { get; set; }
-
     /// <summary>Yields the trailers once the body has been read.</summary>
     public Func<IEnumerable<(string Name, string Value)>>? Trailers { get; set; }
 

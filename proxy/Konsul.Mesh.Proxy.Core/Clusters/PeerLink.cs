@@ -68,7 +68,7 @@ internal sealed class PeerLink
             };
             return (handler, _links is null ? Counted(handler) : new HttpMessageInvoker(handler));
         });
-        _dedicated = new(() => new DialQueue(options.Buffers, time));
+        _dedicated = new(() => new DialQueue());
         _http1 = new(() =>
         {
             var handler = new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue }, ConnectHttp1Async, time)
@@ -106,7 +106,7 @@ internal sealed class PeerLink
     /// Opens a kmux stream for a TCP connection, or a dedicated connection if the peer lacks kmux or bulk traffic is expected.
     /// </summary>
     /// <inheritdoc cref="DialQueue.DialAsync"/>
-    public async ValueTask<Stream> ConnectTcpAsync(bool isDedicated, Func<bool> hasLeft, bool overtakes = false)
+    public async ValueTask<Stream> ConnectTcpAsync(bool isDedicated, Func<bool> hasLeft)
     {
         if (_tcp is { LacksKmux: false } && !isDedicated)
         {
@@ -124,7 +124,7 @@ internal sealed class PeerLink
             }
         }
 
-        return await Dedicated.DialAsync(() => DialAsync(TlsRules.KonsulTcp, default).AsTask(), hasLeft, overtakes);
+        return await Dedicated.DialAsync(() => DialAsync(TlsRules.KonsulTcp, default).AsTask(), hasLeft);
     }
 
     /// <summary>Whether a request that goes straight to an app, and not to its sidecar, must be HTTP/2.</summary>

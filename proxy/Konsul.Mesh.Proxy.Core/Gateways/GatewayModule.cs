@@ -77,8 +77,7 @@ internal sealed class GatewayModule : IDisposable
     /// <summary>Once a second. Stored responses can be fetched again, so they give way to connections and to data in transit.</summary>
     public void YieldMemory()
     {
-        var isBudgetNearlyGone = _buffers.PressureWith(_buffers.MemoryLimit / 12) >= Pressure.Refuse;
-        if (_buffers.ConnectionPressure >= Pressure.Refuse || isBudgetNearlyGone)
+        if (_buffers.Pressure >= Pressure.Refuse)
         {
             Cache?.EvictHalf();
         }

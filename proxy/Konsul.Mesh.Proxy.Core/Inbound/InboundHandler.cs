@@ -48,14 +48,14 @@ internal sealed class InboundHandler(
         if (PermissiveInbound.DestinationOf(listener.Model.Inbound, client) is { } plaintext)
         {
             pending.Dispose();
-            pending.Gated?.EndHandshake();
+            pending.HandshakeShare?.Dispose();
             await permissive.HandleAsync(listener, listener.Model.Inbound!, client, plaintext);
             return;
         }
 
         var (tls, validator, outside, sni) = await handshakes.HandshakeAsync(listener, client);
         await using var owned = tls;
-        pending.Gated?.EndHandshake();
+        pending.HandshakeShare?.Dispose();
         var alpn = TlsRules.ProtocolOf(tls);
         if (alpn == TlsRules.Renewal)
         {
@@ -109,7 +109,6 @@ internal sealed class InboundHandler(
         var links = options.Links with { Limits = _linkLimits with { MaxStreams = MuxLimits.MinStreams } };
         using var link = new MuxTcpServer(http, peer.Listener, tls, links, time, s => Renew(state!, s))
         {
-            ExpectsReply = peer.ExpectsReply,
             Client = peer.KeyFor(TlsRules.KmuxTcp),
         };
         state = StateOf(peer, isHttp: false, link.Dispose);

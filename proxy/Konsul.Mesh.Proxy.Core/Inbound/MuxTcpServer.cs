@@ -30,9 +30,6 @@ internal sealed class MuxTcpServer : IDisposable
         };
     }
 
-    /// <summary>Whether the peer waits for a <see cref="ConnectReply"/> on each stream.</summary>
-    public bool ExpectsReply { get; init; }
-
     /// <summary>Whose share of the memory the streams take.</summary>
     public required ClientKey Client { get; init; }
 
@@ -61,31 +58,11 @@ internal sealed class MuxTcpServer : IDisposable
         await stream.DisposeAsync();
     }
 
-    /// <summary>Waits for buffers first. The streams of one peer are a flow.</summary>
     /// <returns>False when the connection or memory limit is reached.</returns>
     private async Task<bool> TryServeAsync(MuxStream stream)
     {
-        if (!_buffers.IsLimited)
-        {
-            return await _listener.TryServeAsync(() => _serve!(stream), hasBuffers: true);
-        }
-
-        using var admission = _buffers.Admission.TryEnter(Work.Request) ?? await WaitAsync(stream);
-        return await _listener.TryServeAsync(() => _serve!(stream), hasBuffers: admission is not null);
-    }
-
-    private async ValueTask<Admission?> WaitAsync(MuxStream stream)
-    {
-        var waiting = _buffers.Admission.WaitAsync(Work.Request, Client, flow: null, default);
-        if (!waiting.IsCompleted)
-        {
-            await SendPendingAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        return await waiting;
-
-        // Otherwise the peer's connect timeout would end the wait.
-        async Task SendPendingAsync() =>
-            await ConnectReply.SendAsync(ExpectsReply ? stream : null, ConnectReply.Pending);
+        var isShort = _buffers.Pressure > Pressure.None;
+        using var call = isShort ? _buffers.Calls.TryOpen(Client, destination: null) : null;
+        return (!isShort || call is not null) && await _listener.TryServeAsync(() => _serve!(stream));
     }
 }

@@ -9,6 +9,9 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <summary>What tells one client's connections from another's: its address and, for a peer, its identity and protocol.</summary>
 internal readonly record struct ClientKey(IPAddress? Address, SpiffeId? Peer = null, SslApplicationProtocol Protocol = default)
 {
+    /// <summary>Stands for the local app among other clients.</summary>
+    public static object LocalApp { get; } = new();
+
     /// <remarks>Behind a trusted load balancer, it has the address that the balancer has named.</remarks>
     public static ClientKey Of(SocketStream client) => new((client.ClientEndPoint as IPEndPoint)?.Address);
 

@@ -1,47 +1,37 @@
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Sockets;
 
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
 /// <summary>What the connections of all listeners may take of the memory limit (docs/internals/memory.md). Thread-safe.</summary>
 internal sealed class ConnectionMemory(BufferBudget buffers, BoundMetrics bounds)
 {
-    /// <summary>An address with fewer unfinished handshakes than this does not have to wait because of its own.</summary>
-    private const int FewHandshakes = 8;
-
     private readonly ConnectionShares _clients = new();
 
     /// <summary>Apart from the others, so that a client without a certificate can never displace one that has shown its own.</summary>
     private readonly ConnectionShares _unauthenticated = new();
 
-    private bool IsCrowded => buffers.ConnectionPressure >= Pressure.Refuse;
+    /// <summary>While the connections take less of the limit, a shortage has another cause.</summary>
+    private bool IsCrowded => buffers.Pressure >= Pressure.Refuse && _clients.Total > buffers.MemoryLimit / 16;
 
-    /// <summary>What a listener's new connections are to the admission queue.</summary>
-    public static Work WorkOf(ListenerModel model) =>
-        model.AcceptsPeers ? Work.PeerConnection
-        : IsLocal(model) ? Work.AppConnection
-        : model.TerminatesTls ? Work.Handshake
-        : Work.ClientConnection;
-
-    /// <summary>Charges a connection to its client.</summary>
+    /// <summary>Charges a new connection to its client. Those of the local app and of exposed paths are free.</summary>
     /// <returns>False if the client has used up its share.</returns>
-    public bool TryCharge(ListenerModel model, GatedConnection connection)
+    public bool TryCharge(ListenerModel model, SocketStream socket, PendingConnections.Entry connection)
     {
-        if (IsLocal(model))
+        connection.Client = buffers.IsLimited ? socket : null;
+        if (!buffers.IsLimited || model.IsForLocalApp || !model.Exposed.IsEmpty)
         {
             return true;
         }
 
-        var (client, abort) = (ClientKey.Of(model, connection.Client), (Action)connection.Client.Shed);
-        if (model is { AcceptsPeers: true, IsSniPassthrough: false })
-        {
-            connection.HandshakeShare = TryAddHandshake(client, abort);
-            return connection.HandshakeShare is not null;
-        }
-
+        var client = ClientKey.Of(model, socket);
         var cost = model.TerminatesTls ? ConnectionShares.TlsCost : ConnectionShares.PlainCost;
-        connection.Share = TryAdd(_clients, client, cost, IsCrowded, abort);
-        return connection.Share is not null;
+        var share = model is { AcceptsPeers: true, IsSniPassthrough: false }
+            ? connection.HandshakeShare = TryAddHandshake(client, socket.Shed)
+            : connection.Share = TryAdd(_clients, client, cost, IsCrowded, socket.Shed);
+        bounds.Memory.Inc(share is null ? 1 : 0);
+        return share is not null;
     }
 
     /// <summary>For a peer's connection after its handshake, or for a TCP stream of its link.</summary>
@@ -61,28 +51,17 @@ internal sealed class ConnectionMemory(BufferBudget buffers, BoundMetrics bounds
     /// <summary>Once a second: makes up for connections that have grown since they were admitted.</summary>
     public void Sweep()
     {
-        if (buffers.ConnectionPressure == Pressure.Reset)
+        if (buffers.Pressure == Pressure.Reset && IsCrowded)
         {
             _clients.Displace(buffers.MemoryLimit / 16);
         }
     }
 
-    private static bool IsLocal(ListenerModel model) => model is { AcceptsPeers: false, Ingress: null };
-
-    /// <summary>
-    /// Goes by what the handshakes will take, because most of a burst has yet to begin and does not show in the budget. An address with
-    /// many has to wait early on, so that the others seldom need to displace any of them.
-    /// </summary>
+    /// <summary>Goes by what the handshakes will take, because most of a burst has yet to begin and does not show in the gauge.</summary>
     private IDisposable? TryAddHandshake(ClientKey client, Action abort)
     {
-        var (total, limit) = (_unauthenticated.Total, buffers.MemoryLimit);
-        if (total > limit / 8 && _unauthenticated.TotalOf(client) >= FewHandshakes * ConnectionShares.TlsCost)
-        {
-            return null;
-        }
-
-        var isShort = total > limit / 4 || (total > limit / 16 && buffers.PressureWith(total) >= Pressure.Refuse);
-        return TryAdd(_unauthenticated, client, ConnectionShares.TlsCost, isShort, abort);
+        var most = buffers.MemoryLimit / (buffers.Pressure == Pressure.None ? 4 : 16);
+        return TryAdd(_unauthenticated, client, ConnectionShares.TlsCost, isShort: _unauthenticated.Total > most, abort);
     }
 
     private IDisposable? TryAdd(ConnectionShares shares, ClientKey client, int cost, bool isShort, Action abort) =>

@@ -41,15 +41,6 @@ internal sealed class ConnectionShares
         }
     }
 
-    /// <summary>What one client's connections cost, in bytes.</summary>
-    public long TotalOf(ClientKey client)
-    {
-        lock (_lock)
-        {
-            return _open.TotalOf(client);
-        }
-    }
-
     /// <param name="cost">In bytes.</param>
     /// <param name="isShort">Whether memory is short.</param>
     /// <param name="abort">Closes the connection when it is displaced.</param>

@@ -9,7 +9,7 @@ internal sealed class DrainState(BufferBudget buffers)
 
     public bool IsDraining => _isDraining;
 
-    public bool ClosesConnections => _isDraining || buffers.ConnectionPressure >= Pressure.Queue;
+    public bool ClosesConnections => _isDraining || (buffers.Pressure >= Pressure.Refuse && buffers.IsCrowded);
 
     public void Start() => _isDraining = true;
 }

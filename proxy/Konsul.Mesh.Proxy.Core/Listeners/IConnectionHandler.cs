@@ -15,14 +15,6 @@ internal interface IConnectionHandler
     /// <exception cref="IOException">The load balancer has not named its client properly.</exception>
     Task ReadClientAsync(SocketStream connection) => Task.CompletedTask;
 
-    /// <summary>The flow of a connection that is not served yet. From any thread.</summary>
-    /// <param name="firstBytes">What it has sent so far, which may be nothing.</param>
-    FlowKey FlowOf(ListenerModel model, SocketStream client, ReadOnlySpan<byte> firstBytes) =>
-        new() { Client = ClientKey.Of(model, client).Address };
-
-    /// <summary>Tells a client that there is no memory for its connection. It must not wait. The listener then closes it.</summary>
-    void Refuse(SocketStream client, FlowKey flow) => client.Reset();
-
     /// <summary>Completes when the connection is over. May throw: the listener logs it. It closes the connection either way.</summary>
     /// <param name="pending">To be disposed once the client's first request or protocol is known.</param>
     Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending);

@@ -43,6 +43,8 @@ internal sealed record ListenerModel(
     /// <summary>Whether its clients are mTLS peers, rather than the local app or external callers.</summary>
     public bool AcceptsPeers => Inbound is not null || SniRoutes is not null;
 
+    public bool IsForLocalApp => !AcceptsPeers && Ingress is null;
+
     /// <summary>Whether it is a port of an ingress gateway whose clients begin with a TLS handshake.</summary>
     public bool TerminatesTls => Ingress is { Tls: not null };
 

@@ -16,7 +16,7 @@ namespace Konsul.Mesh.Proxy.Core.Listeners;
 /// <summary>
 /// A listening socket and its accept loop. <see cref="Model"/> decides how connections are handled and may change at any time.
 /// </summary>
-internal sealed class ListenerState : IGatedListener
+internal sealed class ListenerState
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(50);
     private readonly Socket? _socket;
@@ -43,7 +43,6 @@ internal sealed class ListenerState : IGatedListener
     private readonly MemoryLimiter _memory;
     private readonly BufferBudget _buffers;
     private readonly LinkLimiter _links;
-    private readonly MemoryGate _gate;
 
     /// <summary>Takes a listening socket. Clients wait in its backlog until <see cref="Start"/>.</summary>
     /// <param name="socket">Null for a listener that gets all its connections from <see cref="TryAcceptInMemory"/>.</param>
@@ -63,7 +62,6 @@ internal sealed class ListenerState : IGatedListener
         _memory = memory;
         _buffers = options.Buffers;
         _links = options.Links.Links;
-        _gate = new MemoryGate(this, connections, options, time);
         ConnectionMemory = connections;
         _log = log;
         _model = model;
@@ -145,11 +143,10 @@ internal sealed class ListenerState : IGatedListener
     }
 
     /// <summary>Serves a stream of a multiplexed link, counting it as a connection.</summary>
-    /// <param name="hasBuffers">Whether the buffer budget has admitted it.</param>
     /// <returns>False when the connection or memory limit is reached.</returns>
-    public async Task<bool> TryServeAsync(Func<Task> serve, bool hasBuffers)
+    public async Task<bool> TryServeAsync(Func<Task> serve)
     {
-        if (!TryEnter(hasBuffers))
+        if (!TryEnter(hasBuffers: true))
         {
             return false;
         }
@@ -211,30 +208,6 @@ internal sealed class ListenerState : IGatedListener
         _endAccepting?.Invoke();
     }
 
-    void IGatedListener.Serve(GatedConnection connection)
-    {
-        var (handler, client, arrival) = (connection.Handler, connection.Client, connection.Pending);
-        if (handler.BeginsOnLoop && client is LoopStream { Loop: var loop })
-        {
-            loop.Schedule(own => _ = ServeAsync(handler, client, arrival, ((GatedConnection)own!).HasInherited), connection);
-        }
-        else
-        {
-            ServeOnThreadPool(handler, client, arrival, connection.HasInherited);
-        }
-    }
-
-    void IGatedListener.Drop(GatedConnection connection, bool isRefused)
-    {
-        if (isRefused)
-        {
-            Interlocked.Increment(ref _refused);
-            _bounds.Memory.Inc();
-        }
-
-        Close(connection.Client, connection.Pending);
-    }
-
     private async Task AcceptAsync()
     {
         // Not disposed: Stop may cancel it after this loop has ended.
@@ -280,11 +253,7 @@ internal sealed class ListenerState : IGatedListener
     private void Admit(IConnectionHandler handler, SocketStream client, bool hasInherited)
     {
         var arrival = _arrivals.Add();
-        if (_buffers.IsLimited && Model.Exposed.IsEmpty)
-        {
-            _gate.Admit(arrival.Gated = new GatedConnection(client, handler, arrival, hasInherited));
-        }
-        else if (handler.BeginsOnLoop && EventLoop.Current is not null)
+        if (handler.BeginsOnLoop && EventLoop.Current is not null)
         {
             _ = ServeAsync(handler, client, arrival, hasInherited);
         }
@@ -316,13 +285,20 @@ internal sealed class ListenerState : IGatedListener
                 SocketTuning.Apply(client);
             }
 
-            // The memory gate has had to know the client already.
-            if (arrival.Gated is null && handler.IsRelayed(client))
+            if (handler.IsRelayed(client))
             {
                 await handler.ReadClientAsync(client);
             }
 
-            await handler.HandleAsync(this, client, arrival);
+            if (ConnectionMemory.TryCharge(Model, client, arrival))
+            {
+                await handler.HandleAsync(this, client, arrival);
+            }
+            else
+            {
+                Interlocked.Increment(ref _refused);
+                client.Reset();
+            }
         }
         catch (Exception e)
         {
@@ -336,7 +312,7 @@ internal sealed class ListenerState : IGatedListener
     {
         arrival.Dispose();
         client.Dispose();
-        arrival.Gated?.Dispose();
+        arrival.ReleaseShares();
         Leave();
     }
 

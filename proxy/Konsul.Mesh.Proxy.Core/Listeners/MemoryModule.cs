@@ -50,33 +50,24 @@ internal sealed class MemoryModule : IDisposable
     {
         if (_budget is { IsLimited: true, MemoryLimit: < BufferBudget.MinMemoryLimit })
         {
-            var reason = $"With less than {BufferBudget.MinMemoryLimit >> 20} MiB, a burst of traffic can get it killed.";
+            var reason = $"With less than {BufferBudget.MinMemoryLimit >> 20} MiB, it refuses or resets calls even under little traffic.";
             yield return new SettingError(SettingError.Memory, $"a memory limit of {_budget.MemoryLimit >> 20} MiB safely", reason);
-        }
-
-        if (_budget is { IsLimited: true, HotRestart.IsEnabled: true, MemoryLimit: < HotRestartMemory.MinMemoryLimit })
-        {
-            var setting = $"--hot-restart safely with a memory limit of {_budget.MemoryLimit >> 20} MiB";
-            var reason = $"Two processes in one cgroup need {HotRestartMemory.MinMemoryLimit >> 20} MiB, or a busy one can be killed.";
-            yield return new SettingError(SettingError.Memory, setting, reason);
         }
     }
 
     public void Sweep(IEnumerable<ListenerState> listeners, ConnectionMemory connections)
     {
         Limiter.Sweep(listeners.Sum(listener => listener.OpenConnections));
-        _metrics.Budget.Set(_budget.IsLimited ? _budget.Size : 0);
-        _metrics.Used.Set(_budget.Used);
+        var reading = _budget.Reading;
+        _metrics.Budget.Set(_budget.IsLimited ? reading.RefusalLine : 0);
+        _metrics.Used.Set(reading.Used);
 
-        var waiting = _budget.Admission.Count;
-        var dropped = (long)(_bounds.Memory.Value + _metrics.Resets.Value) + _budget.Admission.Rejected;
-        _metrics.Waiting.Set(waiting);
-        _shortage.Sample(waiting, dropped);
+        _shortage.Sample(totalDropped: (long)(_bounds.Memory.Value + _metrics.Resets.Value) + _budget.Calls.Refused);
         if (Shortage is { } shortage && _shortageLog.TryAcquire())
         {
             _log.LogWarning(
-                "The proxy is short of memory: {Waiting} requests and connections wait, and {Dropped} were refused or reset.{Largest}",
-                shortage.Waiting, shortage.Dropped, connections.DescribeLargestClient());
+                "The proxy is short of memory: {Dropped} requests and connections were refused or reset.{Largest}",
+                shortage.Dropped, connections.DescribeLargestClient());
         }
     }
 

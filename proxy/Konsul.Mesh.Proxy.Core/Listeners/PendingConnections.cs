@@ -1,3 +1,5 @@
+using Konsul.Mesh.Transport.Sockets;
+
 namespace Konsul.Mesh.Proxy.Core.Listeners;
 
 /// <summary>
@@ -16,7 +18,6 @@ internal sealed class PendingConnections
     internal sealed class Entry : IDisposable
     {
         private readonly PendingConnections _all;
-        private TaskCompletionSource? _disposed;
         private int _isOver;
 
         public Entry(PendingConnections all)
@@ -25,18 +26,26 @@ internal sealed class PendingConnections
             Interlocked.Increment(ref all._count);
         }
 
-        /// <summary>What the connection holds of a memory limit; null without one.</summary>
-        public GatedConnection? Gated { get; set; }
+        /// <summary>Null without a memory limit.</summary>
+        public SocketStream? Client { get; set; }
 
-        /// <summary>To be called before the entry is shared.</summary>
-        public Task WhenDisposed() => (_disposed ??= new TaskCompletionSource()).Task;
+        /// <summary>The connection's part of its client's share of the memory.</summary>
+        public IDisposable? Share { get; set; }
+
+        /// <summary>The same for a peer, which has only an address until its handshake ends.</summary>
+        public IDisposable? HandshakeShare { get; set; }
+
+        public void ReleaseShares()
+        {
+            Share?.Dispose();
+            HandshakeShare?.Dispose();
+        }
 
         public void Dispose()
         {
             if (Volatile.Read(ref _isOver) == 0 && Interlocked.Exchange(ref _isOver, 1) == 0)
             {
                 Interlocked.Decrement(ref _all._count);
-                _disposed?.SetResult();
             }
         }
     }

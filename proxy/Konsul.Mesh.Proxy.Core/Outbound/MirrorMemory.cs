@@ -4,8 +4,8 @@ namespace Konsul.Mesh.Proxy.Core.Outbound;
 
 /// <summary>Bounds the memory of all mirrored requests together, from their first byte until the mirrors have responded.</summary>
 /// <remarks>
-/// The copies may take only what the buffer budget has room for. They are process memory, which shrinks the budget, but they are not
-/// counted as held buffers: those would make real requests wait for a mirror that does not read. Thread-safe.
+/// The gauge has most of the copies already, so they count twice. They thus take at most half of the room below the first line, and a
+/// mirror that does not read never gets real requests refused. Thread-safe.
 /// </remarks>
 internal sealed class MirrorMemory(BufferBudget budget)
 {
@@ -14,7 +14,7 @@ internal sealed class MirrorMemory(BufferBudget budget)
     /// <summary>If it succeeds, <see cref="Release"/> must follow.</summary>
     public bool TryReserve(long bytes)
     {
-        if (budget.PressureWith(Interlocked.Add(ref _bytes, bytes)) < Pressure.Queue)
+        if (budget.HasRoomFor(Interlocked.Add(ref _bytes, bytes)))
         {
             return true;
         }

@@ -31,36 +31,11 @@ internal sealed class OutboundHandler(
     KestrelHost http, OutboundPipeline outbound, RequestPipeline ingress, TcpProxy tcp, EgressRouter egress, PlaintextClusters plaintext,
     OpenTcpConnections relays, ProxyEngineOptions options, BoundMetrics bounds, TimeProvider time, ILogger log) : IConnectionHandler
 {
-    private static readonly byte[] OverloadedResponse = LocalReply.ShortOfMemory.ToLastHttp1Response();
-
     private long _lastId;
 
     public bool BeginsOnLoop => true;
 
     public ClientConnections Clients { get; } = new();
-
-    public FlowKey FlowOf(ListenerModel model, SocketStream client, ReadOnlySpan<byte> firstBytes)
-    {
-        var protocol = model.Protocol == ServiceProtocol.Tcp ? null : ProtocolDetector.Classify(firstBytes);
-        return new FlowKey
-        {
-            Destination = CapturedDestinationOf(model, client),
-            Route = protocol is DetectedProtocol.Http1 or DetectedProtocol.Http2 ? RouteTemplate.OfRequestLine(firstBytes) : null,
-            IsHttp1 = protocol == DetectedProtocol.Http1,
-        };
-    }
-
-    public void Refuse(SocketStream client, FlowKey flow)
-    {
-        if (flow.IsHttp1)
-        {
-            client.Write(OverloadedResponse, 0, OverloadedResponse.Length);
-        }
-        else
-        {
-            client.Reset();
-        }
-    }
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {

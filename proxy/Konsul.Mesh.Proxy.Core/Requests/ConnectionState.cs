@@ -50,7 +50,7 @@ internal sealed class ConnectionState
     public required PendingConnections.Entry Pending { get; init; }
 
     /// <summary>Whether the proxy has reset it for lack of memory.</summary>
-    public bool IsShed => Pending.Gated is { Client.IsShed: true };
+    public bool IsShed => Pending.Client is { IsShed: true };
 
     /// <summary>Where a captured connection was meant to go; null on all others.</summary>
     public IPEndPoint? Destination { get; init; }

@@ -1,5 +1,4 @@
 using Konsul.Mesh.Proxy.Core.Clusters;
-using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Resilience;
 using Konsul.Mesh.Transport.Buffers;
 
@@ -11,8 +10,7 @@ namespace Konsul.Mesh.Proxy.Core.Requests;
 /// </summary>
 internal sealed class TunnelClaims
 {
-    private Admission? _admission;
-    private GatedConnection? _gated;
+    private IDisposable? _call;
     private CircuitBreaker? _circuit;
     private EndpointState? _endpoint;
     private PeerLink? _link;
@@ -25,13 +23,8 @@ internal sealed class TunnelClaims
 
     public bool HasCircuit => _circuit is not null;
 
-    /// <summary>Takes over the request's admission, which bounds the number of tunnels under a memory limit.</summary>
-    /// <param name="gated">Keeps its lead, or each new tunnel could overtake the parked connections in turn.</param>
-    public void KeepAdmission(Admission admission, GatedConnection? gated)
-    {
-        _admission = admission;
-        _gated = gated;
-    }
+    /// <summary>Takes over the request's place among its client's <see cref="OpenCalls"/>.</summary>
+    public void KeepCall(IDisposable call) => _call = call;
 
     /// <summary>Takes over one request and one connection of the circuit breaker.</summary>
     public void KeepCircuit(CircuitBreaker circuit) => _circuit = circuit;
@@ -47,7 +40,6 @@ internal sealed class TunnelClaims
         _circuit?.EndRequest();
         _circuit?.EndConnection();
         MemoryShare?.Dispose();
-        _admission?.Dispose();
-        _gated?.EndRequest();
+        _call?.Dispose();
     }
 }

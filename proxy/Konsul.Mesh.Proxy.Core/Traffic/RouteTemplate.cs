@@ -51,16 +51,6 @@ internal static class RouteTemplate
         return scratch[..length];
     }
 
-    /// <summary>The route of a request that has not been parsed. Its path is not normalized.</summary>
-    /// <param name="start">The first bytes of the request, which may end anywhere.</param>
-    public static string OfRequestLine(ReadOnlySpan<byte> start)
-    {
-        var line = Encoding.Latin1.GetString(start[..Math.Min(start.Length, 2 * RouteLimiter.MaxLength)]);
-        return line.Split([' ', '?'], 3) is [var method, var path, ..]
-            ? new string(Of(method, path, isGrpc: false, stackalloc char[RouteLimiter.MaxLength]))
-            : "";
-    }
-
     private static bool IsId(ReadOnlySpan<char> name)
     {
         var digits = 0;

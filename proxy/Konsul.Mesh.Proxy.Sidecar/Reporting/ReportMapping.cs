@@ -19,8 +19,8 @@ internal static class ReportMapping
         CertificateExpiryMs = engine.CertificateExpiry?.ToUnixTimeMilliseconds() ?? 0,
         AppError = engine.AppError,
         CertificateErrors = { engine.CertificateErrors },
-        MemoryShortage = engine.MemoryShortage is var (limit, waiting, dropped)
-            ? new MemoryShortageStatus { LimitBytes = (ulong)limit, Waiting = (uint)waiting, Dropped = (ulong)dropped }
+        MemoryShortage = engine.MemoryShortage is var (limit, dropped)
+            ? new MemoryShortageStatus { LimitBytes = (ulong)limit, Dropped = (ulong)dropped }
             : null,
         Redis = engine.RateLimits.RedisStatus is var (address, error, latency)
             ? new RedisStatus { Address = address, Error = Redactor.Redact(error), LatencyUs = (uint)latency.TotalMicroseconds }

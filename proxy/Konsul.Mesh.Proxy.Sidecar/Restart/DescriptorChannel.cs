@@ -14,21 +14,6 @@ internal sealed partial class DescriptorChannel(Socket socket) : IDisposable
     /// <summary>In bytes. Listener names are addresses or upstream names.</summary>
     private const int MaxText = 1024;
 
-    private const int SolSocket = 1;
-    private const int SoPeerCred = 17;
-
-    /// <summary>The ID of the process at the other end; 0 if it is in another PID namespace.</summary>
-    public int PeerProcessId
-    {
-        get
-        {
-            // struct ucred has the IDs of the process, its user and its group.
-            Span<int> credentials = stackalloc int[3];
-            socket.GetRawSocketOption(SolSocket, SoPeerCred, MemoryMarshal.AsBytes(credentials));
-            return credentials[0];
-        }
-    }
-
     public static Socket NewSocket() => new(AddressFamily.Unix, SocketType.Seqpacket, ProtocolType.Unspecified);
 
     /// <param name="text">Not empty.</param>

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Proxy.Core;
-using Konsul.Mesh.Transport.Buffers;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Sidecar.Restart;
@@ -13,7 +12,7 @@ namespace Konsul.Mesh.Proxy.Sidecar.Restart;
 /// </summary>
 /// <param name="path">The path of the Unix socket; null disables hot restart.</param>
 [SuppressMessage("Interoperability", "CA1416", Justification = "The path is null outside Linux, where its option is rejected.")]
-internal sealed class HotRestart(string? path, bool hasHealthPort, HotRestartMemory memory, TimeProvider time, ILogger log) : IDisposable
+internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider time, ILogger log) : IDisposable
 {
     private const string Admin = "admin";
     private const string Agent = "agent";
@@ -49,7 +48,6 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, HotRestartMem
             return;
         }
 
-        memory.Enable();
         _parent = await HotRestartClient.ConnectAsync(path, time, cancellation);
         if (_parent is null)
         {
@@ -58,7 +56,6 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, HotRestartMem
         }
 
         log.LogInformation("Hot restart: taking over from the process at {Path}, which serves until this one is ready.", path);
-        ShareMemoryWith(_parent.PeerProcessId);
         Inherit(AdminPort, Admin);
         Inherit(AgentPort, Agent);
         if (hasHealthPort)
@@ -96,7 +93,7 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, HotRestartMem
             await engine.Handover.DropUnusedListenersAsync();
         }
 
-        await _listener!.WaitAsync(successor => OfferAsync(engine, successor), engine.Handover.KeepListenersAsync, cancellation);
+        await _listener!.WaitAsync(() => OfferAsync(engine), engine.Handover.KeepListenersAsync, cancellation);
         IsReplaced = true;
         AdminPort.StopAccepting();
         AgentPort.StopAccepting();
@@ -122,8 +119,6 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, HotRestartMem
         }
     }
 
-    private void ShareMemoryWith(int processId) => memory.AddPeer(isRunning: () => Directory.Exists($"/proc/{processId}"));
-
     private void Inherit(InheritableListener port, string name)
     {
         if (_parent!.Sockets.Remove(name, out var socket))
@@ -132,9 +127,8 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, HotRestartMem
         }
     }
 
-    private async Task<IReadOnlyDictionary<string, Socket>> OfferAsync(ProxyEngine engine, int successor)
+    private async Task<IReadOnlyDictionary<string, Socket>> OfferAsync(ProxyEngine engine)
     {
-        ShareMemoryWith(successor);
         var sockets = new Dictionary<string, Socket>(await engine.Handover.OfferListenersAsync())
         {
             [Admin] = AdminPort.Socket!,

@@ -17,9 +17,6 @@ internal sealed class HotRestartClient : IDisposable
     /// <summary>The inherited sockets by name. Remove an entry to take ownership.</summary>
     public Dictionary<string, Socket> Sockets { get; }
 
-    /// <inheritdoc cref="DescriptorChannel.PeerProcessId"/>
-    public int PeerProcessId => _channel.PeerProcessId;
-
     /// <summary>Returns null if no previous process listens at the path.</summary>
     /// <exception cref="StartupException">The previous process did not pass its sockets (69).</exception>
     public static async Task<HotRestartClient?> ConnectAsync(string path, TimeProvider time, CancellationToken cancellation)

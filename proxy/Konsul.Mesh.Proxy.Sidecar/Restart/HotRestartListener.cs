@@ -43,17 +43,17 @@ internal sealed class HotRestartListener : IDisposable
     }
 
     /// <summary>Serves new processes one at a time, until one takes over.</summary>
-    /// <param name="offer">Returns the sockets by name; called with the ID of each new process.</param>
+    /// <param name="offer">Returns the sockets by name; called for each new process.</param>
     /// <param name="keep">Called when a process disconnects without taking over.</param>
     /// <param name="cancellation">Canceled when this process exits without a successor.</param>
     public async Task WaitAsync(
-        Func<int, Task<IReadOnlyDictionary<string, Socket>>> offer, Func<Task> keep, CancellationToken cancellation)
+        Func<Task<IReadOnlyDictionary<string, Socket>>> offer, Func<Task> keep, CancellationToken cancellation)
     {
         while (!_isReplaced)
         {
             using var channel = new DescriptorChannel(await _socket.AcceptAsync(cancellation));
             _log.LogInformation("Hot restart: a new process requested the listening sockets.");
-            var offered = await offer(channel.PeerProcessId);
+            var offered = await offer();
             try
             {
                 _isReplaced = await SendSocketsAsync(channel, offered, cancellation);

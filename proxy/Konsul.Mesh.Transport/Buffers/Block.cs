@@ -7,7 +7,7 @@ namespace Konsul.Mesh.Transport.Buffers;
 /// <param name="freeList">The free list that it returns to; null for a block that is too large to pool.</param>
 internal sealed class Block(BlockFreeList? freeList, byte[] bytes) : IMemoryOwner<byte>
 {
-    /// <summary>A block is abandoned when a failed operation may still use it. It must not count against the budget forever.</summary>
+    /// <summary>A block is abandoned when a failed operation may still use it. It must not count as lent forever.</summary>
     ~Block() => freeList?.Forget(this);
 
     public byte[] Bytes { get; } = bytes;

@@ -6,9 +6,6 @@ namespace Konsul.Mesh.Transport.Buffers;
 /// <param name="pinned">Shared with the other lists of that size.</param>
 internal sealed class BlockFreeList(int size, PinnedArrays pinned, BufferBudget? budget)
 {
-    /// <summary>The budget is shared by all threads, so it is updated in steps of this many bytes.</summary>
-    private const int Step = 32 * 1024;
-
     private readonly Lock _lock = new();
     private Block? _top;
 
@@ -27,7 +24,7 @@ internal sealed class BlockFreeList(int size, PinnedArrays pinned, BufferBudget?
     {
         lock (_lock)
         {
-            AddLent(1);
+            Lent++;
             if (_top is { } block)
             {
                 (_top, block.Next, block.IsKept) = (block.Next, null, false);
@@ -37,7 +34,8 @@ internal sealed class BlockFreeList(int size, PinnedArrays pinned, BufferBudget?
             }
         }
 
-        var isPinned = budget is { IsLimited: true } && size >= BufferBudget.MinChunk;
+        budget?.Activity.Set();
+        var isPinned = budget is { IsLimited: true } && size > BlockPool.SmallBlock;
         return new Block(this, isPinned ? pinned.Take() : GC.AllocateUninitializedArray<byte>(size)) { IsPinned = isPinned };
     }
 
@@ -49,7 +47,7 @@ internal sealed class BlockFreeList(int size, PinnedArrays pinned, BufferBudget?
             {
                 (block.Next, block.IsKept, _top) = (_top, true, block);
                 Kept++;
-                AddLent(-1);
+                Lent--;
             }
         }
     }
@@ -58,7 +56,7 @@ internal sealed class BlockFreeList(int size, PinnedArrays pinned, BufferBudget?
     {
         lock (_lock)
         {
-            AddLent(block.IsKept ? 0 : -1);
+            Lent -= block.IsKept ? 0 : 1;
         }
     }
 
@@ -79,16 +77,6 @@ internal sealed class BlockFreeList(int size, PinnedArrays pinned, BufferBudget?
             }
 
             _unneeded = Kept -= dropped;
-        }
-    }
-
-    private void AddLent(int count)
-    {
-        var before = (long)Lent * size / Step;
-        Lent += count;
-        if (((long)Lent * size / Step) - before is not 0 and var steps)
-        {
-            budget?.AddHeld(steps * Step);
         }
     }
 }

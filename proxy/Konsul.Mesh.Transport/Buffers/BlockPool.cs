@@ -8,7 +8,7 @@ namespace Konsul.Mesh.Transport.Buffers;
 /// Buffers for all connections, in powers of two from 2 to 128 KiB; larger ones are not pooled. Renting allocates nothing once warm, and is
 /// LIFO to keep blocks in the CPU cache. Each event loop has its own free lists to avoid contention.
 /// </summary>
-/// <param name="budget">Charged for the blocks that are lent.</param>
+/// <param name="budget">Says how large reads may be, and hears when the pool grows.</param>
 public sealed class BlockPool(BufferBudget? budget = null) : MemoryPool<byte>
 {
     /// <summary>For most heads.</summary>
@@ -68,23 +68,7 @@ public sealed class BlockPool(BufferBudget? budget = null) : MemoryPool<byte>
             return new Block(null, GC.AllocateUninitializedArray<byte>(size));
         }
 
-        var freeList = FreeList(order);
-        if (freeList.Kept == 0)
-        {
-            TrimToBudget();
-        }
-
-        return freeList.Rent();
-    }
-
-    /// <summary>Free blocks are not charged to the budget, so they are dropped when it has no room for them.</summary>
-    internal void TrimToBudget()
-    {
-        if (budget is { IsLimited: true } && KeptBytes > Math.Max(budget.Size - budget.Held, budget.MemoryLimit / 64))
-        {
-            RestartUsageWindow();
-            Trim();
-        }
+        return FreeList(order).Rent();
     }
 
     protected override void Dispose(bool disposing)

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Konsul.Mesh.Transport.Buffers;
 
-/// <summary>The sockets and streams that hold data. Any thread may add one; the rest is for the <see cref="BufferMonitor"/>.</summary>
+/// <summary>The sockets and streams that may hold data. Any thread may add one; the rest is for the <see cref="BufferMonitor"/>.</summary>
 public sealed class BufferHolders
 {
     /// <summary>Less is not worth tracking or a reset.</summary>
@@ -16,45 +16,33 @@ public sealed class BufferHolders
 
     internal int Count => _tracked.Count;
 
-    /// <summary>What they held at the last sample.</summary>
-    internal long Bytes { get; private set; }
-
     internal void Add(BufferHolder holder) => _added.Enqueue(holder);
 
-    /// <summary>From any thread.</summary>
-    internal bool TryReset(BufferHolder holder)
-    {
-        var isReset = holder.TryReset();
-        if (isReset)
-        {
-            Reset?.Invoke();
-        }
-
-        return isReset;
-    }
-
-    internal void Sample(TimeSpan elapsed)
+    internal void Age(TimeSpan elapsed)
     {
         while (_added.TryDequeue(out var holder))
         {
             _tracked.Add(holder);
         }
 
-        _tracked.RemoveAll(h => !h.Sample(elapsed));
-        Bytes = _tracked.Sum(h => (long)h.SampledBytes);
+        _tracked.RemoveAll(holder => !holder.Age(elapsed));
     }
 
     /// <summary>Resets the holders that have held the most data for the longest, until the given bytes are freed.</summary>
     /// <returns>The bytes that they held.</returns>
     internal long Shed(long bytes, TimeSpan minStall)
     {
+        var worstFirst = _tracked.Where(holder => holder.StalledFor >= minStall)
+            .Select(holder => (Holder: holder, Bytes: holder.Measure()))
+            .Where(held => held.Bytes >= MinBytes)
+            .OrderByDescending(held => held.Bytes * held.Holder.StalledFor.TotalSeconds);
         var freed = 0L;
-        var stalled = _tracked.Where(h => h.StalledFor >= minStall && h.SampledBytes >= MinBytes);
-        foreach (var holder in stalled.OrderByDescending(h => h.SampledBytes * h.StalledFor.TotalSeconds))
+        foreach (var held in worstFirst.TakeWhile(_ => freed < bytes))
         {
-            if (freed < bytes && TryReset(holder))
+            if (held.Holder.TryReset())
             {
-                freed += holder.SampledBytes;
+                freed += held.Bytes;
+                Reset?.Invoke();
             }
         }
 

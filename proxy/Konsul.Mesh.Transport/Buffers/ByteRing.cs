@@ -14,25 +14,18 @@ public sealed class ByteRing : BufferHolder
 
     private BufferBudget? _budget;
     private IResettable? _owner;
-    private int _reserved;
-    private int _credit;
 
     public int Count { get; private set; }
 
-    /// <summary>Lets the budget count reservations, and reset the owner if it stops reading while memory is short.</summary>
+    private protected override bool MayHoldData => Count >= BufferHolders.MinBytes;
+
+    /// <summary>Lets the budget reset the owner if it stops reading while memory is short.</summary>
     public void Attach(BufferBudget budget, IResettable owner)
     {
         if (budget.IsLimited)
         {
             (_budget, _owner) = (budget, owner);
         }
-    }
-
-    /// <summary>Reserves bytes of the budget for a window's growth, whether or not they have arrived. 0 releases them.</summary>
-    public void Reserve(int bytes)
-    {
-        _reserved = bytes;
-        UpdateBudget();
     }
 
     public void Append(ReadOnlySpan<byte> bytes, BlockPool pool)
@@ -53,10 +46,9 @@ public sealed class ByteRing : BufferHolder
             Count += count;
         }
 
-        UpdateBudget();
-        if (_budget is not null && Count >= BufferHolders.MinBytes)
+        if (_budget is not null && MayHoldData)
         {
-            OnBacklog(_budget, isInKernel: false);
+            Track(_budget);
         }
     }
 
@@ -78,7 +70,6 @@ public sealed class ByteRing : BufferHolder
         }
 
         MarkProgress();
-        UpdateBudget();
         return total;
     }
 
@@ -108,32 +99,11 @@ public sealed class ByteRing : BufferHolder
         }
 
         Count = 0;
-        UpdateBudget();
     }
 
     internal override bool TryReset() => _owner!.TryReset();
 
-    private protected override int Measure() => Count;
-
-    /// <summary>The pool counts what has arrived, so only the rest of a reservation is counted here.</summary>
-    private void UpdateBudget()
-    {
-        if (_budget is null)
-        {
-            return;
-        }
-
-        if (Math.Max(0, _reserved - Count) - _credit is not 0 and var change)
-        {
-            _credit += change;
-            _budget.AddCredit(change);
-        }
-
-        if (Count >= BufferHolders.MinBytes)
-        {
-            Track(_budget);
-        }
-    }
+    internal override int Measure() => Count;
 
     private void ReleaseHead()
     {

@@ -13,9 +13,6 @@ public sealed record CgroupMemory(string Folder, long Limit)
     private const string V1LimitFile = "memory.limit_in_bytes";
     private const string V2LimitFile = "memory.max";
 
-    private static readonly string[] V1Unreclaimable = ["total_rss", "total_shmem"];
-    private static readonly string[] V2Unreclaimable = ["anon", "shmem", "sock", "slab_unreclaimable", "kernel_stack", "pagetables"];
-
     /// <param name="root">The directory that contains proc and sys.</param>
     /// <returns>Of the process's cgroup and its ancestors, the one with the lowest limit; null if none has a limit.</returns>
     public static CgroupMemory? Find(string root) => ReadLines(Path.Join(root, "proc/self/cgroup"))
@@ -28,14 +25,6 @@ public sealed record CgroupMemory(string Folder, long Limit)
         .Select(file => ReadLimit(Path.Join(root, file)))
         .OfType<CgroupMemory>()
         .MinBy(cgroup => cgroup.Limit);
-
-    /// <summary>The memory of all the cgroup's processes that the kernel cannot reclaim; 0 if it cannot be read.</summary>
-    public long ReadUsage()
-    {
-        var names = File.Exists(Path.Join(Folder, V1LimitFile)) ? V1Unreclaimable : V2Unreclaimable;
-        return ReadLines(Path.Join(Folder, "memory.stat"))
-            .Sum(line => line.Split(' ') is [var name, var value] && names.Contains(name) ? ParseBytes(value) : 0);
-    }
 
     private static CgroupMemory? ReadLimit(string file) =>
         ReadLines(file) is [var text, ..] && ParseBytes(text) is > 0 and < NoLimit and var limit

@@ -23,6 +23,9 @@ public sealed class Collector(IProcessMemory memory, BlockPool pool, TimeProvide
     /// <inheritdoc cref="IProcessMemory.PrivateBytes"/>
     public long PrivateBytes() => memory.PrivateBytes();
 
+    /// <summary>All that the process has in memory and the kernel cannot reclaim, in bytes.</summary>
+    public long ResidentBytes() => memory.PrivateBytes() + memory.SharedBytes();
+
     /// <summary>What the process uses apart from lent blocks, in bytes. It includes garbage and free blocks.</summary>
     public long Measure()
     {
@@ -63,5 +66,5 @@ public sealed class Collector(IProcessMemory memory, BlockPool pool, TimeProvide
     /// <inheritdoc cref="TryCollect"/>
     public bool TryCollectInBackground(long minGrowth) => TryCollect(minGrowth, _pause * BackgroundShare);
 
-    private long Used() => memory.PrivateBytes() + memory.SharedBytes() - pool.LentBytes;
+    private long Used() => ResidentBytes() - pool.LentBytes;
 }

@@ -1,19 +1,13 @@
 namespace Konsul.Mesh.Transport.Buffers;
 
-/// <summary>How short of memory a proxy is. Each level also has the effects of those before it.</summary>
+/// <summary>Which of its two lines a proxy's memory has reached. The second has the effects of the first too.</summary>
 public enum Pressure
 {
     None,
 
-    /// <summary>Data moves in small chunks, and optional copies of it are not made.</summary>
-    ShrinkBuffers,
-
-    /// <summary>New work waits in the <see cref="AdmissionQueue"/>.</summary>
-    Queue,
-
-    /// <summary>The budget is used up. Work that times out in a queue, such as a peer's connection, waits or is refused too.</summary>
+    /// <summary>The heaviest clients get no further calls, windows stop growing, and optional copies are not made.</summary>
     Refuse,
 
-    /// <summary>The process would soon be killed, so admitted work that holds data is reset.</summary>
+    /// <summary>The most stalled transfers are reset.</summary>
     Reset,
 }

@@ -61,8 +61,8 @@ public sealed unsafe class ProcessMemory(BufferBudget budget) : IProcessMemory
     }
 
     /// <summary>
-    /// In a cgroup, the runtime throws once the heap has committed 3/4 of the limit. That is less than the buffer budget allows, and counts
-    /// the pages that free blocks have returned. A heap limit that the user has set stays.
+    /// In a cgroup, the runtime throws once the heap has committed 3/4 of the limit. That counts the pages that free blocks have
+    /// returned, so it could come before the proxy's own lines. A heap limit that the user has set stays.
     /// </summary>
     internal static void LiftHeapLimit(long memoryLimit)
     {
@@ -90,8 +90,8 @@ public sealed unsafe class ProcessMemory(BufferBudget budget) : IProcessMemory
             freeInHeap += generation.FragmentationAfterBytes;
         }
 
-        var inKernel = budget.Held - budget.Pool.LentBytes + budget.KernelOverhead;
+        var (used, room) = budget.Reading;
         var needed = Math.Min(movable / 2, budget.MemoryLimit / 12);
-        return !budget.IsLimited || freeInHeap > movable || PrivateBytes() + SharedBytes() + inKernel + needed < budget.MemoryLimit;
+        return !budget.IsLimited || freeInHeap > movable || used + needed < room;
     }
 }

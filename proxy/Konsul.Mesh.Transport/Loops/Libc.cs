@@ -25,7 +25,6 @@ internal static unsafe partial class Libc
     /// <summary>MSG_DONTWAIT | MSG_NOSIGNAL.</summary>
     private const int NeverWait = 0x40 | 0x4000;
     private const int Peek = 2;
-    private const int EndOfRecord = 0x80;
     private const int More = 0x8000;
     private const int DontNeed = 4;
     private const int ShutWrite = 1;
@@ -62,16 +61,13 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <summary>
-    /// With <paramref name="isCorked"/> (MSG_MORE), a partial segment waits for what follows. With <paramref name="isSeparate"/>
-    /// (MSG_EOR), later writes are not appended to it.
-    /// </summary>
-    public static int Send(SafeHandle socket, ReadOnlySpan<byte> bytes, bool isCorked = false, bool isSeparate = false)
+    /// <summary>With <paramref name="isCorked"/> (MSG_MORE), a partial segment waits for what follows.</summary>
+    public static int Send(SafeHandle socket, ReadOnlySpan<byte> bytes, bool isCorked = false)
     {
         fixed (byte* start = bytes)
         {
             nint count;
-            var flags = NeverWait | (isCorked ? More : isSeparate ? EndOfRecord : 0);
+            var flags = NeverWait | (isCorked ? More : 0);
             while ((count = Send(socket, start, (nuint)bytes.Length, flags)) < 0 && Marshal.GetLastPInvokeError() == Interrupted)
             {
             }

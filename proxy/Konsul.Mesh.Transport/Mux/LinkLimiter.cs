@@ -3,12 +3,12 @@ using Konsul.Mesh.Transport.Buffers;
 namespace Konsul.Mesh.Transport.Mux;
 
 /// <summary>
-/// Keeps the links of an engine, about 50 KiB each, within its memory limit. Once they crowd out its buffers, each new link drains the
+/// Keeps the links of an engine, about 50 KiB each, within its memory limit. From the first line on, each new link drains the
 /// least recently used one, which fails no call. Thread-safe.
 /// </summary>
 public sealed class LinkLimiter(BufferBudget budget)
 {
-    /// <summary>With fewer links, a small budget has another cause.</summary>
+    /// <summary>With fewer links, a shortage has another cause.</summary>
     public const int MinLinks = 128;
 
     /// <summary>A link that drains behind a long stream frees nothing, and its peer opens another.</summary>
@@ -18,14 +18,14 @@ public sealed class LinkLimiter(BufferBudget budget)
     private readonly HashSet<MuxConnection> _links = [];
 
     /// <summary>Whether so many links cannot be drained that further peers must be refused.</summary>
-    public bool IsFull => budget.ConnectionPressure >= Pressure.Refuse && _links.Count > budget.MemoryLimit / (192 * 1024);
+    public bool IsFull => budget.Pressure >= Pressure.Refuse && _links.Count > budget.MemoryLimit / (192 * 1024);
 
     internal void Add(MuxConnection link)
     {
         MuxConnection? oldest = null;
         lock (_lock)
         {
-            if (_links.Count >= MinLinks && budget.ConnectionPressure >= Pressure.Queue)
+            if (_links.Count >= MinLinks && budget.Pressure >= Pressure.Refuse)
             {
                 // An open HTTP stream is usually idle in the client's pool. An open TCP stream is an app's connection.
                 var mayHaveStreams = _links.Count(l => l.IsLeaving) < MaxDraining;

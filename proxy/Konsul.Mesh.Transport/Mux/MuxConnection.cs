@@ -45,8 +45,7 @@ public sealed partial class MuxConnection : IDisposable, IThreadPoolWorkItem
         _keepalive = new Keepalive(options, (stream as TlsStream)?.Transport as SocketStream);
         if (Platform.IsLinux && stream is TlsStream { Transport: LoopStream { Buffers: { } buffers } })
         {
-            // The streams' windows bound what the peer sends, and are already in the budget.
-            buffers.Receive.IsAlwaysRead = true;
+            buffers.IsLink = true;
         }
     }
 

@@ -26,6 +26,6 @@ public sealed record MuxLimits
     /// <summary>The sum of all window extensions, in bytes. One stream gets at most half. Default 32 MiB.</summary>
     public int ExtendedCredit { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>Lends the buffers, and limits all windows further under a memory limit. Default: a new one without a limit.</summary>
+    /// <summary>Lends the buffers, and shrinks the windows while memory is short. Default: a new one without a limit.</summary>
     public BufferBudget Buffers { get; init; } = new();
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Mux;
 
@@ -106,12 +107,15 @@ internal sealed partial class MuxState
         }
     }
 
+    /// <summary>Windows then shrink back to their first size as their data is read.</summary>
+    private bool IsShortOfMemory => _limits.Buffers.Pressure > Pressure.None;
+
     private int BaseGrowth(MuxStreamState stream, int factor, int fairLimit)
     {
         // Stalled streams never return their windows. Halving the limit along with the free budget leaves some for the streams after them.
         var (current, free) = (stream.Window - stream.Extension, _limits.SharedCredit - _shared);
         var share = _limits.MaxCredit >> BitOperations.Log2((uint)(_limits.SharedCredit / Math.Max(1, free)));
-        var limit = Math.Min(Math.Max(MuxLimits.FirstCredit, Math.Min(share, fairLimit)), _limits.Buffers.WindowShare);
+        var limit = IsShortOfMemory ? MuxLimits.FirstCredit : Math.Max(MuxLimits.FirstCredit, Math.Min(share, fairLimit));
         return (int)Math.Min(Math.Min((long)current * factor, free), limit - current);
     }
 
@@ -119,19 +123,15 @@ internal sealed partial class MuxState
     {
         // Twice the product, so that a stream that its window limits measures a higher rate in the next round trip.
         var target = (int)Math.Min(2 * stream.Bdp.Bytes, fairLimit);
-        if (_budget is null || target <= _limits.MaxCredit)
+        if (_budget is null || IsShortOfMemory || target <= _limits.MaxCredit)
         {
             return -stream.Extension;
         }
 
         // An extension stays within what it leaves free, so busy streams converge on equal shares. Responses that only just exceed the
         // initial window are common and never use theirs, so they leave half of the budget alone.
-        // A memory limit leaves less room, so one stream may take three quarters of that.
-        var (free, room) = (Math.Min(_limits.ExtendedCredit - _extended, _budget.Free), _limits.Buffers.WindowRoom);
-        var capacity = (int)Math.Min(_limits.ExtendedCredit, _limits.Buffers.WindowCapacity);
-        var allowed = stream.Run >= ProvenAfter
-            ? (int)Math.Min((free - stream.Extension) / 2, ((3L * room) - stream.Extension) / 4)
-            : Math.Max(0, Math.Min(free, room) - (capacity / 2));
+        var free = Math.Min(_limits.ExtendedCredit - _extended, _budget.Free);
+        var allowed = stream.Run >= ProvenAfter ? (free - stream.Extension) / 2 : Math.Max(0, free - (_limits.ExtendedCredit / 2));
         return Math.Max(-stream.Extension, Math.Min(target - stream.Window - baseGrowth, allowed));
     }
 
@@ -140,14 +140,12 @@ internal sealed partial class MuxState
     {
         (stream.PeerCredit, stream.Consumed) = (0, 0);
         Extend(stream, Math.Min(0, stream.Received.Count - stream.Extension));
-        stream.Received.Reserve(0);
     }
 
     private void Grow(MuxStreamState stream, int bytes)
     {
         stream.Window += bytes;
         _shared += bytes;
-        stream.Received.Reserve(stream.HasPeerEnded ? 0 : stream.Window - MuxLimits.FirstCredit);
     }
 
     /// <returns>The change that the process's budget allowed.</returns>

@@ -22,7 +22,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
     private volatile int _isDisposed;
     private uint _taken;
     private bool _hasJustAccepted;
-    private bool _isSizedForManySockets;
+    private bool _hasSmallBuffers;
 
     /// <param name="listening">Owned.</param>
     public LoopAccept(EventLoop loop, Socket listening, BufferBudget budget)
@@ -48,7 +48,7 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
         }
 
         _taken++;
-        if (descriptor >= 0 && _budget.HasManySockets != _isSizedForManySockets)
+        if (descriptor >= 0)
         {
             SizeReceiveBuffers();
         }
@@ -84,10 +84,16 @@ internal sealed class LoopAccept : LoopOperation, IReadinessHandler, ISocketAcce
 
     private void SizeReceiveBuffers()
     {
-        _isSizedForManySockets = _budget.HasManySockets;
+        var isSmall = !_budget.Reading.IsPlentiful;
+        if (isSmall == _hasSmallBuffers)
+        {
+            return;
+        }
+
+        _hasSmallBuffers = isSmall;
         try
         {
-            FirstReceiveBuffer.LimitListener(_listening, _budget);
+            SocketBuffers.SizeListener(_listening, isSmall);
         }
         catch (ObjectDisposedException)
         {

@@ -58,17 +58,6 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
         return -1;
     }
 
-    /// <summary>Receives bytes that a peek has found, without waiting.</summary>
-    /// <returns>Null if there are none. The next receive then reports why.</returns>
-    public byte[]? TakeArrived(int count)
-    {
-        var bytes = new byte[count];
-        var received = Libc.Receive(stream.Handle, bytes);
-        _isReadable = false;
-        _takenAt = stream.Loop.Turn;
-        return received <= 0 ? null : received == count ? bytes : bytes[..received];
-    }
-
     public ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
         _buffer = buffer;
@@ -92,7 +81,7 @@ internal sealed class LoopReceive(LoopStream stream) : LoopOperation
 
     protected override int HandleResult(int count)
     {
-        stream.Buffers?.OnReceived(count);
+        stream.Buffers?.OnTransferred(count);
         _isReadable = false;
         if (count >= 0)
         {

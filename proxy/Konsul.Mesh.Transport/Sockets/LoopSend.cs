@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Runtime.Versioning;
-using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
@@ -12,8 +11,6 @@ internal sealed class LoopSend(LoopStream stream) : LoopOperation
     private ReadOnlyMemory<byte> _rest;
     private bool _sendsAll;
     private bool _isLast;
-
-    private bool IsSeparate => stream.Buffers is { SeparatesWrites: true } && _rest.Length >= BlockPool.SmallestBlock;
 
     /// <summary>With <paramref name="isLast"/>, FIN follows the bytes.</summary>
     public ValueTask SendAllAsync(ReadOnlyMemory<byte> bytes, bool isLast, CancellationToken cancellation)
@@ -39,13 +36,13 @@ internal sealed class LoopSend(LoopStream stream) : LoopOperation
         return count >= 0 ? new ValueTask<int>(count) : ValueTask.FromException<int>(FailureOf(count));
     }
 
-    public override SocketCall? Describe() => _isLast || IsSeparate ? null : new SocketCall(stream.Handle, _rest, IsSend: true);
+    public override SocketCall? Describe() => _isLast ? null : new SocketCall(stream.Handle, _rest, IsSend: true);
 
     protected override int Attempt()
     {
         while (!_rest.IsEmpty)
         {
-            var count = Libc.Send(stream.Handle, _rest.Span, isCorked: _isLast, IsSeparate);
+            var count = Libc.Send(stream.Handle, _rest.Span, isCorked: _isLast);
             stream.Buffers?.OnTransferred(count);
             if (count < 0 || !_sendsAll)
             {

@@ -11,7 +11,7 @@ namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>A connection on an event loop. It enters the loop's epoll set only when an operation first has to wait.</summary>
 [SuppressMessage("Interoperability", "CA1416", Justification = "It needs an event loop, which only Linux can create.")]
-public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
+public sealed class LoopStream : SocketStream, IReadinessHandler
 {
     private static int _last;
 
@@ -29,9 +29,6 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     private volatile LoopOperation? _relayInput;
     private volatile LoopOperation? _relayOutput;
     private EndPoint? _local;
-
-    /// <summary>Received bytes that no read has returned yet; null if there are none.</summary>
-    private byte[]? _readAhead;
     private int? _number;
     private bool _isDialed;
     private volatile bool _isShutDown;
@@ -92,7 +89,6 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         cancellationToken.IsCancellationRequested ? ValueTask.FromCanceled<int>(cancellationToken)
-        : _readAhead is not null ? new ValueTask<int>(TakeReadAhead(buffer.Span))
         : _receive.ReceiveAsync(buffer, cancellationToken);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -120,28 +116,7 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
         }
     }
 
-    void ITlsCarrier.OnSecured() => Buffers?.OnSecured();
-
-    ValueTask ITlsCarrier.WaitForRoomAsync(CancellationToken cancellation) =>
-        Buffers?.WaitForRoomAsync(Work.TlsTransfer, cancellation) ?? ValueTask.CompletedTask;
-
-    public override int Peek(Span<byte> buffer)
-    {
-        if (_readAhead is not { } ahead)
-        {
-            return _receive.Peek(buffer);
-        }
-
-        var count = Math.Min(ahead.Length, buffer.Length);
-        ahead.AsSpan(0, count).CopyTo(buffer);
-        return count == buffer.Length ? count : count + Math.Max(0, _receive.Peek(buffer[count..]));
-    }
-
-    public override void SetParked(bool isParked) => Buffers?.SetParked(isParked);
-
-    public override ValueTask WaitBeforeBulkReadAsync() => Buffers?.WaitBeforeBulkReadAsync() ?? ValueTask.CompletedTask;
-
-    public override void ReadAhead(int count) => _readAhead ??= _receive.TakeArrived(count);
+    public override int Peek(Span<byte> buffer) => _receive.Peek(buffer);
 
     public override void ShutdownSend()
     {
@@ -173,9 +148,6 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
     /// <summary>On its loop, while no read is pending: migrates to the loop that should serve it at the present load.</summary>
     /// <returns>False when it stays.</returns>
     public bool TryRebalance() => _loop.IsCurrent && MoveTo(_loop.All.For(Number));
-
-    /// <summary>For a reader that takes over the descriptor.</summary>
-    internal byte[]? TakeReadAhead() => Interlocked.Exchange(ref _readAhead, null);
 
     /// <summary>Like <see cref="TryRebalance"/>, and posts <paramref name="then"/> to the new loop.</summary>
     internal bool TryMove(IThreadPoolWorkItem then)
@@ -348,14 +320,6 @@ public sealed class LoopStream : SocketStream, ITlsCarrier, IReadinessHandler
         }
 
         return true;
-    }
-
-    private int TakeReadAhead(Span<byte> buffer)
-    {
-        var count = Math.Min(_readAhead!.Length, buffer.Length);
-        _readAhead.AsSpan(0, count).CopyTo(buffer);
-        _readAhead = count == _readAhead.Length ? null : count == 0 ? _readAhead : _readAhead[count..];
-        return count;
     }
 
     private EndPoint? FindLocalEndPoint()

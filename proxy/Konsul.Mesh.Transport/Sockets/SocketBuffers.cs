@@ -1,185 +1,99 @@
 using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Konsul.Mesh.Transport.Buffers;
+using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
 
 /// <summary>
-/// Limits a socket's kernel buffers and counts them against the budget, since cgroup v2 charges them to the process. Sent data in flight
-/// is not limited, so long paths keep their throughput. Options that a kernel lacks are skipped.
+/// Sizes a socket's kernel buffers under a memory limit, since cgroup v2 charges them to the process. It does so once, when a transfer
+/// begins. Data in flight and the autotuning towards other hosts are not limited, so long paths keep their throughput.
 /// </summary>
+/// <remarks>Sizes are values of SO_RCVBUF, which the kernel doubles. Options that a kernel lacks are skipped.</remarks>
 [SupportedOSPlatform("linux")]
 internal sealed class SocketBuffers : BufferHolder
 {
+    private const int SolSocket = 1;
+    private const int SoReceiveBuffer = 8;
+    private const int SoBufferLock = 72;
     private const int SolTcp = 6;
+    private const int TcpWindowClamp = 10;
     private const int TcpNotSentLowWater = 25;
 
-    /// <summary>A read or write of this size may be part of a bulk transfer. The smallest receive window holds no more.</summary>
-    private const int BulkBytes = BufferHolders.MinBytes / 2;
+    /// <summary>The SO_BUF_LOCK that turns off the autotuning of the receive buffer.</summary>
+    private const int Locked = 2;
 
-    /// <summary>About what SslStream's buffers and their garbage take while many streams are read at once.</summary>
-    private const int TlsReadCost = 128 * 1024;
+    /// <summary>Half of Linux's initial size (tcp_rmem).</summary>
+    private const int DefaultReceiveSize = 64 * 1024;
 
-    /// <summary>Shorter than the time for which an empty socket is sampled, so that its last samples see it idle.</summary>
-    private static readonly TimeSpan IdleAfter = TimeSpan.FromMilliseconds(500);
+    /// <summary>The usual net.core.rmem_max. A peer on this host does not need the megabytes that autotuning would give it.</summary>
+    private const int LocalReceiveSize = 208 * 1024;
+
+    private const int MaxUnsent = 256 * 1024;
+
+    /// <summary>A connection that carries less never pays for an option.</summary>
+    private const int SizedAfter = 32 * 1024;
 
     private readonly SocketStream _socket;
     private readonly BufferBudget _budget;
-    private readonly FirstReceiveBuffer _firstBuffer;
     private int _transferred;
-    private int _counted;
-    private int _reserved;
-    private int _maxUnsent;
-    private int _tlsSessions;
-    private bool? _isLocal;
-    private bool _hasRoom;
-
-    /// <summary>Ends at the next sample, which shows what the transfer really takes.</summary>
-    private IDisposable? _lead;
-    private bool _isAwake;
-
-    /// <summary>Whether its TLS session has carried bulk data.</summary>
-    private bool _isWarm;
-    private Phase _phase;
+    private volatile bool _isClosed;
 
     public SocketBuffers(SocketStream socket, BufferBudget budget)
     {
         (_socket, _budget) = (socket, budget);
-        Receive = new ReceiveBuffer(socket, budget);
-        _firstBuffer = new FirstReceiveBuffer(socket, budget);
         budget.AddSockets(1);
     }
 
-    private enum Phase
+    /// <summary>Whether it carries a kmux link, which is always read, and whose streams hold the data instead.</summary>
+    public bool IsLink { get; set; }
+
+    private protected override bool MayHoldData => !_isClosed && !IsLink;
+
+    /// <summary>Sets the size that accepted sockets inherit. Clients fill those in the backlog before the proxy can react.</summary>
+    public static void SizeListener(Socket listening, bool isSmall)
     {
-        Served,
-        Parked,
-        Closed,
+        var isLoopback = listening.LocalEndPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address);
+        SetFirstSize(listening.SafeHandle, isSmall ? BufferBudget.SmallChunk : DefaultReceiveSize, isLoopback);
     }
 
-    public ReceiveBuffer Receive { get; }
-
-    /// <summary>Whether writes must not be merged into one segment, which can exceed the limit on unsent data by 64 KiB.</summary>
-    public bool SeparatesWrites => _maxUnsent == BufferBudget.MinChunk;
-
-    private bool IsTls => Volatile.Read(ref _tlsSessions) > 0;
-
-    /// <inheritdoc cref="SocketStream.SetParked"/>
-    public void SetParked(bool isParked)
+    /// <summary>A buffer below two loopback segments stalls the sender, unless it is set before the handshake.</summary>
+    public void OnConnecting()
     {
-        var (from, to) = isParked ? (Phase.Served, Phase.Parked) : (Phase.Parked, Phase.Served);
-        if (Interlocked.CompareExchange(ref _phase, to, from) == from)
+        if (_budget.SavesMemory && _socket.RemoteEndPoint is IPEndPoint peer)
         {
-            _budget.AddSockets(isParked ? -1 : 1);
+            SetFirstSize(_socket.Handle, BufferBudget.SmallChunk, IPAddress.IsLoopback(peer.Address));
         }
-    }
-
-    public void OnConnecting() => _firstBuffer.OnConnecting();
-
-    /// <summary>Called with the result of each read.</summary>
-    public void OnReceived(int count)
-    {
-        OnTransferred(count);
-        var mayGrow = Receive.IsAlwaysRead || (count >= BulkBytes && !_budget.Sockets.IsInWakeBurst);
-        if (mayGrow && _isLocal is { } isLocal)
-        {
-            // Counted as full until the next sample, so that only some of the sockets that wake together get a large one.
-            var capacity = _firstBuffer.Grow(isLocal, isLink: Receive.IsAlwaysRead);
-            if (capacity > Volatile.Read(ref _counted))
-            {
-                Count(capacity);
-                Track(_budget);
-            }
-        }
-    }
-
-    /// <inheritdoc cref="SocketStream.WaitBeforeBulkReadAsync"/>
-    public ValueTask WaitBeforeBulkReadAsync() =>
-        _hasRoom || KernelMemory.Of(_socket).Unread < BufferHolders.MinBytes
-            ? ValueTask.CompletedTask
-            : WaitForRoomAsync(Work.Http2Transfer, CancellationToken.None);
-
-    /// <summary>Delays the first bulk data of an idle connection until the budget has room for the buffers that will hold it.</summary>
-    /// <remarks>What is set aside for it is never settled, but fades. One that has waited until its timeout goes on regardless.</remarks>
-    public async ValueTask WaitForRoomAsync(Work work, CancellationToken cancellation)
-    {
-        if (!_hasRoom && !Receive.IsAlwaysRead && _phase != Phase.Closed)
-        {
-            _budget.Refresh();
-            Track(_budget);
-            var client = (_socket.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
-            var admission = _budget.Admission.TryEnter(work)
-                ?? await _budget.Admission.WaitAsync(work, client, flow: null, cancellation);
-            Interlocked.Exchange(ref _lead, admission?.Lead)?.Dispose();
-            Track(_budget);
-            cancellation.ThrowIfCancellationRequested();
-        }
-
-        _hasRoom = true;
     }
 
     /// <summary>Called with the result of each read and write.</summary>
     public void OnTransferred(int count)
     {
-        if (count <= 0)
+        if (count <= 0 || IsLink)
         {
             return;
         }
 
         MarkProgress();
-        var isWatched = !Receive.IsAlwaysRead && (IsWaking || _budget.Pressure >= Pressure.Refuse);
-        var hasBacklog = isWatched && CheckBacklog(isBulk: count >= BulkBytes);
-        _transferred += count;
-        if (_transferred < BufferHolders.MinBytes && !hasBacklog)
+        if (count >= BufferHolders.MinBytes / 2)
         {
-            return;
-        }
-
-        _transferred = 0;
-        Track(_budget);
-        if (count >= BulkBytes && IsTls && !_isWarm)
-        {
-            SetWarm(true);
-        }
-
-        if (_isLocal is null)
-        {
-            _isLocal = _socket is not { RemoteEndPoint: IPEndPoint peer, LocalEndPoint: IPEndPoint own }
-                || IPAddress.IsLoopback(own.Address) || own.Address.Equals(peer.Address);
-            if (_isLocal.Value)
+            Track(_budget);
+            if (_transferred < SizedAfter && (_transferred += count) >= SizedAfter)
             {
-                _firstBuffer.Lock();
+                SizeForTransfer();
             }
-        }
-
-        var usual = (_isLocal is true ? 1 : 4) * BlockPool.BulkBlock;
-        var maxUnsent = _budget.Pressure >= Pressure.ShrinkBuffers ? BufferBudget.MinChunk : usual;
-        if (maxUnsent != _maxUnsent)
-        {
-            _socket.TrySetOption(SolTcp, TcpNotSentLowWater, _maxUnsent = maxUnsent);
-        }
-    }
-
-    /// <summary>Charges the socket's TLS state to the budget until it closes.</summary>
-    public void OnSecured()
-    {
-        _budget.Sockets.AddTlsSessions(1);
-        if (Interlocked.Increment(ref _tlsSessions) <= 0)
-        {
-            _budget.Sockets.AddTlsSessions(-1);
         }
     }
 
     public void OnClosed()
     {
-        _budget.AddSockets(Interlocked.Exchange(ref _phase, Phase.Closed) == Phase.Served ? -1 : 0);
-        _budget.Sockets.AddTlsSessions(-Interlocked.Exchange(ref _tlsSessions, int.MinValue));
-        Receive.OnClosed();
-        _firstBuffer.OnClosed();
-        Count(0);
-        SetAwake(false);
-        SetWarm(false);
+        _isClosed = true;
+        _budget.AddSockets(-1);
     }
+
+    internal override int Measure() => _isClosed ? 0 : KernelMemory.Of(_socket).Total;
 
     internal override bool TryReset()
     {
@@ -187,99 +101,32 @@ internal sealed class SocketBuffers : BufferHolder
         return true;
     }
 
-    private protected override int Measure()
+    /// <summary>A size turns autotuning off. Where it cannot be turned on again (before Linux 5.15), only loopback gets one.</summary>
+    private static void SetFirstSize(SafeHandle socket, int size, bool isLoopback)
     {
-        Interlocked.Exchange(ref _lead, null)?.Dispose();
-        var memory = KernelMemory.Of(_socket);
-        if (memory.Capacity > 0 && _isLocal is false)
+        if (TryUnlock() || isLoopback)
         {
-            Receive.Adjust(memory.Unread, memory.Capacity, isIdle: StalledFor >= IdleAfter);
+            Libc.TrySetOption(socket, SolSocket, SoReceiveBuffer, size);
+            _ = TryUnlock();
         }
 
-        Count(memory.Total);
-        SetAwake(_isAwake || memory.Total >= BufferHolders.MinBytes);
-        ReserveForTransfer(isStalled: memory.Unread >= BufferHolders.MinBytes && StalledFor > TimeSpan.Zero);
-        return memory.Total;
+        bool TryUnlock() => Libc.TrySetOption(socket, SolSocket, SoBufferLock, 0);
     }
 
-    private protected override void OnIdle()
+    private void SizeForTransfer()
     {
-        _hasRoom = false;
-        SetAwake(false);
-        ReserveForTransfer(isStalled: false);
-    }
-
-    /// <summary>Counts the socket's data before the next sample, and sheds the socket if there is no room for it.</summary>
-    /// <returns>Whether data is piling up in either direction.</returns>
-    private bool CheckBacklog(bool isBulk)
-    {
-        // OpenSSL keeps buffers for the largest records of a connection, so each one that wakes may take memory for good.
-        if (isBulk && IsWaking && IsTls && _budget.ConnectionPressure == Pressure.Reset)
+        var isSmall = _budget.SavesMemory;
+        _socket.TrySetOption(SolTcp, TcpNotSentLowWater, isSmall ? BufferBudget.SmallChunk : MaxUnsent);
+        var isLocal = _socket is not { RemoteEndPoint: IPEndPoint peer, LocalEndPoint: IPEndPoint own }
+            || IPAddress.IsLoopback(own.Address) || own.Address.Equals(peer.Address);
+        if (isLocal && isSmall)
         {
-            ShedSoon(_budget);
+            _socket.TrySetOption(SolSocket, SoBufferLock, Locked);
         }
-
-        if (!isBulk && Volatile.Read(ref _counted) == 0)
+        else if (isLocal)
         {
-            return false;
+            _socket.TrySetOption(SolSocket, SoReceiveBuffer, LocalReceiveSize);
+            _socket.TrySetOption(SolTcp, TcpWindowClamp, 2 * LocalReceiveSize);
         }
-
-        var memory = KernelMemory.Of(_socket);
-        if (memory.Total < BufferHolders.MinBytes)
-        {
-            Count(0);
-            return false;
-        }
-
-        // A buffer with unread data will soon be full.
-        var unfilled = memory.Unread > 0 ? Math.Min(memory.Capacity, ReceiveBuffer.DefaultSize) - memory.Unread : 0;
-        Count(memory.Total + Math.Max(0, unfilled));
-        SetAwake(true);
-        if (isBulk)
-        {
-            _budget.Refresh();
-            OnBacklog(_budget, isInKernel: memory.Unread > 0);
-        }
-
-        return true;
-    }
-
-    private void SetAwake(bool isAwake)
-    {
-        var counts = isAwake && _phase != Phase.Closed;
-        if (Interlocked.Exchange(ref _isAwake, counts) != counts)
-        {
-            _budget.Sockets.AddAwake(counts ? 1 : -1);
-        }
-    }
-
-    private void SetWarm(bool isWarm)
-    {
-        if (Interlocked.Exchange(ref _isWarm, isWarm) != isWarm)
-        {
-            _budget.Sockets.AddWarmTlsSessions(isWarm ? 1 : -1);
-        }
-
-        // It may have been closed on another thread meanwhile.
-        if (isWarm && _phase == Phase.Closed)
-        {
-            SetWarm(false);
-        }
-    }
-
-    private void Count(int bytes) => _budget.AddHeld(bytes - Interlocked.Exchange(ref _counted, bytes));
-
-    /// <summary>
-    /// A TLS transfer allocates outside the pool, and most when its reader resumes. An HTTP/2 upload fills its window as soon as its
-    /// destination pauses. New work must leave room for that.
-    /// </summary>
-    private void ReserveForTransfer(bool isStalled)
-    {
-        var isTransferring = IsTls ? _isAwake : _hasRoom && _phase != Phase.Closed;
-        var reserved = IsTls && isStalled ? TlsReadCost
-            : isTransferring ? TlsReadCost / 2
-            : 0;
-        _budget.AddReserved(reserved - _reserved);
-        _reserved = reserved;
     }
 }

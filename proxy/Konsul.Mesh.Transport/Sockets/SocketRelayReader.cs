@@ -30,7 +30,7 @@ public sealed class SocketRelayReader : IRelayReader
     {
         ArgumentNullException.ThrowIfNull(source);
         (_source, _destination) = (source, destination);
-        _prefix = source.TakeReadAhead() is { } ahead ? (byte[])[.. prefix.Span, .. ahead] : prefix;
+        _prefix = prefix;
         _number = destination is null ? 0 : (isClient ? source : destination).Number;
         var splices = maySplice && source.RemoteEndPoint is IPEndPoint && destination?.RemoteEndPoint is IPEndPoint;
         source.RelayInput = _receive = new Receive(source, splices) { StaysOnLoop = true };
@@ -113,11 +113,11 @@ public sealed class SocketRelayReader : IRelayReader
         public SplicePipe? Pipe { get; private set; }
 
         /// <summary>Splicing takes more system calls and cannot be batched, so it pays only for large chunks.</summary>
-        private bool Splices => maySplice && _splicesLeft > 0 && source.Budget.Pressure == Pressure.None;
+        private bool Splices => maySplice && _splicesLeft > 0 && !source.Budget.SavesMemory;
 
         private int Size => Math.Min(
             _lastCount >= BlockPool.LargeBlock ? IRelayReader.MaxCopiedChunk : BlockPool.LargeBlock,
-            _block?.Memory.Length ?? source.Budget.CopySize);
+            _block?.Memory.Length ?? source.Budget.ChunkSize);
 
         public ValueTask<int> ReceiveAsync(CancellationToken cancellation) =>
             !TryFinish(cancellation, out var count) ? new ValueTask<int>(this, Token)
@@ -141,11 +141,11 @@ public sealed class SocketRelayReader : IRelayReader
 
         protected override int Attempt()
         {
-            if (Splices && (Pipe = SplicePipe.TryRent(source.Budget)) is { } pipe)
+            if (Splices && (Pipe = SplicePipe.TryRent()) is { } pipe)
             {
                 // A short splice may only mean that the pipe has no free slot, so it does not show that the socket is empty.
                 var count = pipe.Fill(source.Handle);
-                source.Buffers?.OnReceived(count);
+                source.Buffers?.OnTransferred(count);
                 var mayBeEmpty = _hasJustSpliced && !source.HasInputEnded;
                 _hasJustSpliced = count > 0;
                 if (count is not (0 or -Libc.Again))
@@ -178,7 +178,7 @@ public sealed class SocketRelayReader : IRelayReader
                 MarkExhausted();
             }
 
-            source.Buffers?.OnReceived(count);
+            source.Buffers?.OnTransferred(count);
             Bytes = _block!.Memory[..count];
             return Record(count);
         }

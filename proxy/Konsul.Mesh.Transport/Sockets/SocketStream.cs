@@ -38,13 +38,6 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     /// <summary>Whether the load balancer that relays the connection has ended its client's TLS.</summary>
     public bool IsTlsOffloaded { get; set; }
 
-    /// <summary>Whether it was served ahead of connections that wait for memory.</summary>
-    public bool HasOvertaken { get; set; }
-
-    /// <summary>The memory that received data takes in the kernel, and the most that it can take, in bytes; 0 if unknown.</summary>
-    public (int Unread, int Capacity) ReceiveMemory =>
-        Platform.IsLinux && KernelMemory.Of(this) is var memory ? (memory.Total, memory.Capacity) : default;
-
     /// <summary>Whether the kernel holds received data; false if unknown. Unlike a peek, it may be asked during a read.</summary>
     public bool HasUnreadData => Platform.IsLinux && KernelMemory.Of(this).Unread > 0;
 
@@ -61,27 +54,6 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     /// <returns>0 at the end of the stream; -1 if nothing has arrived.</returns>
     /// <exception cref="IOException">The connection is broken.</exception>
     public abstract int Peek(Span<byte> buffer);
-
-    /// <summary>
-    /// If bulk data has arrived on an idle connection, waits until the budget has room for it. This is for a reader that cannot leave
-    /// data in the socket later, because its streams share the connection.
-    /// </summary>
-    public virtual ValueTask WaitBeforeBulkReadAsync() => ValueTask.CompletedTask;
-
-    /// <summary>A parked connection is not served yet. It is not one of the budget's sockets, so its owner must count it.</summary>
-    public virtual void SetParked(bool isParked)
-    {
-        // Only event loops count their sockets.
-    }
-
-    /// <summary>
-    /// Moves received bytes out of the kernel, which charges a whole page for even a few. Reads still return them. No read may be pending.
-    /// </summary>
-    /// <param name="count">As many as <see cref="Peek"/> has found.</param>
-    public virtual void ReadAhead(int count)
-    {
-        // On the runtime's engine they stay in the kernel.
-    }
 
     /// <summary>Sends FIN. No write may be pending.</summary>
     /// <exception cref="ObjectDisposedException">The stream is closed.</exception>

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
 namespace Konsul.Mesh.Transport.Sockets;
@@ -29,24 +28,12 @@ internal sealed partial class SplicePipe
     private readonly int _readEnd;
     private readonly int _writeEnd;
 
-    /// <summary>The renter's; null while the pipe is idle.</summary>
-    private BufferBudget? _budget;
-
     private SplicePipe(int readEnd, int writeEnd) => (_readEnd, _writeEnd) = (readEnd, writeEnd);
 
     /// <summary>The bytes in it.</summary>
-    public int Count
-    {
-        get;
-        private set
-        {
-            _budget?.AddHeld(value - field);
-            field = value;
-        }
-    }
+    public int Count { get; private set; }
 
-    /// <param name="budget">Is charged for the bytes in the pipe.</param>
-    public static SplicePipe? TryRent(BufferBudget budget)
+    public static SplicePipe? TryRent()
     {
         lock (Idle)
         {
@@ -55,7 +42,6 @@ internal sealed partial class SplicePipe
                 pipe = TryCreate();
             }
 
-            pipe?._budget = budget;
             return pipe;
         }
     }
@@ -67,7 +53,6 @@ internal sealed partial class SplicePipe
         {
             if (Count == 0 && Idle.Count < Math.Min(MaxIdle, _limit))
             {
-                _budget = null;
                 Idle.Push(this);
                 return;
             }

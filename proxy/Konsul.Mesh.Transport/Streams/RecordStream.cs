@@ -33,9 +33,6 @@ internal sealed class RecordStream(Stream inner, BufferBudget budget) : DuplexSt
     /// <summary>Whether records are kept until <see cref="SendAsync"/>, or until there is no room.</summary>
     public bool Gathers { get; set; }
 
-    /// <summary>Awaited after each large read, before TLS copies the data into buffers of its own.</summary>
-    public Func<CancellationToken, ValueTask>? Throttle { get; set; }
-
     public bool HasUnread => _read is not null;
 
     /// <summary>
@@ -136,7 +133,7 @@ internal sealed class RecordStream(Stream inner, BufferBudget budget) : DuplexSt
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<int> ReadAheadAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
-        var read = budget.Pool.RentBlock(Math.Min(_readSize, 2 * budget.CopySize));
+        var read = budget.Pool.RentBlock(Math.Min(_readSize, 2 * budget.ChunkSize));
         var count = await inner.ReadAsync(read.Memory, cancellation);
         if (count == 0)
         {
@@ -146,16 +143,6 @@ internal sealed class RecordStream(Stream inner, BufferBudget budget) : DuplexSt
 
         Resize(count);
         (_read, _start, _end) = (read, 0, count);
-        if (count >= BlockPool.SmallestBlock && budget.IsLimited)
-        {
-            await ((inner as ITlsCarrier)?.WaitForRoomAsync(cancellation) ?? ValueTask.CompletedTask);
-        }
-
-        if (count >= BlockPool.SmallBlock && Throttle is { } throttle)
-        {
-            await throttle(cancellation);
-        }
-
         return Take(buffer);
     }
 

@@ -28,16 +28,15 @@ public class TlsStream : SslStream
 
     /// <param name="inner">Owned.</param>
     public TlsStream(Stream inner, BufferBudget budget)
-        : this(inner, new RecordStream(inner, budget)) => (inner as ITlsCarrier)?.OnSecured();
+        : this(inner, new RecordStream(inner, budget))
+    {
+    }
 
     private TlsStream(Stream inner, RecordStream records)
         : base(records, leaveInnerStreamOpen: false) => (Transport, _records) = (inner, records);
 
     /// <summary>The connection that carries the records.</summary>
     public Stream Transport { get; }
-
-    /// <summary>Can delay bulk data before it is decrypted. Small reads, such as HTTP/2 window updates, always pass.</summary>
-    public Func<CancellationToken, ValueTask>? Throttle { get => _records.Throttle; init => _records.Throttle = value; }
 
     /// <summary>
     /// A hash of the client's Finished message (tls-unique, RFC 5929), which only the two ends of this connection know. To be called after

@@ -88,7 +88,7 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
         static string Seconds(double value) => Math.Max(1, Math.Ceiling(value)).ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>The buffer budget has no room. An upload would keep its connection's buffers while it is drained.</summary>
+    /// <summary>Memory is short. An upload would keep its connection's buffers while it is drained.</summary>
     public static LocalReply Overloaded(IRequestView request, bool hasBody, BufferBudget buffers)
     {
         var closes = hasBody && !request.Connection.IsLink && !HttpProtocol.IsHttp2(request.Protocol);
@@ -121,19 +121,6 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
         }
 
         return Body;
-    }
-
-    /// <summary>The whole response, for a connection that closes without having been served.</summary>
-    public byte[] ToLastHttp1Response()
-    {
-        var headers = new HeaderDictionary();
-        var body = Render(new HeaderDictionaryEditor(headers), isGrpc: false) ?? [];
-        headers.ContentLength = body.Length;
-        headers["Connection"] = "close";
-
-        var fields = string.Concat(headers.Select(header => $"{header.Key}: {header.Value}\r\n"));
-        var head = $"HTTP/1.1 {Status} {ReasonPhrases.GetReasonPhrase(Status)}\r\n{fields}\r\n";
-        return [.. Encoding.ASCII.GetBytes(head), .. body];
     }
 
     /// <summary>The status is the one that a gRPC client derives from the HTTP status, unless the route sets its own.</summary>

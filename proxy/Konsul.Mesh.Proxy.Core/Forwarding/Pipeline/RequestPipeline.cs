@@ -4,7 +4,6 @@ using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Requests;
-using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Transport.Buffers;
 using Konsul.Mesh.Transport.Loops;
 
@@ -16,9 +15,6 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 /// </summary>
 internal abstract class RequestPipeline(ForwardingServices services)
 {
-    /// <summary>So many first windows leave most of an HTTP/2 connection's window to its admitted streams.</summary>
-    private const int MaxQueuedUploads = 16;
-
     public ForwardingServices Services => services;
 
     /// <summary>Has no side effects.</summary>
@@ -30,7 +26,7 @@ internal abstract class RequestPipeline(ForwardingServices services)
 
     /// <returns>The reply for the front end to send; null when the client has its response or is gone.</returns>
     public PooledTask<LocalReply?> ProcessAsync(ProxyRequest request) =>
-        services.Options.Buffers.IsLimited ? AdmitAsync(request) : RunAsync(request);
+        services.Options.Buffers.Pressure == Pressure.None ? RunAsync(request) : RunUnlessHeavyAsync(request);
 
     /// <summary>Runs the stages in order. One that rejects the request returns its reply.</summary>
     public abstract PooledTask<LocalReply?> RunAsync(ProxyRequest request);
@@ -56,44 +52,14 @@ internal abstract class RequestPipeline(ForwardingServices services)
     {
         { Traffic: { } caller } => caller,
         { Listener.Model.Ingress: not null, Remote: IPEndPoint remote } => ClientNetwork.Of(remote.Address),
-        _ => FlowKey.LocalApp,
+        _ => ClientKey.LocalApp,
     };
 
-    /// <summary>A client's flows differ by destination and route, such as <c>GET /orders/{id}</c>.</summary>
-    private static object FlowOf(ProxyRequest request)
-    {
-        var path = request.GetPath(stackalloc char[RouteLimiter.MaxLength]);
-        var route = RouteTemplate.Of(request.Method, path, request.IsGrpc, stackalloc char[RouteLimiter.MaxLength]);
-        return (request.Destination.Cluster?.Model.Config.Name, new string(route));
-    }
-
-    /// <summary>Whether it is an upload that cannot wait. HTTP/2 at an ingress gateway can, because its first window is small.</summary>
-    private bool HoldsData(ProxyRequest request)
-    {
-        if (!request.IsStreamed || request.IsGrpc)
-        {
-            return false;
-        }
-
-        var isIngressHttp2 = request is { Protocol: "HTTP/2", Connection.Listener.Model.Ingress: not null };
-        var hasSmallWindow = isIngressHttp2 && services.Options.FastestLane == Lane.Fast;
-        return !hasSmallWindow || request.Connection.Requests.Count > MaxQueuedUploads;
-    }
-
-    private async PooledTask<LocalReply?> AdmitAsync(ProxyRequest request)
+    private async PooledTask<LocalReply?> RunUnlessHeavyAsync(ProxyRequest request)
     {
         var buffers = services.Options.Buffers;
-        var work = HoldsData(request) ? Work.Upload : Work.Request;
-        if (work == Work.Upload)
+        if (buffers.Calls.TryOpen(ClientOf(request.Connection), request.Destination.Cluster) is not { } call)
         {
-            buffers.Refresh();
-        }
-
-        var entered = buffers.Admission.TryEnter(work)
-            ?? await buffers.Admission.WaitAsync(work, ClientOf(request.Connection), FlowOf(request), request.Aborted);
-        if (entered is not { } admission)
-        {
-            request.Connection.Pending.Gated?.EndRequest();
             return Reject(request, LocalReply.Overloaded(request, request.BodyLength != 0, buffers));
         }
 
@@ -105,12 +71,11 @@ internal abstract class RequestPipeline(ForwardingServices services)
         {
             if (request.TunnelClaims is { } tunnel)
             {
-                tunnel.KeepAdmission(admission, request.Connection.Pending.Gated);
+                tunnel.KeepCall(call);
             }
             else
             {
-                admission.Dispose();
-                request.Connection.Pending.Gated?.EndRequest();
+                call.Dispose();
             }
         }
     }

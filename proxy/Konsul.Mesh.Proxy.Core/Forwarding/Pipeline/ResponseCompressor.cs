@@ -15,7 +15,7 @@ internal sealed class ResponseCompressor(BufferBudget budget)
     public bool TryEnter()
     {
         var open = Interlocked.Increment(ref _open);
-        if (open <= MaxConcurrent && budget.PressureWith((long)open * GzipWriter.StateBytes) < Pressure.Queue)
+        if (open <= MaxConcurrent && budget.HasRoomFor((long)open * GzipWriter.StateBytes))
         {
             return true;
         }

@@ -56,6 +56,15 @@ internal sealed class TcpProxy(
                 return;
             }
 
+            var isShort = budget.Pressure > Pressure.None;
+            using var call = isShort ? budget.Calls.TryOpen(ClientOf(listener, from), cluster) : null;
+            if (isShort && call is null)
+            {
+                traffic.Flag = ResponseFlag.OM;
+                await ConnectReply.SendAsync(replyTo, ConnectReply.Failed);
+                return;
+            }
+
             traffic.Flag = ResponseFlag.UF;
             if (!cluster.Circuit.TryConnection())
             {
@@ -139,6 +148,9 @@ internal sealed class TcpProxy(
         }
     }
 
+    private static object ClientOf(ListenerState listener, EndPoint? from) =>
+        (listener.Model.IsForLocalApp ? null : ClientKey.AddressOf(listener.Model, from)) ?? ClientKey.LocalApp;
+
     private async ValueTask<Stream> ConnectAsync(EndpointState endpoint, PeerCredentials credentials, Stream? client, TcpSession? traffic)
     {
         // A released link stays open until its last stream ends.
@@ -147,11 +159,9 @@ internal sealed class TcpProxy(
         endpoint.Reachability.Watch();
         try
         {
-            var overtakes = (client is TlsStream tls ? tls.Transport : client) is SocketStream { HasOvertaken: true };
             stream = traffic?.UpstreamSni is { } sni && endpoint.Cluster == traffic.Cluster
-                ? await link.Dedicated.DialAsync(
-                    () => endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sni: sni), HasLeft, overtakes)
-                : await link.ConnectTcpAsync(endpoint.Volume.IsLarge, HasLeft, overtakes);
+                ? await link.Dedicated.DialAsync(() => endpoint.DialAsync(credentials, TlsRules.KonsulTcp, default, sni: sni), HasLeft)
+                : await link.ConnectTcpAsync(endpoint.Volume.IsLarge, HasLeft);
             var isConfirmed = await ConnectReply.ReceiveAsync(stream, endpoint.TransportTime);
             traffic?.MayBeDenied = !isConfirmed;
             return stream;

@@ -38,9 +38,6 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
     /// <summary>A read that would take <see cref="Count"/> above this fails.</summary>
     public long MaxBytes { get; set; }
 
-    /// <summary>Where the present attempt writes the body, if reads have to wait for it.</summary>
-    public WriteBehindStream? Output { get; set; }
-
     /// <summary>Whether the request can be sent again from its first byte.</summary>
     public bool CanRewind
     {
@@ -86,7 +83,6 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
     {
         lock (_lock)
         {
-            Output = null;
             _position = _replay.IsStopped ? throw new InvalidOperationException("The request body is no longer buffered.") : 0;
         }
     }
@@ -109,22 +105,12 @@ internal sealed class ReplayableBody(int limit, BufferBudget budget) : ReadOnlyS
         lock (_lock)
         {
             _unread?.Dispose();
-            (_body, _unread, Output) = (null, null, null);
+            (_body, _unread) = (null, null);
             Release();
         }
     }
 
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        Output is { } output ? ReadAfterAsync(output, buffer, cancellationToken) : ReadNowAsync(buffer, cancellationToken);
-
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<int> ReadAfterAsync(WriteBehindStream output, Memory<byte> buffer, CancellationToken cancellation)
-    {
-        var size = await output.WaitAsync();
-        return await ReadNowAsync(buffer[..Math.Min(buffer.Length, size)], cancellation);
-    }
-
-    private ValueTask<int> ReadNowAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (cancellationToken.IsCancellationRequested)
         {

@@ -4,7 +4,6 @@ using Konsul.Mesh.Http.Messages;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Resilience;
-using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Yarp.ReverseProxy.Forwarder;
@@ -14,8 +13,6 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// <summary>The request and response transforms that YARP calls.</summary>
 internal sealed class RequestTransformer(RequestContext context) : HttpTransformer
 {
-    private BufferBudget Buffers => context.Services.Options.Buffers;
-
     public override ValueTask TransformRequestAsync(
         HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix, CancellationToken cancellationToken)
     {
@@ -25,12 +22,6 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
         TrailersAndHints.Attach(context, fields, options);
         var isToPeer = context.Cluster is not null && context.Attempts.Endpoint.Target.Outside is null;
         SetConnectionOptions(proxyRequest, options, isToPeer);
-        if (Buffers.IsLimited && context.Body.Exists && context.RequestHeaders.ContentLength is null or > BlockPool.SmallBlock
-            && proxyRequest.Content is { } content)
-        {
-            options.Body = new WriteBehindUpload(content, context.Body, Buffers);
-        }
-
         options.Fields = fields;
         options.PathAndQuery = context.RawTarget;
         proxyRequest.SetSendOptions(options);
@@ -164,11 +155,6 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
         context.Compressed = GzipContent.For(context, response.Content);
         response.Content = context.Compressed ?? response.Content;
         response.Content = context.OnResponse?.Invoke(response.Content) ?? response.Content;
-        if (Buffers.IsLimited && headers.ContentLength is null or > BlockPool.SmallBlock)
-        {
-            response.Content = new WriteBehindContent(response.Content, context.Http.Response, Buffers);
-        }
-
         return true;
     }
 

@@ -81,10 +81,7 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
         error is ForwarderError.RequestBodyClient or ForwarderError.RequestBodyDestination
         && response is { HasStarted: false, StatusCode: StatusCodes.Status408RequestTimeout or StatusCodes.Status504GatewayTimeout };
 
-    /// <summary>
-    /// YARP blames a failed read on the side that it reads from. But a failing upstream cancels the pending read of the request body, and
-    /// <see cref="WriteBehindStream"/> reports a failed write on the next read.
-    /// </summary>
+    /// <summary>YARP blames a failed read on the side that it reads from, but a failing upstream cancels the read of the body.</summary>
     private static ForwarderError Attribute(ForwarderError error, Exception? cause) => error switch
     {
         ForwarderError.RequestBodyClient when cause is AggregateException
@@ -92,8 +89,6 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
             InnerExceptions:
                 [OperationCanceledException { CancellationToken.IsCancellationRequested: true }, not OperationCanceledException],
         } => ForwarderError.Request,
-        ForwarderError.RequestBodyClient when HasWriteFailed(cause) => ForwarderError.RequestBodyDestination,
-        ForwarderError.ResponseBodyDestination when HasWriteFailed(cause) => ForwarderError.ResponseBodyClient,
         _ => error,
     };
 
@@ -103,6 +98,4 @@ internal sealed class YarpSender(IHttpForwarder forwarder, ProxyEngineOptions op
         var bodyFailure = cause is AggregateException both ? both.InnerException : cause;
         return ExceptionChain.Find<SocketException>(bodyFailure) is not null;
     }
-
-    private static bool HasWriteFailed(Exception? cause) => ExceptionChain.Find<WriteBehindStream.WriteException>(cause) is not null;
 }

@@ -27,16 +27,10 @@ internal sealed class IngressHandler(
     : IConnectionHandler, IDisposable
 {
     private readonly HandshakeLimiter _handshakes = new(options, time);
-    private readonly UploadThrottle _uploads = new(options.Buffers, time);
 
     public bool IsRelayed(SocketStream connection) => balancers.Include(connection);
 
     public Task ReadClientAsync(SocketStream connection) => balancers.ReadClientAsync(connection);
-
-    public FlowKey FlowOf(ListenerModel model, SocketStream client, ReadOnlySpan<byte> firstBytes) =>
-        outbound.FlowOf(model, client, model.TerminatesTls ? [] : firstBytes) with { Client = ClientKey.Of(model, client).Address };
-
-    public void Refuse(SocketStream client, FlowKey flow) => outbound.Refuse(client, flow);
 
     public async Task HandleAsync(ListenerState listener, SocketStream client, PendingConnections.Entry pending)
     {
@@ -115,7 +109,7 @@ internal sealed class IngressHandler(
         Task AuthenticateAsync()
         {
             var own = identity.Current ?? throw new AuthenticationException("No workload certificate has been issued yet.");
-            tls = new IngressTlsStream(client) { Throttle = options.Buffers.IsLimited ? _uploads.PauseAsync : null };
+            tls = new IngressTlsStream(client);
             return tls.AuthenticateAsServerAsync((_, hello, _, _) => ValueTask.FromResult(OptionsFor(hello, own)), null, limit.Token);
         }
 
