@@ -23,7 +23,11 @@ public static class KonsulGrpcExtensions
 
         options.DisposeHttpClient |= options.HttpHandler is null;
         options.HttpHandler = mesh.CreateHandler((SocketsHttpHandler?)options.HttpHandler);
-        GrpcChannelServices.AddTo(options);
+        if (mesh is KonsulMesh real)
+        {
+            GrpcChannelServices.AddTo(options, new GrpcClients(real.Handlers));
+        }
+
         return options;
     }
 }

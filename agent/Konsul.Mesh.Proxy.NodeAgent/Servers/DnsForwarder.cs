@@ -13,6 +13,8 @@ internal sealed class DnsForwarder(ServerClient servers, int capacity, bool pref
     /// <summary>A resolver waits 5 s by default.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
+    private static readonly (bool IsUdp, bool HasEdns)[] Transports = [(false, true), (false, false), (true, true), (true, false)];
+
     private readonly OrderedDictionary<string, byte[]> _last = [];
 
     public async Task<byte[]?> ForwardAsync(byte[] query, bool udp, Func<byte[]?> local)
@@ -20,7 +22,8 @@ internal sealed class DnsForwarder(ServerClient servers, int capacity, bool pref
         // A name ends at the first zero byte; its type and class follow. Byte 11 counts the EDNS record.
         var question = query[HeaderLength..Math.Min(query.Length, Array.IndexOf(query, (byte)0, HeaderLength) + 5)];
         var folded = question.Select((b, i) => i < question.Length - 4 && b is >= (byte)'A' and <= (byte)'Z' ? (byte)(b | 0x20) : b);
-        var key = $"{udp}{query[11]}{Convert.ToBase64String([.. folded])}";
+        var asked = Convert.ToBase64String([.. folded]);
+        var key = KeyOf(udp, hasEdns: query[11] > 0, asked);
         if (!servers.IsOnline && Fallback() is { } known)
             return known;
         if (servers.IsUnreachable)
@@ -48,10 +51,14 @@ internal sealed class DnsForwarder(ServerClient servers, int capacity, bool pref
         {
             lock (_last)
             {
-                return _last.TryGetValue(key, out var kept)
+                // The response to another kind of client serves too, the fullest first. The DNS handler adapts it.
+                string[] keys = [key, .. Transports.Select(transport => KeyOf(transport.IsUdp, transport.HasEdns, asked))];
+                return keys.Select(other => _last.GetValueOrDefault(other)).FirstOrDefault(response => response is not null) is { } kept
                     ? [query[0], query[1], .. kept.AsSpan(2..HeaderLength), .. question, .. kept.AsSpan(HeaderLength + question.Length)]
                     : null;
             }
         }
     }
+
+    private static string KeyOf(bool udp, bool hasEdns, string question) => $"{udp}{hasEdns}{question}";
 }

@@ -23,15 +23,14 @@ internal sealed class GrpcClientSetup<TOptions>(IServiceProvider services) : IPo
         }
 
         var clients = services.GetRequiredService<GrpcClients>();
-        var address = type.GetProperty("Address")?.GetValue(options) as Uri;
-        if (address is not null)
+        if (type.GetProperty("Address")?.GetValue(options) is Uri address)
         {
             clients.Add(name, address);
         }
 
         if (type.GetProperty("ChannelOptionsActions")?.GetValue(options) is ICollection<Action<GrpcChannelOptions>> actions)
         {
-            actions.Add(channel => GrpcChannelServices.AddTo(channel, () => clients.FindDnsService(address)));
+            actions.Add(channel => GrpcChannelServices.AddTo(channel, clients));
         }
     }
 }

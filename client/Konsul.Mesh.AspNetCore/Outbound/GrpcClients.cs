@@ -36,7 +36,7 @@ internal sealed class GrpcClients(MeshHandlers handlers)
     public void Add(string client, Uri address) => _addresses[client] = address;
 
     /// <summary>The service that <c>dns:///NAME</c> names, as an HTTP address; otherwise null. It may wait to join.</summary>
-    public Uri? FindDnsService(Uri? address)
+    public Uri? FindDnsService(Uri address)
     {
         if (address is not { IsAbsoluteUri: true, Scheme: DnsScheme }
             || !Uri.TryCreate($"http:/{address.AbsolutePath}", UriKind.Absolute, out var service)

@@ -118,9 +118,9 @@ internal sealed class DnsHandler
         {
             length = writer.WriteEmpty(query, ResponseCode.ServerFailure, truncated: false, output);
         }
-        else if (response.Length > writer.SizeFor(query, udp))
+        else if (response.Length > writer.SizeFor(query, udp) || (!query.HasEdns && EndsWithOpt(response)))
         {
-            // A kept response may have been for a client with a larger buffer.
+            // A kept response may have been for a client with a larger buffer, or with EDNS.
             length = Shorten(query, response, TimeSpan.Zero, udp, writer, output);
         }
         else
@@ -132,6 +132,9 @@ internal sealed class DnsHandler
         Count(query, output);
         return length;
     }
+
+    /// <summary>Our servers put the OPT record last, and give it no options.</summary>
+    private static bool EndsWithOpt(byte[] response) => response is [.., 0, 0, (byte)RecordType.Opt, _, _, _, _, _, _, 0, 0];
 
     /// <summary>Some instances are as good as all, but a name outside the mesh needs its whole set of records (RFC 2181 9).</summary>
     private int Shorten(in DnsQuery query, byte[] response, TimeSpan age, bool udp, ResponseWriter writer, Span<byte> output)

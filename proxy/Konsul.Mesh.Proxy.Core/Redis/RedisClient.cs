@@ -19,6 +19,7 @@ internal sealed class RedisClient : IAsyncDisposable
     private const string ProbeKind = "probe";
     private static readonly TimeSpan StartupTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DiagnosisInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RedialInterval = TimeSpan.FromSeconds(1);
     private readonly ConcurrentDictionary<string, RedisNode> _nodes = new(StringComparer.Ordinal);
     private readonly RedisOptions _options;
@@ -28,7 +29,6 @@ internal sealed class RedisClient : IAsyncDisposable
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stop = new();
     private readonly RedisProbe? _required;
-    private readonly EvictionWatch _eviction;
     private readonly Task _connecting;
     private Task _following = Task.CompletedTask;
     private RedisConfiguration? _configuration;
@@ -56,7 +56,6 @@ internal sealed class RedisClient : IAsyncDisposable
     {
         (_options, _time, _random, _metrics, _log) = (options, time, random, metrics, log);
         _required = required;
-        _eviction = new EvictionWatch(() => _connection, time);
         _connecting = ConnectAsync();
     }
 
@@ -72,8 +71,8 @@ internal sealed class RedisClient : IAsyncDisposable
 
     public string Addresses => string.Join(',', _options.Addresses);
 
-    /// <inheritdoc cref="EvictionWatch.Policy"/>
-    public string? EvictionPolicy => _eviction.Policy;
+    /// <summary>The policy of a server that may evict keys; null if none does.</summary>
+    public string? EvictionPolicy { get; private set; }
 
     /// <summary>Why Redis is unusable; empty while it is up.</summary>
     public string Error => IsUp ? "" : _reported.Length > 0 ? _reported : _problem.Length > 0 ? _problem : "Redis does not respond.";
@@ -225,7 +224,7 @@ internal sealed class RedisClient : IAsyncDisposable
             using var any = Node(Addresses, _ => ProbeAsync($"{tries++}"));
             await any.ProbeAsync("");
             _isReady = !_stop.IsCancellationRequested;
-            _ = _eviction.RunAsync(_stop.Token);
+            _ = ReviewAsync();
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -247,6 +246,25 @@ internal sealed class RedisClient : IAsyncDisposable
             {
                 await UseAsync(_options.Addresses);
             }
+        }
+    }
+
+    /// <summary>An operator may change what the server allows or evicts while no request uses it.</summary>
+    private async Task ReviewAsync()
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            try
+            {
+                EvictionPolicy = await EvictionPolicies.FindAsync(_connection!);
+            }
+            catch (Exception e) when (RedisNode.IsFailure(e) || e is ObjectDisposedException)
+            {
+                // The circuit breakers report an outage. The last result stays.
+            }
+
+            await Task.Delay(ReviewInterval, _time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await VerifyAsync();
         }
     }
 

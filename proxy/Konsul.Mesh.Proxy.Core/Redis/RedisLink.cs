@@ -41,7 +41,7 @@ internal sealed class RedisLink : IAsyncDisposable
 
     public string Error => _client.Error;
 
-    /// <inheritdoc cref="EvictionWatch.Policy"/>
+    /// <inheritdoc cref="RedisClient.EvictionPolicy"/>
     public string? EvictionPolicy => _client.EvictionPolicy;
 
     /// <summary>Why changed options are not in use yet; otherwise empty.</summary>

@@ -26,11 +26,13 @@ public sealed class GrpcChannelTests(InProcessFixture fixture)
         Assert.Equal($"{pair.WebName}: one", await client.CallAsync("one"));
     }
 
-    [Fact]
-    public async Task OwnChannel_WithRoundRobin_Connects()
+    [Theory]
+    [InlineData("http://")]
+    [InlineData("dns:///")]
+    public async Task OwnChannel_WithRoundRobin_Connects(string scheme)
     {
         await using var pair = await fixture.StartPairAsync(Map, EchoService.AddTo);
-        using var channel = GrpcChannel.ForAddress($"http://{pair.ApiName}", Balance(new()).UseKonsulMeshForGrpc(pair.WebMesh));
+        using var channel = GrpcChannel.ForAddress(scheme + pair.ApiName, Balance(new()).UseKonsulMeshForGrpc(pair.WebMesh));
 
         await channel.ConnectAsync();
 

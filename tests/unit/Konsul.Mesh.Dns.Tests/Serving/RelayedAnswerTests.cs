@@ -50,6 +50,18 @@ public sealed class RelayedAnswerTests
         AssertEveryTargetHasAnAddress(relayed);
     }
 
+    [Fact]
+    public async Task AnswerThatAnAgentKeptForAnEdnsClient_HasNoOptRecordForAnother()
+    {
+        const string Name = "node-10.node.consul";
+        var agent = new DnsFixture(sources: new Agent(WithInstances("dc1").Handle(Message.Query(Name, Message.A, udpSize: 4096))));
+
+        var relayed = await agent.ResolveAsync(Name, Message.A);
+
+        Assert.Equal(["10.0.0.10"], relayed.Sorted);
+        Assert.Null(relayed.Edns);
+    }
+
     private static void AssertEveryTargetHasAnAddress(Message message) => Assert.All(
         message.Answers.Where(record => record.Type == Message.Srv),
         srv => Assert.Contains(message.Additional, address => address.Type == Message.A && address.Name == srv.Data.Split(' ')[3]));

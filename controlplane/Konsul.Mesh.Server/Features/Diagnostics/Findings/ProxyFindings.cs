@@ -97,7 +97,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
         group proxy by (redis.Address, redis.Error) into failed
         select Finding.Error(
             $"{facts.Names(failed)} cannot use Redis at {failed.Key.Address}: {failed.Key.Error}",
-            "Start Redis, or correct `--redis` and its credentials. Until then each limit follows its OnBackendFailure.");
+            "Start Redis, let it run EVAL, or correct `--redis` and its credentials. Until then each limit follows its OnBackendFailure.");
 
     public IEnumerable<Finding> UnreachableApp(IReadOnlyList<ServiceInstance> proxies) =>
         from proxy in proxies
