@@ -1,6 +1,7 @@
 using System.Globalization;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Workloads;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench;
 
@@ -10,7 +11,7 @@ public sealed record BenchOptions
     public static readonly IReadOnlyList<string> AllPairs =
     [
         "konsul", "haproxy-tuned", "haproxy3-tuned", "haproxy-h2", "konsul-rules", "konsul-pipeline", "haproxy-h1", "nginx-h1", "caddy-h2",
-        "yarp-h2", "traefik",
+        "yarp-h2", "traefik", KonsulPair.NameUnlimited, KonsulPair.NameOnSocket,
     ];
 
     /// <summary>How often each pair is measured under each load; the pairs alternate within a round.</summary>
@@ -43,7 +44,8 @@ public sealed record BenchOptions
     public IReadOnlyList<string> Parts { get; init; } =
         ["footprint", "comparison", "failover", "followers", "transfer", "capacity", "state"];
 
-    public IReadOnlyList<string> Pairs { get; init; } = ["konsul", "haproxy-tuned", "haproxy3-tuned", "konsul-pipeline", "traefik"];
+    public IReadOnlyList<string> Pairs { get; init; } =
+        ["konsul", "haproxy-tuned", "haproxy3-tuned", "konsul-pipeline", "traefik", KonsulPair.NameUnlimited, KonsulPair.NameOnSocket];
 
     /// <summary>Whether <c>PAIRS</c> is set.</summary>
     public bool HasNamedPairs { get; init; }
@@ -71,7 +73,7 @@ public sealed record BenchOptions
     public int Connections { get; init; } = 10_000;
 
     /// <summary>The memory limit of each sidecar in the parts that set one.</summary>
-    public int MemoryMebibytes { get; init; } = 64;
+    public int MemoryMebibytes { get; init; } = ProxyLimits.SidecarMebibytes;
 
     /// <summary>How long the edge agent runs.</summary>
     public int Minutes { get; init; } = 20;
@@ -121,6 +123,8 @@ public sealed record BenchOptions
     internal bool Measures(string pair, Workload load) => HasNamedPairs || pair switch
     {
         "konsul-pipeline" => load.IncludesPipeline,
+        KonsulPair.NameUnlimited => load.Name is "get" or "upload-32KB" or "upload-256KB" or "download-1MB",
+        KonsulPair.NameOnSocket => load.Name == "get",
         "traefik" => load.Topology == Topology.Ingress,
         _ => true,
     };

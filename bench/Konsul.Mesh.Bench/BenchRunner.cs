@@ -53,7 +53,7 @@ internal sealed class BenchRunner(BenchOptions options, TimeProvider time, TextW
     {
         var certificates = await MeshCertificates.CreateAsync(Path.Combine(folder, "certificates"), cancel);
         await using var app = await NginxApp.StartAsync(Path.Combine(folder, "app"), time, cancel);
-        var setup = new PairSetup(folder, certificates, app.Port, time);
+        var setup = new PairSetup(folder, certificates, app.Port, time) { AppSocket = NginxApp.SocketIn(Path.Combine(folder, "app")) };
 
         var report = new BenchReport(time.GetUtcNow(), Machine.Describe(), options.Rounds, options.Duration.TotalSeconds)
         {

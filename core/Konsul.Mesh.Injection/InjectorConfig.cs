@@ -35,7 +35,7 @@ public sealed record InjectorConfig
     public JsonObject Resources { get; set; } = new()
     {
         ["requests"] = new JsonObject { ["cpu"] = "100m", ["memory"] = "64Mi" },
-        ["limits"] = new JsonObject { ["memory"] = "128Mi" },
+        ["limits"] = new JsonObject { ["memory"] = "1Gi" },
     };
 
     public string LogLevel { get; set; } = "info";

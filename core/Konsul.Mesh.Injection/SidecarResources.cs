@@ -44,7 +44,8 @@ internal static class SidecarResources
             if (ownRequest > ownLimit)
                 throw new InjectionException($"{requestKey} exceeds {limitKey}");
             var request = ownRequest ?? AtMost(Quantity.Parse(defaults.TextAt("requests", name)), ownLimit);
-            var limit = ownLimit ?? AtLeast(Quantity.Parse(defaults.TextAt("limits", name)), request);
+            var usualLimit = Quantity.Parse(defaults.TextAt("limits", name));
+            var limit = ownLimit ?? AtLeast(AtMost(usualLimit, AtLeast(RoomFor(name, request, pod, context), needed)), request);
             (request, limit) = Fit(name, request, limit, needed, context);
             if (request is not null)
                 resources.EnsureObject("requests")[name] = Quantity.Format(name, request.Value);
@@ -55,10 +56,18 @@ internal static class SidecarResources
         return resources;
     }
 
+    /// <summary>The highest limit that neither raises the request nor gets the pod refused; null if the LimitRanges set none.</summary>
+    private static decimal? RoomFor(string name, decimal? request, JsonObject pod, InjectionContext context)
+    {
+        var ofApp = pod.ObjectsAt("spec", "containers").Sum(container => Quantity.Parse(container.TextAt("resources", "limits", name)));
+        var byPod = RangeValues(context, "Pod", "max", name).Min() - ofApp;
+        var byRatio = RangeValues(context, "Container", "maxLimitRequestRatio", name).Min() * request;
+        return AtMost(byPod ?? byRatio, byRatio);
+    }
+
     private static (decimal? Request, decimal? Limit) Fit(
         string name, decimal? request, decimal? limit, decimal needed, InjectionContext context)
     {
-        var ranges = context.LimitRanges.SelectMany(range => range.ObjectsAt("spec", "limits")).ToList();
         var (min, max) = (Values("Container", "min").Max(), Values("Container", "max").Min());
         var ratio = Values("Container", "maxLimitRequestRatio").Min();
         var needsLimit = (max ?? ratio ?? Values("Pod", "max").Min()) is not null || HasQuota($"limits.{name}");
@@ -68,10 +77,14 @@ internal static class SidecarResources
         (request, limit) = (AtMost(AtLeast(request, min), max), AtMost(AtLeast(limit, min), max));
         return (ratio >= 1 ? AtLeast(request, limit / ratio) : request, limit);
 
-        IEnumerable<decimal?> Values(string type, string field) =>
-            ranges.Where(range => range.TextAt("type") == type).Select(range => Quantity.Parse(range.TextAt(field, name)));
+        IEnumerable<decimal?> Values(string type, string field) => RangeValues(context, type, field, name);
         bool HasQuota(string key) => context.ResourceQuotas.Any(quota => quota.At("spec", "hard", key) is not null);
     }
+
+    private static IEnumerable<decimal?> RangeValues(InjectionContext context, string type, string field, string name) =>
+        context.LimitRanges.SelectMany(range => range.ObjectsAt("spec", "limits"))
+            .Where(range => range.TextAt("type") == type)
+            .Select(range => Quantity.Parse(range.TextAt(field, name)));
 
     private static decimal? AtLeast(decimal? value, decimal? min) => value < min ? min : value;
 

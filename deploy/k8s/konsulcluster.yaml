@@ -13,7 +13,7 @@ spec:
     sidecar:
       resources:
         requests: {cpu: 100m, memory: 64Mi}
-        limits: {memory: 128Mi}
+        limits: {memory: 1Gi}
   mesh:
     enabled: true
     mTLS: true

@@ -16,7 +16,6 @@ fi
 run_mode() { step "$1" env NO_BUILD=1 "$2" eng/test/xunit.sh $project -- -trait- Suite=long; }
 
 run_mode unlimited PROXY_LIMITS=none
-run_mode constrained KONSUL_CONSTRAINED=1
 run_mode general-path KONSUL_FASTEST_LANE=pipeline
 run_mode http2 KONSUL_KMUX=false
 run_mode thread-pool KONSUL_EVENT_LOOPS=0

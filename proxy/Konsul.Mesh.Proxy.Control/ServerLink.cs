@@ -101,7 +101,7 @@ internal sealed class ServerLink : IDisposable
     /// <param name="socketPath">If set, it is dialed instead of <paramref name="server"/>.</param>
     public static ValueTask<Stream> ConnectAsync(
         DnsEndPoint server, string? socketPath, TimeProvider time, CancellationToken cancellation) =>
-        socketPath is null ? ConnectAsync(server, time, cancellation) : ConnectAsync(socketPath, cancellation);
+        socketPath is null ? ConnectAsync(server, time, cancellation) : UnixSockets.ConnectAsync(socketPath, cancellation);
 
     /// <param name="request">Its address is replaced by this server's and <paramref name="rawTarget"/>.</param>
     /// <param name="rawTarget">The exact path and query; '%2F' is preserved.</param>
@@ -162,23 +162,6 @@ internal sealed class ServerLink : IDisposable
     {
         _channel.Dispose();
         _http.Dispose();
-    }
-
-    private static async ValueTask<Stream> ConnectAsync(string path, CancellationToken cancellation)
-    {
-        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        try
-        {
-            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), cancellation);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch (Exception e)
-        {
-            socket.Dispose();
-            if (e is SocketException)
-                throw new IOException(File.Exists(path) ? $"{path}: {e.Message}" : $"{path} does not exist", e);
-            throw;
-        }
     }
 
     /// <summary>In random order, so that reconnecting can get away from a server that accepts but does not work.</summary>

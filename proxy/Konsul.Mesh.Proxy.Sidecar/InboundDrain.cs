@@ -31,9 +31,10 @@ internal sealed class InboundDrain(ProgramContext context, SidecarState state, F
         try
         {
             // The last third of the timeout is left for requests in flight.
-            while (snapshot() is { Gateway: null, Clusters.Count: > 0, Inbound.LocalPort: > 0 and var port }
+            while (snapshot() is { Gateway: null, Clusters.Count: > 0, Inbound: { } app }
+                && (app.LocalPort > 0 || app.SocketPath is not null)
                 && time.GetElapsedTime(started) < timeout * 2 / 3
-                && await AppProbe.CheckAsync(port, time, context.Drain.Draining) is null)
+                && await AppProbe.CheckAsync(app.LocalPort, app.SocketPath, time, context.Drain.Draining) is null)
             {
                 await Task.Delay(PollInterval, time, context.Drain.Draining);
             }

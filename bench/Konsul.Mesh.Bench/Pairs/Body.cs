@@ -11,6 +11,8 @@ internal sealed record Body(string Name, string Path, byte[] Bytes)
 
     public static readonly Body Huge = new("100 KB", "/huge", Pattern(100 * 1024));
 
+    public static readonly Body Download = new("1 MB", "/download", Pattern(1024 * 1024));
+
     /// <summary>The response to any request under its path, sent after the request body has been read.</summary>
     public static readonly Body Api =
         new("JSON", "/api/", [.. "{\"id\":48213,\"status\":\"shipped\",\"note\":\""u8, .. Pattern(470), .. "\"}"u8]);

@@ -11,6 +11,11 @@ internal sealed class KonsulPair : ProxyPair
     /// <summary>The pair of another build, measured in turns with this one.</summary>
     public const string NameBefore = "konsul-before";
 
+    public const string NameUnlimited = "konsul-unlimited";
+
+    /// <summary>The pair that reaches its app over a Unix socket.</summary>
+    public const string NameOnSocket = "konsul-socket";
+
     public const string HttpDefaults = """{"Kind":"service-defaults","Name":"api","Protocol":"http"}""";
 
     /// <summary>Typical rules for a service. None rejects a benchmark request.</summary>
@@ -46,7 +51,7 @@ internal sealed class KonsulPair : ProxyPair
     /// <param name="hasRules">Whether the service has <see cref="Rules"/>.</param>
     public static async Task<KonsulPair> StartAsync(
         string bin, PairSetup setup, KonsulServer? server, CancellationToken cancel, string name = "konsul", string protocol = "http",
-        string[]? arguments = null, bool hasRules = false)
+        string[]? arguments = null, bool hasRules = false, bool usesSocket = false)
     {
         protocol = setup.Topology == Topology.Grpc ? "grpc" : protocol;
         var own = server is null;
@@ -70,7 +75,7 @@ internal sealed class KonsulPair : ProxyPair
             var gateways = new KonsulGateways(bin, setup, server, arguments ?? []);
             api = setup.Topology == Topology.Egress
                 ? await gateways.StartTerminatingAsync(cancel)
-                : await StartSidecarAsync("api", setup.AppPort);
+                : await StartSidecarAsync("api", setup.AppPort, usesSocket ? ["--service-socket", setup.AppSocket!] : []);
             web = setup.Topology switch
             {
                 Topology.Ingress => await gateways.StartIngressAsync(outbound, cancel),

@@ -26,10 +26,12 @@ internal sealed class NginxApp : IAsyncDisposable
 
     public int Port { get; }
 
+    public static string SocketIn(string folder) => Path.Combine(folder, "app.sock");
+
     public static async Task<NginxApp> StartAsync(string folder, TimeProvider time, CancellationToken cancel)
     {
         Directory.CreateDirectory(folder);
-        foreach (var body in new[] { Body.Small, Body.Chunked, Body.Large, Body.Huge })
+        foreach (var body in new[] { Body.Small, Body.Chunked, Body.Large, Body.Huge, Body.Download })
         {
             await File.WriteAllBytesAsync(Path.Combine(folder, body.Path[1..]), body.Bytes, cancel);
         }
@@ -41,6 +43,7 @@ internal sealed class NginxApp : IAsyncDisposable
                 sendfile_max_chunk 128k;
                 server {
                     listen 127.0.0.1:{{port}} backlog=4096;
+                    listen unix:{{SocketIn(folder)}} backlog=4096;
                     root {{folder}};
                     error_page 405 =200 $uri; # a POST gets the same body
                     location = {{Body.Chunked.Path}} { ssi on; ssi_types *; } # what is filtered has no known length

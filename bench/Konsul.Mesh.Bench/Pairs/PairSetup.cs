@@ -8,6 +8,9 @@ internal sealed record PairSetup(string Folder, MeshCertificates Certificates, i
 {
     public Topology Topology { get; init; }
 
+    /// <summary>A Unix socket on which the app listens too.</summary>
+    public string? AppSocket { get; init; }
+
     /// <summary>One of <see cref="HaProxyBuild"/>.</summary>
     public string HaProxy { get; init; } = HaProxyBuild.Host;
 

@@ -25,6 +25,10 @@ internal static class PairStarter
         "konsul-pipeline" =>
             await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel, pair, arguments: ["--fastest-lane", "pipeline"]),
         "konsul-rules" => await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel, pair, hasRules: true),
+        KonsulPair.NameUnlimited =>
+            await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair) with { Limits = ProxyLimits.None }, null, cancel, pair),
+        KonsulPair.NameOnSocket =>
+            await KonsulPair.StartAsync(options.KonsulBin, setup.For(pair), null, cancel, pair, usesSocket: true),
         KonsulPair.NameBefore => await KonsulPair.StartAsync(options.Before, setup.For(pair), null, cancel, pair),
         "haproxy-h2" => HaProxyPair.Start(setup.For(pair), "h2"),
         "haproxy-tuned" => HaProxyPair.Start(setup.For(pair), "tuned"),

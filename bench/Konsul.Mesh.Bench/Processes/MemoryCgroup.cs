@@ -10,7 +10,7 @@ internal sealed class MemoryCgroup : IDisposable
 
     /// <param name="bin">The folder with the program.</param>
     /// <param name="folder">Where <see cref="Bin"/> is created.</param>
-    public MemoryCgroup(string bin, string folder, int mebibytes, string program = "konsul-proxy")
+    public MemoryCgroup(string bin, string folder, int? mebibytes, string program = "konsul-proxy")
     {
         var name = $"konsul-bench-{Guid.NewGuid():N}";
         var own = File.ReadLines("/proc/self/cgroup").Select(l => l.Split(':', 3)).FirstOrDefault(f => f[1] == "memory")?[2];
@@ -22,9 +22,13 @@ internal sealed class MemoryCgroup : IDisposable
             throw new BenchException("memory cgroups need root");
         }
 
-        LimitBytes = mebibytes * 1024L * 1024;
+        LimitBytes = (mebibytes ?? 0) * 1024L * 1024;
         Directory.CreateDirectory(_path);
-        File.WriteAllText($"{_path}/{(_isV1 ? "memory.limit_in_bytes" : "memory.max")}", $"{mebibytes}M");
+        if (mebibytes is not null)
+        {
+            File.WriteAllText($"{_path}/{(_isV1 ? "memory.limit_in_bytes" : "memory.max")}", $"{mebibytes}M");
+        }
+
         if (_isV1)
         {
             // v1 counts socket buffers separately, and only once they have a limit.

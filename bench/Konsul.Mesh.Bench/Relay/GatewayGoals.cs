@@ -12,27 +12,40 @@ namespace Konsul.Mesh.Bench.Relay;
 internal static class GatewayGoals
 {
     private const int Download = 128 * 1024 * 1024;
+    private const string OwnAddress = "198.51.100.1";
+    private const string PeerAddress = "198.51.100.2";
 
-    public static async Task<IReadOnlyList<GoalRow>> RunAsync(PartRun run, string address, CancellationToken cancel)
+    /// <summary>
+    /// The arguments of <c>ip</c> that make each address the source of connections to the other. A proxy gives smaller buffers to a peer
+    /// on its own address, which a real gateway does not have.
+    /// </summary>
+    public static IEnumerable<string> Setup =>
+    [
+        $"address add {OwnAddress} dev lo", $"address add {PeerAddress} dev lo",
+        $"route replace table local local {OwnAddress} dev lo src {PeerAddress}",
+        $"route replace table local local {PeerAddress} dev lo src {OwnAddress}",
+    ];
+
+    public static async Task<IReadOnlyList<GoalRow>> RunAsync(PartRun run, bool isInNamespace, CancellationToken cancel)
     {
+        var (address, backend) = isInNamespace ? (OwnAddress, PeerAddress) : ("127.0.0.1", "127.0.0.1");
         if (!HaProxyBuild.Installed(run.Options).Any())
         {
             throw new BenchException("haproxy is not installed");
         }
 
         var name = $"api.default.dc1.internal.{await run.Server.TrustDomainAsync(cancel)}";
-        using var load = await PassthroughLoad.StartAsync(IPAddress.Parse(address), name);
-        await run.Server.RegisterAsync("api", "api", FreePorts.Next(), [], cancel, load.Port, address);
+        using var load = await PassthroughLoad.StartAsync(IPAddress.Parse(address), IPAddress.Parse(backend), name);
+        await run.Server.RegisterAsync("api", "api", FreePorts.Next(), [], cancel, load.Port, backend);
         var peers = HaProxyBuild.Installed(run.Options).SelectMany(_ => new[] { false, true }, (program, splices) => (program, splices));
-        int[] ports = [FreePorts.Next(), .. peers.Select(_ => FreePorts.Next())];
-        await using var konsul = (await KonsulSidecar.StartGatewayAsync(
-            run.Options.KonsulBin, run.Folder, "border", run.Server,
-            ["--kind", "mesh", "--service", "border", "--listen", $"{address}:{ports[0]}"], run.Time, cancel)).Process;
+        int[] ports = [FreePorts.Next(), FreePorts.Next(), .. peers.Select(_ => FreePorts.Next())];
+        await using var unlimited = await StartKonsulAsync("unlimited", ports[1], ProxyLimits.None);
+        await using var konsul = await StartKonsulAsync("border", ports[0], ProxyLimits.Default);
         await using var started = new DisposableList();
-        List<ProgramProcess> gateways = [konsul];
-        foreach (var ((program, splices), port) in peers.Zip(ports[1..]))
+        List<ProgramProcess> gateways = [konsul, unlimited];
+        foreach (var ((program, splices), port) in peers.Zip(ports[2..]))
         {
-            gateways.Add(started.Add(StartHaProxy(program, run.Folder, address, port, name, load.Port, splices)));
+            gateways.Add(started.Add(StartHaProxy(program, run.Folder, address, port, name, $"{backend}:{load.Port}", splices)));
         }
 
         foreach (var (gateway, port) in gateways.Zip(ports))
@@ -52,6 +65,14 @@ internal static class GatewayGoals
             .. await CompareAsync("connection", "us", 1, PassthroughLoad.Clients, bytes: 0, goal: 1.2),
         ];
 
+        async Task<ProgramProcess> StartKonsulAsync(string service, int port, ProxyLimits limits)
+        {
+            run.Server.ProxyLimits = limits;
+            string[] role = ["--kind", "mesh", "--service", service, "--listen", $"{address}:{port}"];
+            var bin = run.Options.KonsulBin;
+            return (await KonsulSidecar.StartGatewayAsync(bin, run.Folder, service, run.Server, role, run.Time, cancel)).Process;
+        }
+
         async Task<GoalRow[]> CompareAsync(string per, string unit, double scale, int clients, int bytes, double goal)
         {
             var costs = gateways.Select(_ => new List<double>()).ToArray();
@@ -65,17 +86,18 @@ internal static class GatewayGoals
             }
 
             var title = $"mesh gateway, CPU per {per}";
-            var best = costs[1..].MinBy(c => Spread.Of(c).Median)!;
+            var best = costs[2..].MinBy(c => Spread.Of(c).Median)!;
             return
             [
                 new GoalRow(title, Spread.Of(costs[0].Zip(best, (own, other) => own / other)), goal),
+                new GoalRow($"{title}, against no memory limit", Spread.Of(costs[0].Zip(costs[1], (own, other) => own / other)), 1.1),
                 .. gateways.Zip(costs, (g, cost) => new GoalRow($"{title}, {g.Name}", Spread.Of(cost), null, Unit: unit)),
             ];
         }
     }
 
     private static ProgramProcess StartHaProxy(
-        string program, string folder, string address, int port, string serverName, int backend, bool splices)
+        string program, string folder, string address, int port, string serverName, string backend, bool splices)
     {
         var path = Path.Combine(folder, $"passthrough-{port}.cfg");
         File.WriteAllText(path, $$"""
@@ -100,7 +122,7 @@ internal static class GatewayGoals
               tcp-request content accept if { req.ssl_hello_type 1 }
               use_backend api if { req.ssl_sni -i {{serverName}} }
             backend api
-              server api {{address}}:{{backend}}
+              server api {{backend}}
 
             """);
         var name = $"{program} {(splices ? "splicing" : "copying")}";

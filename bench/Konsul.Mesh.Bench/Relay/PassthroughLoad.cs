@@ -21,10 +21,10 @@ internal sealed class PassthroughLoad : IDisposable
     private readonly IPAddress _address;
     private readonly byte[] _hello;
 
-    private PassthroughLoad(IPAddress address, byte[] hello)
+    private PassthroughLoad(IPAddress gateway, IPAddress backend, byte[] hello)
     {
-        (_address, _hello) = (address, hello);
-        _listener.Bind(new IPEndPoint(_address, 0));
+        (_address, _hello) = (gateway, hello);
+        _listener.Bind(new IPEndPoint(backend, 0));
         _listener.Listen();
         for (var i = 0; i < 2 * Clients; i++)
         {
@@ -36,7 +36,7 @@ internal sealed class PassthroughLoad : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndPoint!).Port;
 
-    public static async Task<PassthroughLoad> StartAsync(IPAddress address, string serverName)
+    public static async Task<PassthroughLoad> StartAsync(IPAddress gateway, IPAddress backend, string serverName)
     {
         using var recorded = new HelloRecorder();
         await using var tls = new SslStream(recorded);
@@ -49,7 +49,7 @@ internal sealed class PassthroughLoad : IDisposable
             // The recorder ends the connection after the ClientHello.
         }
 
-        return new PassthroughLoad(address, recorded.ToArray());
+        return new PassthroughLoad(gateway, backend, recorded.ToArray());
     }
 
     /// <summary>Runs <paramref name="clients"/> loops that each open a connection, download so many bytes and close it.</summary>

@@ -56,7 +56,7 @@ internal static class RelayGoals
         // Loopback has this by default. Without it the gateways' time goes to searching for a free port.
         await File.WriteAllTextAsync("/proc/sys/net/ipv4/tcp_tw_reuse", "1");
         PacketDelay.Start(WanGoals.RoundTrip, time);
-        foreach (var command in PacketDelay.Setup)
+        foreach (var command in PacketDelay.Setup.Concat(GatewayGoals.Setup))
         {
             if (await Tool.RunAsync("ip", command.Split(' '), TimeSpan.FromSeconds(10), default) is { ExitCode: not 0 } failed)
             {
@@ -71,7 +71,7 @@ internal static class RelayGoals
 
     private static async Task<IReadOnlyList<GoalRow>> MeasureAsync(PartRun run, bool isInNamespace, CancellationToken cancel) =>
     [
-        .. await GatewayGoals.RunAsync(run, isInNamespace ? PacketDelay.Local : "127.0.0.1", cancel),
+        .. await GatewayGoals.RunAsync(run, isInNamespace, cancel),
         .. await WanGoals.RunAsync(run, isInNamespace, cancel),
     ];
 

@@ -1,3 +1,4 @@
+using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Workloads;
 
 namespace Konsul.Mesh.Bench.Report;
@@ -17,6 +18,7 @@ internal static class PairGoals
         new("mix", "HTTP/1.1 mix: on the fast path, inbound", r => r.InboundPaths?.FastPercent, 99, IsPercent: true),
         .. WorkloadCatalog.Components.Select(c => new Goal(c.Name, $"single load, {c.Name}: CPU", r => r.CpuRatio, 1.03)),
         new("get", "single load, get: CPU", r => r.CpuRatio, 1.05),
+        new("get", "single load, get, with a Unix socket to the app: CPU", r => r.CpuRatio, 0.7, KonsulPair.NameOnSocket),
         new("light", "200 calls per second: CPU", r => r.CpuRatio, 1.04),
         new("large-headers", "12 KB of cookies and tokens: CPU", r => r.CpuRatio, 1.01),
         new("64x34B", "single load, bare GET: CPU", r => r.CpuRatio, 1.05),
@@ -36,8 +38,25 @@ internal static class PairGoals
         new("64x34B", "forced through YARP, bare GET: CPU", r => r.CpuRatio, null, Pipeline),
     ];
 
-    /// <summary>A row for each goal whose load was measured.</summary>
-    public static IEnumerable<GoalRow> Of(IReadOnlyList<ReportRow> rows) =>
+    /// <summary>The CPU of the default pair under a load, against that of one of its own kind.</summary>
+    private static readonly (string Name, string Load, string OtherLoad, string OtherPair, double Limit)[] AmongOwn =
+    [
+        ("upload of 32 KB, against no memory limit", "upload-32KB", "upload-32KB", KonsulPair.NameUnlimited, 1.1),
+        ("upload of 256 KB, against no memory limit", "upload-256KB", "upload-256KB", KonsulPair.NameUnlimited, 1.1),
+        ("download of 1 MB, against no memory limit", "download-1MB", "download-1MB", KonsulPair.NameUnlimited, 1.1),
+        ("HTTP/1.0, against HTTP/1.1 on a new connection", "http1.0", "close", "konsul", 1.3),
+        ("a header in UTF-8, against none", "utf8", "get", "konsul", 1.3),
+        ("80 headers, against 60", "80-headers", "60-headers", "konsul", 1.5),
+    ];
+
+    /// <summary>A row for each goal whose loads were measured.</summary>
+    public static IEnumerable<GoalRow> Of(IReadOnlyList<ReportRow> rows) => AgainstHaProxy(rows).Concat(
+        from goal in AmongOwn
+        from row in rows.Where(r => r.Load == goal.Load && r.Pair == "konsul")
+        from other in rows.Where(r => r.Load == goal.OtherLoad && r.Pair == goal.OtherPair)
+        select new GoalRow($"{goal.Name}: CPU", Spread.Of([row.CpuPerRequest.Median / other.CpuPerRequest.Median]), goal.Limit));
+
+    private static IEnumerable<GoalRow> AgainstHaProxy(IReadOnlyList<ReportRow> rows) =>
         from goal in All
         from row in rows
         where row.Load == goal.Load && row.Pair == goal.Pair

@@ -2,7 +2,6 @@ using System.Globalization;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.Bench.Workloads;
-using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 
@@ -44,20 +43,18 @@ internal static class MemoryFigures
     public static async Task<IReadOnlyList<GoalRow>> GoalsAsync(PartRun run, CancellationToken cancel)
     {
         var options = run.Options;
-        var few = await MeasureAsync(64, options.Duration, ProxyLimits.Default);
+        var few = await MeasureAsync(64, options.Duration);
 
-        // So many connections do not fit the chart's limit.
-        var many = await MeasureAsync(options.Connections, options.Duration + TimeSpan.FromSeconds(3), ProxyLimits.None);
+        var many = await MeasureAsync(options.Connections, options.Duration + TimeSpan.FromSeconds(3));
         double? goalOfMany = options.Connections == 10_000 ? 150 : null;
         return
         [
             .. few.Select(row => new GoalRow(row.Name, row.Value, 32, Unit: row.Unit)),
-            .. many.Select(row => new GoalRow($"{row.Name}, no limit", row.Value, goalOfMany, Unit: row.Unit)),
+            .. many.Select(row => new GoalRow(row.Name, row.Value, goalOfMany, Unit: row.Unit)),
         ];
 
-        Task<FigureRow[]> MeasureAsync(int connections, TimeSpan duration, ProxyLimits limits)
+        Task<FigureRow[]> MeasureAsync(int connections, TimeSpan duration)
         {
-            run.Server.ProxyLimits = limits;
             var own = run with { Folder = Path.Combine(run.Folder, $"{connections}") };
             return PairFigures.RunAsync(own, (pairs, _) => BusyAsync(pairs, connections, options.Rounds, duration, cancel), cancel);
         }

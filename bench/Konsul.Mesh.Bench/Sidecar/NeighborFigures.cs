@@ -16,7 +16,7 @@ internal static class NeighborFigures
     public static IEnumerable<Part> Parts => Enum.GetValues<NeighborRoute>()
         .Select(route => new Part($"neighbors-{route}".ToLowerInvariant(), [], (run, cancel) => RunAsync(run, route, cancel))
         {
-            OwnLimits = NeighborSetup.DefaultLimits.ToString(),
+            OwnLimits = ProxyLimits.Default.ToString(),
         });
 
     private static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, NeighborRoute route, CancellationToken cancel)

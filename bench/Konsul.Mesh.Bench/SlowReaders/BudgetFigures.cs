@@ -15,7 +15,8 @@ internal static class BudgetFigures
     private static async Task<IReadOnlyList<FigureRow>> RunAsync(PartRun run, SlowReaderCase test, CancellationToken cancel)
     {
         var limit = run.Options.MemoryMebibytes;
-        var result = await new SlowReaderRun(run, test) { SidecarMebibytes = limit, GatewayMebibytes = limit }.MeasureAsync(cancel);
+        var result = await new SlowReaderRun(run, test) { Mebibytes = limit }.MeasureAsync(cancel);
+        var unlimited = await new SlowReaderRun(run, test) { Mebibytes = null }.MeasureAsync(cancel);
         ProxyUsage[] proxies = [result.Source, result.Destination];
         return
         [
@@ -27,9 +28,12 @@ internal static class BudgetFigures
             Row("slowest in the same flow", "s", result.SameFlow.Max(call => call.Duration.TotalSeconds), null),
             Row("source peak, with sockets", "MiB", result.Source.PeakBytes / Mebibyte, $"< {limit}"),
             Row("destination peak, with sockets", "MiB", result.Destination.PeakBytes / Mebibyte, $"< {limit}"),
-            Row("CPU of both", "s", proxies.Sum(proxy => proxy.CpuSeconds), null),
+            Row("CPU of both", "s", CpuOf(result), null),
+            Row("CPU against no limit", "", CpuOf(result) / CpuOf(unlimited), "<= 1.25"),
             Row("duration", "s", result.Duration.TotalSeconds, null),
         ];
+
+        static double CpuOf(SlowReaderResult measured) => measured.Source.CpuSeconds + measured.Destination.CpuSeconds;
 
         FigureRow Row(string figure, string unit, double value, string? wanted) =>
             new($"{test.Name}: {figure}", unit, Spread.Of([value]), wanted);

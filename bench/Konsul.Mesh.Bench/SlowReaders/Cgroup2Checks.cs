@@ -8,7 +8,7 @@ using Konsul.Mesh.TestKit.Processes;
 namespace Konsul.Mesh.Bench.SlowReaders;
 
 /// <summary>
-/// The checks of eng/suites/cgroup2.sh, which runs them in a virtual machine: slow readers at the Helm chart's memory limits. Each prints
+/// The checks of eng/suites/cgroup2.sh, which runs them in a virtual machine: slow readers at 256 MiB. Each prints
 /// one line that starts with "passed:" or "failed:".
 /// </summary>
 internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, TextWriter output)
@@ -16,8 +16,6 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
     /// <summary>Followed by the address that stands for another host, and the names of the cases.</summary>
     public const string Command = "cgroup2";
 
-    private const int SidecarMebibytes = 64;
-    private const int GatewayMebibytes = 256;
     private const int ServerMebibytes = 512;
     private const int Mebibyte = 1024 * 1024;
     private const long UnlimitedHeapReservation = 256L * 1024 * Mebibyte;
@@ -82,8 +80,7 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
         var pressuresBefore = CountTcpMemoryPressures();
         var result = await new SlowReaderRun(run, test)
         {
-            SidecarMebibytes = SidecarMebibytes,
-            GatewayMebibytes = GatewayMebibytes,
+            Mebibytes = ProxyLimits.FloodMebibytes,
             PeerAddress = peerAddress,
 
             // The clients and both proxies may share one emulated core, on which 300 handshakes outlast the default timeouts.
@@ -93,17 +90,17 @@ internal sealed class Cgroup2Checks(BenchOptions options, TimeProvider time, Tex
         var slowestCall = result.SmallCalls.Max(call => call.Duration).TotalSeconds;
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"""
             {test.Name}: {result.Duration.TotalSeconds:0} s; {result.SmallCalls.Length} small calls, slowest {slowestCall:0.0} s
+              transfers:   {string.Join(", ", result.Transfers.CountBy(outcome => outcome).Select(o => $"{o.Value} {o.Key}"))}
               source:      {Describe(result.Source)}
               destination: {Describe(result.Destination)}
             """), cancel);
 
+        // The flooding client may lose its own calls.
         List<string> problems =
         [
             .. ProblemsOf(test.IsIngress ? "the gateway" : "the source sidecar", result.Source),
             .. ProblemsOf("the destination sidecar", result.Destination),
-            .. FailuresOf("transfers", result.Transfers),
             .. FailuresOf("small calls", result.SmallCalls.Select(call => call.Outcome)),
-            .. FailuresOf("calls in the same flow", result.SameFlow.Select(call => call.Outcome)),
         ];
         if (CountTcpMemoryPressures() > pressuresBefore)
         {

@@ -15,7 +15,7 @@ internal sealed class LimitedProxy(MemoryCgroup cgroup, KonsulSidecar proxy, lon
 
     /// <param name="start">Starts the konsul-proxy of the given folder.</param>
     public static async Task<LimitedProxy> StartAsync(
-        PartRun run, int mebibytes, Func<string, Task<KonsulSidecar>> start, CancellationToken cancel)
+        PartRun run, int? mebibytes, Func<string, Task<KonsulSidecar>> start, CancellationToken cancel)
     {
         var cgroup = new MemoryCgroup(run.Options.KonsulBin, run.Folder, mebibytes);
         KonsulSidecar? proxy = null;

@@ -23,24 +23,25 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
     private readonly int _entryPort = FreePorts.Next();
     private readonly int _otherEntryPort = FreePorts.Next();
 
-    public required int SidecarMebibytes { get; init; }
-
-    public required int GatewayMebibytes { get; init; }
+    /// <summary>The limit of each proxy; null for none.</summary>
+    public required int? Mebibytes { get; init; }
 
     /// <summary>Whether the proxies wait longer for connections and handshakes than they do by default.</summary>
     public bool HasLongTimeouts { get; init; }
 
-    /// <summary>Where the called sidecar and the gateway listen. Proxies size the buffers of loopback sockets differently.</summary>
+    /// <summary>Where the called sidecar and the gateway listen.</summary>
     public string PeerAddress { get; init; } = "127.0.0.1";
 
-    private string Callee => $"api-{test.Name}";
+    private string Suffix => $"{test.Name}-{Mebibytes ?? 0}";
 
-    private string Caller => $"web-{test.Name}";
+    private string Callee => $"api-{Suffix}";
 
-    private string OtherCallee => $"other-{test.Name}";
+    private string Caller => $"web-{Suffix}";
 
-    /// <summary>A sidecar tells its app's connections apart by their route. Without HTTP/1.1 only the destination is left.</summary>
-    private bool HasOtherCallee => !test.IsIngress && test.Protocol != "http";
+    private string OtherCallee => $"other-{Suffix}";
+
+    /// <summary>A sidecar tells its app's calls apart by their destination.</summary>
+    private bool HasOtherCallee => !test.IsIngress;
 
     private string[] TimeoutOptions => HasLongTimeouts ? ["--handshake-timeout", LongTimeout] : [];
 
@@ -104,7 +105,7 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
             .. test.SidecarOptions, .. TimeoutOptions, .. more,
         ];
         return LimitedProxy.StartAsync(
-            run, SidecarMebibytes, bin => KonsulSidecar.StartAsync(bin, run.Folder, service, run.Server, role, run.Time, cancel), cancel);
+            run, Mebibytes, bin => KonsulSidecar.StartAsync(bin, run.Folder, service, run.Server, role, run.Time, cancel), cancel);
     }
 
     private async Task<LimitedProxy> StartIngressAsync(CancellationToken cancel)
@@ -124,7 +125,7 @@ internal sealed class SlowReaderRun(PartRun run, SlowReaderCase test)
         await run.Server.PutAsync("config", gateway, cancel);
 
         string[] role = ["--kind", "ingress", "--service", Caller, "--listen", "0.0.0.0", .. TimeoutOptions];
-        return await LimitedProxy.StartAsync(run, GatewayMebibytes, StartAsync, cancel);
+        return await LimitedProxy.StartAsync(run, Mebibytes, StartAsync, cancel);
 
         Task<KonsulSidecar> StartAsync(string bin) =>
             KonsulSidecar.StartGatewayAsync(bin, run.Folder, Caller, run.Server, role, run.Time, cancel);

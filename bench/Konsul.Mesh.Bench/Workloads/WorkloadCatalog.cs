@@ -35,7 +35,12 @@ internal static class WorkloadCatalog
         new Http1Workload("mix", Connections, Mix),
         .. Components,
         Get("close", 16, "Connection: close"),
+        Cycle("http1.0", 16, i => ClientTemplate.Curl.Create(i, Target, 0, "Connection: close") with { Version = "HTTP/1.0" }),
         Get("get", Connections) with { IncludesPipeline = true },
+        Get("utf8", Connections, "X-User-Name: Zo\u00eb M\u00fcller"),
+        WithHeaders(60),
+        WithHeaders(80),
+        Component("download-1MB", _ => ClientTemplate.Curl.Create(0, Body.Download.Path)),
         new PacedWorkload("light", PerSecond: 200),
         Get("large-headers", Connections, $"Cookie: session={AppData.Opaque(8 * KB)}", $"X-Id-Token: {AppData.Opaque(3 * KB)}"),
         BareGet,
@@ -81,6 +86,9 @@ internal static class WorkloadCatalog
         new Random(1).Shuffle(requests);
         return requests;
     }
+
+    private static Workload WithHeaders(int count) =>
+        Get($"{count}-headers", Connections, [.. Enumerable.Range(12, count - 12).Select(i => $"X-Field-{i}: value-{i}")]);
 
     private static Http1Workload Upload(int kilobytes) =>
         Component($"upload-{kilobytes}KB", i => ClientTemplate.Curl.Create(i, UploadTarget, kilobytes * KB));

@@ -20,7 +20,7 @@ internal sealed class GatewayParameters
     public GatewayParameters()
         : this(JsonNode.Parse("""
             {"replicas": 2, "service": {"type": "LoadBalancer"},
-             "resources": {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"memory": "256Mi"}}}
+             "resources": {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"memory": "1Gi"}}}
             """)!)
     {
     }

@@ -16,6 +16,9 @@ public sealed record InboundListener
     /// <summary>An address, or the absolute path of a Unix socket, which has no port.</summary>
     public required string LocalAddress { get; init; }
 
+    /// <summary>Null unless the app listens on a Unix socket.</summary>
+    public string? SocketPath => LocalAddress.StartsWith('/') ? LocalAddress : null;
+
     /// <summary>0 on a Unix socket, and in a pod that serves nothing under the sidecar's own name.</summary>
     public required int LocalPort { get; init; }
 

@@ -178,7 +178,7 @@ injector:
   # Of each sidecar.
   resources:
     requests: {cpu: 100m, memory: 64Mi}
-    limits: {memory: 128Mi}
+    limits: {memory: 1Gi}
 
 # A CNI plugin on every node captures the traffic of meshed pods, which then need no privileges; see docs/guides/kubernetes-cni.md.
 cni:
@@ -245,7 +245,7 @@ meshGateway:
     targetMemoryUtilizationPercentage: 80
   resources:
     requests: {cpu: 100m, memory: 128Mi}
-    limits: {memory: 256Mi}
+    limits: {memory: 1Gi}
   nodeSelector: {}
   tolerations: []
   affinity: {}
@@ -271,7 +271,7 @@ ingressGateway:
     targetMemoryUtilizationPercentage: 80
   resources:
     requests: {cpu: 100m, memory: 128Mi}
-    limits: {memory: 256Mi}
+    limits: {memory: 1Gi}
   nodeSelector: {}
   tolerations: []
   affinity: {}
@@ -291,7 +291,7 @@ terminatingGateway:
     targetMemoryUtilizationPercentage: 80
   resources:
     requests: {cpu: 100m, memory: 128Mi}
-    limits: {memory: 256Mi}
+    limits: {memory: 1Gi}
   nodeSelector: {}
   tolerations: []
   affinity: {}

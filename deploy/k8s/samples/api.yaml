@@ -130,7 +130,7 @@ spec:
               cpu: 100m
               memory: 128Mi
             limits:
-              memory: 128Mi
+              memory: 1Gi
           securityContext:
             runAsUser: 1654
             runAsGroup: 1654

@@ -123,11 +123,9 @@ killed_sidecar_restarts_from_its_cache() {
 
 # The sandbox leaves the cgroup's files readable.
 memory_limit_is_found() {
-  # This machine installs to a tmpfs, where the proxy would count its own code as shared memory and take it from its budget.
-  mount --bind dist/bin/konsul-proxy /usr/local/bin/konsul-proxy
-  override $web MemoryMax=96M
+  override $web MemoryMax=1G
   systemctl restart $web
-  eventually web_has_budget_between 32 96
+  eventually web_has_budget_between 600 700
 }
 
 stopped_sidecar_deregisters() {

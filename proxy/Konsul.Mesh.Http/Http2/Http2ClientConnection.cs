@@ -23,6 +23,8 @@ internal sealed class Http2ClientConnection : Http2Connection
     /// <summary>1xx responses per request.</summary>
     private const int MaxInterim = 32;
 
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>The resets that a connection sends at most, if all its streams are canceled. Netty closes it after more.</summary>
     private const int MaxResets = 200;
     private const int MaxReservedCredit = 128 * 1024;
@@ -295,7 +297,7 @@ internal sealed class Http2ClientConnection : Http2Connection
     /// </summary>
     private void CheckStall(long now)
     {
-        if (SharedCredit > 0 || !HasExpired(_stalledSince ??= now, BufferMonitor.StallTimeout, now))
+        if (SharedCredit > 0 || !HasExpired(_stalledSince ??= now, StallTimeout, now))
         {
             return;
         }

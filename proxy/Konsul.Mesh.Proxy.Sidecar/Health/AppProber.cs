@@ -123,7 +123,9 @@ internal sealed class AppProber(IHostedApp? hosted, BufferBudget? buffers)
     /// <summary>Like the kubelet, it does not verify the app's certificate. An app serves HTTPS only on a socket of its own.</summary>
     private SocketsHttpHandler NewHandler(ProbeOptions probe) => new()
     {
-        ConnectCallback = hosted is null || probe.Target.Scheme == "https" ? null : (_, _) => new(ConnectInMemory(probe)),
+        ConnectCallback = probe.SocketPath is { } path ? (_, cancellation) => UnixSockets.ConnectAsync(path, cancellation)
+            : hosted is null || probe.Target.Scheme == "https" ? null
+            : (_, _) => new(ConnectInMemory(probe)),
         AllowAutoRedirect = false,
         UseCookies = false,
         UseProxy = false,

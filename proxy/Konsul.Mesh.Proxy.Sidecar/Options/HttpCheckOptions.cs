@@ -8,16 +8,17 @@ internal sealed record HttpCheckOptions(ProbeOptions Probe, TimeSpan Interval)
 {
     /// <returns>Null without --check-http.</returns>
     /// <exception cref="StartupException">Usage (64).</exception>
-    public static HttpCheckOptions? Read(OptionValues values, int servicePort)
+    public static HttpCheckOptions? Read(OptionValues values, int servicePort, string? socketPath)
     {
         var text = values.TextOrNull("check-http");
         var (interval, timeout) = (Duration("check-interval"), Duration("check-timeout"));
         if (text is null)
             return null;
 
-        var url = text[0] == '/' ? $"http://127.0.0.1:{servicePort}{text}" : $"http://127.0.0.1{text}";
+        var isOwnPort = text[0] == '/';
+        var url = isOwnPort && socketPath is null ? $"http://127.0.0.1:{servicePort}{text}" : $"http://127.0.0.1{text}";
         return text[0] is '/' or ':' && Uri.TryCreate(url, UriKind.Absolute, out var target) && target is { Host: "127.0.0.1", Port: > 0 }
-            ? new HttpCheckOptions(new ProbeOptions(ProbeOptions.Http, target, timeout), interval)
+            ? new HttpCheckOptions(new ProbeOptions(ProbeOptions.Http, target, timeout) { SocketPath = isOwnPort ? socketPath : null }, interval)
             : throw SidecarOptions.Usage($"option --check-http must be /PATH or :PORT/PATH, not \"{text}\"");
 
         TimeSpan Duration(string name)

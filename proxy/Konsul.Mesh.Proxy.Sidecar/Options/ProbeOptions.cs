@@ -20,6 +20,9 @@ internal sealed record ProbeOptions(string Kind, Uri Target, TimeSpan Timeout)
 
     public ImmutableArray<(string Name, string Value)> Headers { get; private init; } = [];
 
+    /// <summary>A Unix socket to connect to, whatever the target's host and port.</summary>
+    public string? SocketPath { get; init; }
+
     /// <summary>The service name in a gRPC health check.</summary>
     public string Service { get; private init; } = "";
 

@@ -79,12 +79,15 @@ internal static class ProxySchema
         .Verb("sidecar", "Run a sidecar proxy for a service",
         [
             .. Instance,
+            OptionSpec.Text("service-socket", "Unix socket of the app; replaces --service-port, and costs less CPU") with
+            {
+                Placeholder = "FILE",
+                Check = text => text.StartsWith('/') ? CheckSocketPath(text) : "must be an absolute path",
+            },
             OptionSpec.Text("server-socket", "Unix socket that leads to the servers, such as Nomad's; replaces --server") with
             {
                 Placeholder = "FILE",
-                Check = text => System.Text.Encoding.UTF8.GetByteCount(text) > Platform.MaxSocketPathBytes
-                    ? $"must be a path of at most {Platform.MaxSocketPathBytes} bytes"
-                    : null,
+                Check = CheckSocketPath,
             },
             OptionSpec.Text("check-http", "HTTP health check of the app, such as /health; the default port is --service-port") with
             {
@@ -229,4 +232,8 @@ internal static class ProxySchema
             && System.Net.IPAddress.IsLoopback(address.ToEndPoint().Address)
             ? null
             : $"must be a loopback address and port (its clients use the proxy's ACL token), not \"{text}\"";
+
+    private static string? CheckSocketPath(string path) => System.Text.Encoding.UTF8.GetByteCount(path) > Platform.MaxSocketPathBytes
+        ? $"must be a path of at most {Platform.MaxSocketPathBytes} bytes"
+        : null;
 }

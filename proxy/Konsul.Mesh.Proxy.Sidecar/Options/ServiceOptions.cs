@@ -17,6 +17,9 @@ internal sealed record ServiceOptions(
 
     public string? QualifiedId => Id is null ? null : QualifiedName.Of(Namespace, Id);
 
+    /// <summary>The app's Unix socket. With one, <see cref="Port"/> is only for the catalog, and may be 0.</summary>
+    public string? SocketPath { get; init; }
+
     public ImmutableArray<string> Tags { get; init; } = [];
 
     /// <summary>For the app's record and its sidecar's.</summary>

@@ -21,7 +21,7 @@ internal sealed record SidecarOptions
         ["service-port", "service-id", "service-address", "service-tags", "service-version", "guard", "guard-unjudged"];
 
     private static readonly string[] OfRegistration =
-        [.. OfInstance, "protocol", "upstream", "check-http", "check-interval", "check-timeout"];
+        [.. OfInstance, "service-socket", "protocol", "upstream", "check-http", "check-interval", "check-timeout"];
 
     /// <summary>Exactly one of this and <see cref="Service"/> is set.</summary>
     public string? SidecarFor { get; private init; }
@@ -326,13 +326,20 @@ internal sealed record SidecarOptions
             throw values.Invalid("upstream", $"uses local port {twice.Key} twice");
         }
 
-        var port = values.IntegerOrNull("service-port")
-            ?? throw values.Invalid("service-port", $"is required with {values.Spelling["service"]}");
+        var socketPath = values.TextOrNull("service-socket");
+        if (socketPath is null && !values.IsSet("service-port"))
+        {
+            var (service, socket) = (values.Spelling["service"], values.Spelling["service-socket"]);
+            throw values.Invalid("service-port", $"is required with {service}, unless the app listens on {socket}");
+        }
+
+        var port = values.IntegerOrNull("service-port") ?? 0;
         return new ServiceOptions(name, id, port, address, values.Text("protocol"), upstreams)
         {
             Tags = [.. values.List("service-tags")],
             Meta = GuardOptions.Read(values),
-            HttpCheck = HttpCheckOptions.Read(values, port),
+            SocketPath = socketPath,
+            HttpCheck = HttpCheckOptions.Read(values, port, socketPath),
         };
     }
 

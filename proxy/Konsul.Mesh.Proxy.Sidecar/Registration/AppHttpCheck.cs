@@ -4,7 +4,7 @@ using Konsul.Mesh.Proxy.Sidecar.Options;
 namespace Konsul.Mesh.Proxy.Sidecar.Registration;
 
 /// <summary>Adds --check-http to <see cref="AppProbe"/>. Requests run in the background, so a slow app delays no heartbeat.</summary>
-internal sealed class AppHttpCheck(HttpCheckOptions options)
+internal sealed class AppHttpCheck(HttpCheckOptions options, string? socketPath = null)
 {
     private Task<string?>? _request;
     private long? _sentAt;
@@ -14,7 +14,7 @@ internal sealed class AppHttpCheck(HttpCheckOptions options)
     /// <returns>Why the app is unhealthy; null if it is healthy.</returns>
     public async Task<string?> CheckAsync(int port, TimeProvider time, CancellationToken cancellation)
     {
-        if (await AppProbe.CheckAsync(port, time, cancellation) is { } closed)
+        if (await AppProbe.CheckAsync(port, socketPath, time, cancellation) is { } closed)
         {
             // An app that comes back is checked at once, and stays critical until it passes.
             (_request, _sentAt, _hasResult) = (null, null, true);

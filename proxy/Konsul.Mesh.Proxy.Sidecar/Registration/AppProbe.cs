@@ -11,7 +11,25 @@ internal static class AppProbe
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns null on success, otherwise the reason. A timeout is retried once, in case the machine was busy.</summary>
-    public static async Task<string?> CheckAsync(int port, TimeProvider time, CancellationToken cancellation)
+    /// <param name="socketPath">The app's Unix socket, which is tried instead of the port.</param>
+    public static Task<string?> CheckAsync(int port, string? socketPath, TimeProvider time, CancellationToken cancellation) =>
+        socketPath is null ? CheckPortAsync(port, time, cancellation) : CheckSocketAsync(socketPath, cancellation);
+
+    /// <summary>A Unix socket accepts or refuses at once, so it needs no timeout.</summary>
+    private static async Task<string?> CheckSocketAsync(string path, CancellationToken cancellation)
+    {
+        try
+        {
+            await using var connection = await UnixSockets.ConnectAsync(path, cancellation);
+            return null;
+        }
+        catch (IOException e)
+        {
+            return e.Message;
+        }
+    }
+
+    private static async Task<string?> CheckPortAsync(int port, TimeProvider time, CancellationToken cancellation)
     {
         if (LoopbackProbe.ConnectsAtOnce(port))
         {

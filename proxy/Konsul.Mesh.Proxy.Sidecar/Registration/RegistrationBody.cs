@@ -97,7 +97,8 @@ internal static class RegistrationBody
                     ["Checks"] = new JsonArray(),
                     ["Proxy"] = new JsonObject
                     {
-                        ["LocalServiceAddress"] = "127.0.0.1",
+                        [service.SocketPath is null ? "LocalServiceAddress" : "LocalServiceSocketPath"] =
+                            service.SocketPath ?? "127.0.0.1",
                         ["LocalServicePort"] = service.Port,
                         ["Config"] = config,
                         ["Upstreams"] = new JsonArray([.. upstreams]),

@@ -53,8 +53,9 @@ internal sealed class SelfRegistration(
     public required Func<string?> Unavailability { get; init; }
 
     /// <summary>Why the app on a port is unhealthy; null when it is healthy.</summary>
-    public Func<int, TimeProvider, CancellationToken, Task<string?>> Probe { get; set; } =
-        service.HttpCheck is { } check ? new AppHttpCheck(check).CheckAsync : AppProbe.CheckAsync;
+    public Func<int, TimeProvider, CancellationToken, Task<string?>> Probe { get; set; } = service.HttpCheck is { } check
+        ? new AppHttpCheck(check, service.SocketPath).CheckAsync
+        : (port, clock, cancellation) => AppProbe.CheckAsync(port, service.SocketPath, clock, cancellation);
 
     /// <summary>False if every change of health is announced with <see cref="Wake"/>.</summary>
     public bool PollsHealth { get; init; } = true;

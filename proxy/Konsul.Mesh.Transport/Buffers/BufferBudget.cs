@@ -63,9 +63,9 @@ public sealed class BufferBudget
     /// <summary>Whether a copy of a request body, for retries or a mirror, may grow to this size.</summary>
     public bool AllowsCopy(long bytes) => bytes <= BlockPool.SmallBlock || HasRoomFor(bytes);
 
-    /// <summary>Limits a window that is granted before any data arrives, to a fraction of the memory limit.</summary>
+    /// <summary>Unless memory is plentiful, limits a window that is granted before any data arrives to a fraction of the limit.</summary>
     public int InitialWindow(int preferred, int divisor, int minimum = ushort.MaxValue) =>
-        IsLimited ? (int)Math.Min(Math.Max(MemoryLimit / divisor, minimum), preferred) : preferred;
+        _reading.IsPlentiful ? preferred : (int)Math.Min(Math.Max(MemoryLimit / divisor, minimum), preferred);
 
     public void Update(long memoryLimit, MemoryReading reading)
     {

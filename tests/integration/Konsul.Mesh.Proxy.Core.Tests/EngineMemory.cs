@@ -4,14 +4,11 @@ using Konsul.Mesh.Transport.Buffers;
 namespace Konsul.Mesh.Proxy.Core.Tests;
 
 /// <summary>The budget of one engine in this process, under <see cref="ProxyLimits.Default"/>, and the monitor that it needs.</summary>
-/// <remarks>
-/// konsul-proxy subtracts the measured size of its process from the limit. This process holds many engines and tests, so the monitor is
-/// told the size of a proxy that has just started. Buffers, windows and sockets are counted as they are in a pod.
-/// </remarks>
+/// <remarks>This process holds many engines and tests, so the gauge always shows a proxy that has just started.</remarks>
 internal sealed class EngineMemory : IAsyncDisposable
 {
-    /// <summary>That of a busy proxy.</summary>
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    /// <summary>The gauge does not move, so readings only have to forget the closed sockets.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     private readonly PeriodicTimer _samples = new(Interval);
     private readonly Task _monitoring = Task.CompletedTask;
@@ -22,7 +19,7 @@ internal sealed class EngineMemory : IAsyncDisposable
         if (ProxyLimits.Default.MebibytesFor(arguments) is { } mebibytes)
         {
             var collector = new Collector(new StartedProxy(), Budget.Pool, TimeProvider.System);
-            var monitor = new BufferMonitor((long)mebibytes << 20, Budget, collector, Budget.Pool);
+            var monitor = new BufferMonitor((long)mebibytes << 20, Budget, collector);
             monitor.Sample(TimeSpan.Zero);
             _monitoring = MonitorAsync(monitor);
         }

@@ -20,7 +20,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests;
 /// <summary>An engine with an identity and a snapshot that grows by small steps, as a control plane would make it.</summary>
 /// <remarks>
 /// It has the memory limit and the event loops of the chart's sidecar. For the tests that do not choose, variables select another mode:
-/// PROXY_LIMITS=none removes the limit, KONSUL_CONSTRAINED=1 forces small copies, KONSUL_KMUX=false puts HTTP/2 between the sidecars,
+/// PROXY_LIMITS=none removes the limit, KONSUL_KMUX=false puts HTTP/2 between the sidecars,
 /// KONSUL_EVENT_LOOPS=0 lets the thread pool carry the connections, and KONSUL_FASTEST_LANE=pipeline keeps requests off the fast path.
 /// </remarks>
 internal sealed class Sidecar : IAsyncDisposable
@@ -34,8 +34,6 @@ internal sealed class Sidecar : IAsyncDisposable
         int.TryParse(Environment.GetEnvironmentVariable("KONSUL_EVENT_LOOPS"), CultureInfo.InvariantCulture, out var loops)
             ? loops
             : ProxyLimits.SidecarEventLoops;
-
-    private static readonly bool IsConstrained = Environment.GetEnvironmentVariable("KONSUL_CONSTRAINED") is not null;
 
     /// <summary>A timeout that no test should reach.</summary>
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(5);
@@ -54,8 +52,8 @@ internal sealed class Sidecar : IAsyncDisposable
         options ??= LongTimeouts;
         if (options.Buffers == LongTimeouts.Buffers)
         {
-            _memory = IsConstrained ? null : new EngineMemory("sidecar");
-            options = options with { Buffers = _memory?.Budget ?? ConstrainedBudget() };
+            _memory = new EngineMemory("sidecar");
+            options = options with { Buffers = _memory.Budget };
         }
 
         options = options with { StartSpanExporter = Otlp.SpanExporter.Start };
@@ -114,15 +112,6 @@ internal sealed class Sidecar : IAsyncDisposable
             Intentions = Policy(service, IntentionAction.Allow),
         });
         return sidecar;
-    }
-
-    /// <summary>Has room for everything, but makes the general path write behind in small copies.</summary>
-    public static BufferBudget ConstrainedBudget()
-    {
-        var budget = new BufferBudget();
-        budget.Resize(1L << 40, otherBytes: 0);
-        budget.AddHeld(budget.Size * 9 / 16);
-        return budget;
     }
 
     public static IntentionPolicy Policy(string destination, IntentionAction defaultAction, params Intention[] intentions) =>

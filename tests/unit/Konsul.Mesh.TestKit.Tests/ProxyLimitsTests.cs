@@ -16,7 +16,10 @@ public sealed class ProxyLimitsTests
         var values = File.ReadLines(Path.Combine(Programs.Root, "deploy/k8s/chart/values.yaml"));
         var ofSection = values.SkipWhile(line => line != $"{section}:").Skip(1).TakeWhile(line => line is "" or [' ', ..]);
 
-        Assert.Contains($"    limits: {{memory: {ProxyLimits.Chart.MebibytesFor([verb])}Mi}}", ofSection);
+        var mebibytes = ProxyLimits.Chart.MebibytesFor([verb]);
+        var quantity = mebibytes % 1024 == 0 ? $"{mebibytes / 1024}Gi" : $"{mebibytes}Mi";
+
+        Assert.Contains($"    limits: {{memory: {quantity}}}", ofSection);
     }
 
     [Fact]
@@ -29,8 +32,8 @@ public sealed class ProxyLimitsTests
     }
 
     [Theory]
-    [InlineData(null, "sidecar", 128)]
-    [InlineData("chart", "sidecar --hot-restart api.sock", 160)]
+    [InlineData(null, "sidecar", 1024)]
+    [InlineData("chart", "agent", 128)]
     [InlineData("chart", "--version", null)]
     [InlineData("none", "gateway", null)]
     [InlineData("512", "gateway", 512)]

@@ -80,7 +80,6 @@ internal static class ReportValidator
         MemoryShortage = status.MemoryShortage is not { } memory ? null : new MemoryShortageStatus
         {
             LimitBytes = memory.LimitBytes,
-            Waiting = memory.Waiting,
             Dropped = memory.Dropped,
         },
         Redis = status.Redis is not { } redis ? null : new RedisStatus

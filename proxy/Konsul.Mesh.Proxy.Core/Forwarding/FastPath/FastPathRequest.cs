@@ -40,17 +40,15 @@ internal sealed class FastPathRequest : FastPathRequestView
 
     public override CancellationToken Aborted => _client.Aborted;
 
-    /// <summary>The fast path does not count fields, so Kestrel's limit on them must allow every plain request.</summary>
-    public static bool IsEnabled(ProxyEngineOptions options) =>
-        options is { FastestLane: Lane.Fast, MaxRequestHeaderCount: >= PlainFields.MaxFields };
-
     /// <summary>Parses a request head. If it is plain, <see cref="TryStart"/> must follow.</summary>
     /// <returns>Null when the head is plain so far but incomplete.</returns>
     public bool? TryParse(ReadOnlySpan<byte> bytes, bool hasHttp2Body, out PlainRequest plain, out FallbackReason reason)
     {
         MirrorSample = null;
         var isPlain = PlainRequest.TryCopy(bytes, hasHttp2Body, Message, out plain, out reason);
-        if (isPlain is true && plain.Head.Read > Math.Min(Services.Options.MaxRequestHeadBytes, Services.Options.MaxRequestLineBytes))
+        var limits = Services.Options;
+        var isLarge = plain.Head.Read > Math.Min(limits.MaxRequestHeadBytes, limits.MaxRequestLineBytes);
+        if (isPlain is true && (isLarge || plain.Head.FieldCount > limits.MaxRequestHeaderCount))
         {
             // It may exceed a limit, which Kestrel judges.
             (isPlain, reason) = (false, FallbackReason.RequestHeaders);

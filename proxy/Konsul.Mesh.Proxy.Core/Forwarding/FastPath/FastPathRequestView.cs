@@ -40,7 +40,7 @@ internal abstract class FastPathRequestView(ConnectionState connection, Forwardi
 
     public override string Path => _path ??= Target.Path;
 
-    public override string Protocol => isHttp2 ? "HTTP/2" : "HTTP/1.1";
+    public override string Protocol => isHttp2 ? "HTTP/2" : _plain.IsHttp10 ? "HTTP/1.0" : "HTTP/1.1";
 
     public override IPAddress? Client => _trustedClient ?? (Connection.Remote as IPEndPoint)?.Address;
 

@@ -30,7 +30,7 @@ internal sealed class FastPathStreams : IDisposable
     public bool TryServe(Http2ServerStream stream, out int? mirrorSample)
     {
         mirrorSample = null;
-        FallbackReason? reason = !FastPathRequest.IsEnabled(_options) ? FallbackReason.Connection
+        FallbackReason? reason = _options.FastestLane != Lane.Fast ? FallbackReason.Connection
             : stream.Scheme is not ("http" or "https") ? FallbackReason.RequestLine
             : null;
         if (reason is null && Rent() is var fast && (reason = fast.TryServe(stream)) is not null)

@@ -9,6 +9,9 @@ internal enum FieldAction
     /// <summary>Connection: dropped if it says keep-alive or close, or belongs to an h2c offer.</summary>
     Connection,
 
+    /// <summary>Keep-Alive: dropped unless it is a peer's request for a pinned connection.</summary>
+    KeepAlive,
+
     /// <summary>Upgrade: dropped if it offers only h2c, which is always declined.</summary>
     Upgrade,
 

@@ -14,6 +14,8 @@ internal static class FieldScanner
 
     private static readonly SearchValues<byte> TokenBytes = SearchValues.Create(Encoding.ASCII.GetBytes(HttpSyntax.TokenChars));
 
+    private static readonly SearchValues<byte> ControlBytes = SearchValues.Create([.. Enumerable.Sequence<byte>(0, 31, 1), 127]);
+
     private static readonly SearchValues<byte> UsualBytes =
         SearchValues.Create("-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"u8);
 
@@ -35,9 +37,22 @@ internal static class FieldScanner
         return CountAnyToken(text, ref isUnusual);
     }
 
+    /// <summary>The number of bytes before the first control character. Those above 127 are opaque (RFC 9110 section 5.5).</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int CountText(ReadOnlySpan<byte> text)
+    {
+        var ascii = CountVisible(text);
+        if (ascii == text.Length || Ascii.IsValid(text[ascii]))
+        {
+            return ascii;
+        }
+
+        return text.IndexOfAny(ControlBytes) is >= 0 and var end ? end : text.Length;
+    }
+
     /// <summary>The number of spaces and visible ASCII characters at the start.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static int CountVisible(ReadOnlySpan<byte> text)
+    private static int CountVisible(ReadOnlySpan<byte> text)
     {
         var rest = text;
         while (rest.Length >= 2 * Width)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Runtime.Intrinsics;
 using System.Text;
+using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 
 namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
@@ -12,8 +13,8 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.FastPath;
 /// </summary>
 internal sealed class PlainFields
 {
-    /// <summary>A message with more fields is not plain.</summary>
-    public const int MaxFields = 64;
+    /// <summary>A message with more fields is not plain. It is the most that a response may have.</summary>
+    private const int MaxFields = 1000;
 
     private const int MaxLengthDigits = 18;
 
@@ -56,12 +57,12 @@ internal sealed class PlainFields
             if (rest.StartsWith("\r\n"u8))
             {
                 to.Append(bytes[copied..at]);
-                (head.Read, head.HasUnusualNames) = (at + 2, hasUnusualNames);
+                (head.Read, head.FieldCount, head.HasUnusualNames) = (at + 2, fields, hasUnusualNames);
                 (to.Names, to.HasUnusualNames) = (names, hasUnusualNames);
                 return true;
             }
 
-            var end = FieldScanner.CountVisible(rest);
+            var end = FieldScanner.CountText(rest);
             if (!rest[end..].StartsWith("\r\n"u8))
             {
                 return rest[end..] is [] or [(byte)'\r'] ? null : false;
@@ -117,6 +118,11 @@ internal sealed class PlainFields
             case FieldAction.FetchMode:
                 head.Navigates = value.SequenceEqual("navigate"u8);
                 return true;
+            case FieldAction.Connection:
+                head.Closes = Ascii.EqualsIgnoreCase(value, "close"u8);
+                head.StaysOpen = Ascii.EqualsIgnoreCase(value, "keep-alive"u8)
+                    || Ascii.EqualsIgnoreCase(value, "Upgrade, HTTP2-Settings"u8);
+                return head.Closes || head.StaysOpen;
             case FieldAction.Expect:
                 head.HasExpect = true;
                 return false;
@@ -125,8 +131,7 @@ internal sealed class PlainFields
         return use switch
         {
             FieldAction.Dropped or FieldAction.Single => true,
-            FieldAction.Connection => Ascii.EqualsIgnoreCase(value, "keep-alive"u8)
-                || Ascii.EqualsIgnoreCase(value, "Upgrade, HTTP2-Settings"u8) || (head.Closes = Ascii.EqualsIgnoreCase(value, "close"u8)),
+            FieldAction.KeepAlive => !Ascii.Equals(value, ConnectionAffinity.Exclusive),
             FieldAction.Upgrade => value.SequenceEqual("h2c"u8),
             FieldAction.Alpn => head.IsFromHttp2 = Ascii.Equals(value, Http2Hint.Value),
             FieldAction.Coding => head.IsChunked = value.SequenceEqual("chunked"u8),

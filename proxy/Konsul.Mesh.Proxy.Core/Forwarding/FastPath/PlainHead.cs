@@ -6,6 +6,8 @@ internal struct PlainHead
     /// <summary>Its length in bytes, including the empty line.</summary>
     public int Read { get; set; }
 
+    public int FieldCount { get; set; }
+
     /// <summary>Content-Length, or -1.</summary>
     public long Length { get; set; }
 
@@ -19,6 +21,9 @@ internal struct PlainHead
 
     /// <summary>Whether its sender closes the connection after the response.</summary>
     public bool Closes { get; set; }
+
+    /// <summary>Whether its Connection field says anything but close.</summary>
+    public bool StaysOpen { get; set; }
 
     public bool HasHost { get; set; }
 

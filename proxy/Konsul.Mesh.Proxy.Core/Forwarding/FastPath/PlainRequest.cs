@@ -24,7 +24,8 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
         (FieldAction.Coding, ["transfer-encoding"]),
         (FieldAction.Connection, ["connection"]),
         (FieldAction.Upgrade, ["upgrade"]),
-        (FieldAction.Dropped, ["http2-settings"]),
+        (FieldAction.KeepAlive, ["keep-alive"]),
+        (FieldAction.Dropped, ["http2-settings", "proxy-connection"]),
         (FieldAction.Alpn, ["alpn"]),
         (FieldAction.Te, ["te"]),
         (FieldAction.Trailer, ["trailer"]),
@@ -34,6 +35,9 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
         (FieldAction.B3, TraceHeaders.B3Names),
         (FieldAction.Expect, ["expect"]),
         (FieldAction.Special, [.. HeaderRules.HopByHopNames, HeaderRules.ForwardedClientCertificate, "x-content-length"]));
+
+    /// <summary>Whether the client speaks HTTP/1.0. The copy says HTTP/1.1.</summary>
+    public bool IsHttp10 { get; private init; }
 
     public bool HasBody => Head.IsChunked || Head.Length > 0;
 
@@ -72,7 +76,8 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
         }
 
         var length = line.Length - method.Length - 1 - Version.Length;
-        if (length <= 0 || !line.EndsWith(Version) || line[method.Length + 1] != '/'
+        var isHttp11 = line.EndsWith(Version);
+        if (length <= 0 || !(isHttp11 || line.EndsWith(" HTTP/1.0\r\n"u8)) || line[method.Length + 1] != '/'
             || line.Slice(method.Length + 1, length).ContainsAnyExceptInRange((byte)'!', (byte)'~'))
         {
             return false;
@@ -86,7 +91,19 @@ internal readonly record struct PlainRequest(string Method, int TargetLength, Pl
         }
 
         head.IsChunked |= hasHttp2Body && head.Length < 0;
-        request = new PlainRequest(method, length, head);
+        if (!isHttp11)
+        {
+            // HTTP/1.0 has no chunks, trailers or early hints. Its keep-alive needs the general path.
+            if (head.StaysOpen || head.IsChunked || head.WantsTrailers || head.IsFromHttp2)
+            {
+                return false;
+            }
+
+            (head.Closes, head.Navigates) = (true, false);
+            to.Replace(line.Length - "0\r\n".Length, line.Length - "\r\n".Length, "1");
+        }
+
+        request = new PlainRequest(method, length, head) { IsHttp10 = !isHttp11 };
         return head.HasHost && (head.IsChunked ? head.Length < 0 : !head.AnnouncesTrailers);
     }
 

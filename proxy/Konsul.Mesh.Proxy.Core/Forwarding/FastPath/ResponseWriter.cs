@@ -40,6 +40,9 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
     /// </summary>
     public bool HasUnsentEnd { get; private set; }
 
+    /// <summary>HTTP/2 has frames instead. For HTTP/1.0, closing the connection ends a body of unknown length.</summary>
+    private bool ClientTakesChunks => !client.IsHttp2 && !request.Plain.IsHttp10;
+
     private MessageBuffer Message => request.Message;
 
     private FastPathSender Sender => request.Sender;
@@ -126,7 +129,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
             var isCompressed = gzip is not null && await gzip.StartAsync();
             var more = body.ReadAsync(Memory<byte>.Empty);
             var (framing, sendsTrailers) = EndResponseHead(exchange, more.IsCompletedSuccessfully && body.HasEnded, isCompressed);
-            var isChunked = framing == BodyFraming.Chunked && !client.IsHttp2;
+            var isChunked = framing == BodyFraming.Chunked && ClientTakesChunks;
             while (true)
             {
                 if (Message.Count > 0 && (!more.IsCompleted || Message.IsFull))
@@ -246,14 +249,14 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
         ref readonly var response = ref exchange.Response;
 
         // HTTP/2 allows both a Content-Length and trailers. HTTP/1.1 does not, and the trailers matter more.
-        var losesLength = exchange.IsHttp2 && !client.IsHttp2 && response.Head.Length >= 0
+        var losesLength = exchange.IsHttp2 && ClientTakesChunks && response.Head.Length >= 0
             && (request.IsGrpc || response.Head.AnnouncesTrailers)
             && request.Plain.Method != "HEAD" && response.Status != StatusCodes.Status304NotModified;
         return losesLength || response.Framing == BodyFraming.UntilClose ? BodyFraming.Chunked : response.Framing;
     }
 
     private bool SendsTrailers(IUpstreamExchange exchange, BodyFraming framing) => client.IsHttp2
-        || (framing == BodyFraming.Chunked && TrailerContent.AreWanted(
+        || (framing == BodyFraming.Chunked && ClientTakesChunks && TrailerContent.AreWanted(
             exchange.Response.Head.AnnouncesTrailers, request.Plain.Head.WantsTrailers, request.Connection.IsLink && request.IsFromHttp2));
 
     /// <summary>Applies the header edits, and adds what Kestrel would: a missing reason or date, and the framing.</summary>
@@ -282,7 +285,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
             Message.Append("Content-Length: 0\r\n"u8);
             framing = BodyFraming.None;
         }
-        else if (framing == BodyFraming.Chunked && !client.IsHttp2)
+        else if (framing == BodyFraming.Chunked && ClientTakesChunks)
         {
             Message.Append("Transfer-Encoding: chunked\r\n"u8);
         }

@@ -161,7 +161,7 @@ internal sealed class KestrelHost : IAsyncDisposable
     }
 
     private FastPathConnection? CreateFastPath(StreamConnection connection, ConnectionState state, RequestPipeline? pipeline) =>
-        pipeline is null || !FastPathRequest.IsEnabled(_options) ? null : new(connection, state, pipeline, _fastPathOnly.Add());
+        pipeline is null || _options.FastestLane != Lane.Fast ? null : new(connection, state, pipeline, _fastPathOnly.Add());
 
     /// <summary>Waits in Kestrel's place while the fast path serves requests.</summary>
     /// <returns>False when the connection is over, was idle for too long, or is to be closed.</returns>

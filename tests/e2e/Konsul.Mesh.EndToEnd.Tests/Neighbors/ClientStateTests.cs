@@ -10,7 +10,7 @@ namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
 
 /// <summary>The largest accepted rate limits and JWT providers, filled by clients, at a sidecar with 64 MiB.</summary>
 [SupportedOSPlatform("linux")]
-public sealed class ClientStateTests : LimitedProxyTestBase
+public sealed class ClientStateTests() : LimitedProxyTestBase(ProxyLimits.SmallSidecarMebibytes)
 {
     private const int Callers = 8;
     private const int MostLimits = 100;

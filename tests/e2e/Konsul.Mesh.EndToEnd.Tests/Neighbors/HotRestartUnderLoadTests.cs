@@ -4,9 +4,9 @@ using Konsul.Mesh.TestKit.Neighbors;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
 
-/// <summary>A proxy whose stalled transfers fill its 96 MiB is restarted in the same cgroup. Neither process is killed.</summary>
+/// <summary>A proxy whose stalled transfers fill its 256 MiB is restarted in the same cgroup. Neither process is killed.</summary>
 [SupportedOSPlatform("linux")]
-public sealed class HotRestartUnderLoadTests() : LimitedProxyTestBase(mebibytes: 96)
+public sealed class HotRestartUnderLoadTests : LimitedProxyTestBase
 {
     [Theory]
     [InlineData(false)]
@@ -27,7 +27,7 @@ public sealed class HotRestartUnderLoadTests() : LimitedProxyTestBase(mebibytes:
 
         async Task StallTransfersAsync()
         {
-            for (var i = 0; i < 600; i++)
+            for (var i = 0; i < 1500; i++)
             {
                 var connection = Keep(await NeighborPorts.ConnectAsync(port, default));
                 connection.Socket.SendBufferSize = Piece.Length / 4;

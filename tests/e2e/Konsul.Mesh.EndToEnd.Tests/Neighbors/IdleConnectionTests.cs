@@ -1,12 +1,13 @@
 using System.Runtime.Versioning;
 using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Neighbors;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
 
 /// <summary>One client opens more idle connections than fit into a proxy's 64 MiB. The proxy survives and serves another client.</summary>
 [SupportedOSPlatform("linux")]
-public sealed class IdleConnectionTests(ITestOutputHelper output) : LimitedProxyTestBase
+public sealed class IdleConnectionTests(ITestOutputHelper output) : LimitedProxyTestBase(ProxyLimits.SmallSidecarMebibytes)
 {
     [Theory]
     [InlineData("false", 2000)]

@@ -10,7 +10,7 @@ namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
 
 /// <summary>A mesh in which one proxy has a memory limit. Its clients come from two loopback addresses.</summary>
 [SupportedOSPlatform("linux")]
-public abstract class LimitedProxyTestBase(int mebibytes = 64) : IAsyncLifetime
+public abstract class LimitedProxyTestBase(int mebibytes = ProxyLimits.FloodMebibytes) : IAsyncLifetime
 {
     protected const string Hoarder = "127.0.0.2";
     protected const string Bystander = "127.0.0.3";

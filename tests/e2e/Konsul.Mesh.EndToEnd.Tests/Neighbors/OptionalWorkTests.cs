@@ -3,13 +3,14 @@ using System.Net;
 using System.Runtime.Versioning;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
+using Konsul.Mesh.TestKit.Processes;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
 
-/// <summary>Mirroring and compression at their largest neither end a gateway with the chart's memory limit nor fail its calls.</summary>
+/// <summary>Mirroring and compression at their largest neither end a gateway with 64 MiB nor fail its calls.</summary>
 [SupportedOSPlatform("linux")]
-public sealed class OptionalWorkTests : LimitedProxyTestBase
+public sealed class OptionalWorkTests() : LimitedProxyTestBase(ProxyLimits.SmallSidecarMebibytes)
 {
     private const int Mebibyte = 1024 * 1024;
 

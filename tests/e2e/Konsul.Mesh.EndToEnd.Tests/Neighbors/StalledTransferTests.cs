@@ -5,7 +5,7 @@ using Konsul.Mesh.TestKit.Neighbors;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
 
-/// <summary>One client's transfers stall, and want more than a proxy's 64 MiB. The proxy survives and serves small calls.</summary>
+/// <summary>One client's transfers stall, and want more than a proxy's 256 MiB. The proxy survives and serves small calls.</summary>
 [SupportedOSPlatform("linux")]
 public sealed class StalledTransferTests : LimitedProxyTestBase
 {

@@ -5,7 +5,7 @@ using Konsul.Mesh.TestKit.Neighbors;
 namespace Konsul.Mesh.EndToEnd.Tests.Neighbors;
 
 /// <summary>
-/// One client opens as many idle connections as fit into a proxy's 64 MiB, and then starts a stalled transfer on all of them at once. The
+/// One client opens thousands of idle connections to a proxy with 256 MiB, and then starts a stalled transfer on all of them at once. The
 /// proxy survives and serves another client.
 /// </summary>
 [SupportedOSPlatform("linux")]

@@ -24,7 +24,7 @@ public sealed class MemoryLimitTests(SharedServer shared) : IClassFixture<Shared
         var sidecar = await _mesh.AddSidecarAsync("api", "api", app.Port);
         var gateway = await _mesh.AddGatewayAsync("mesh", "border");
 
-        // A budget is what the process leaves of its limit. How much that is depends on the moment, above all with the JIT.
+        // A budget is two thirds of what other processes leave of the limit.
         var forJit = ProxyLauncher.UsesJit(Path.Combine(Programs.Folder, "konsul-proxy")) ? ProxyLimits.JitMebibytes : 0;
         Assert.InRange(await BudgetMebibytesAsync(sidecar), ProxyLimits.SidecarMebibytes / 4, ProxyLimits.SidecarMebibytes + forJit);
         Assert.InRange(await BudgetMebibytesAsync(gateway), ProxyLimits.GatewayMebibytes / 2, ProxyLimits.GatewayMebibytes + forJit);

@@ -33,7 +33,7 @@ public sealed class HarmlessWorkloadTests(ITestOutputHelper output)
 
     public static TheoryData<string> KnownNames => [.. Known.Keys];
 
-    public static MatrixTheoryData<NeighborRoute, int> Meshes => new(Enum.GetValues<NeighborRoute>(), [Shipped, Shipped / 2]);
+    public static MatrixTheoryData<NeighborRoute, int> Meshes => new(Enum.GetValues<NeighborRoute>(), [Shipped, Smallest]);
 
     [Theory]
     [MemberData(nameof(Meshes))]
@@ -53,9 +53,9 @@ public sealed class HarmlessWorkloadTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(KnownNames))]
-    public async Task KnownWorkloads_ThroughSmallSidecars_LoseNoCall(string name)
+    public async Task KnownWorkloads_AtTheShippedLimit_LoseNoCall(string name)
     {
-        await using var mesh = await WorkloadMesh.StartAsync(NeighborRoute.Sidecars, Smallest, output);
+        await using var mesh = await WorkloadMesh.StartAsync(NeighborRoute.Sidecars, Shipped, output);
 
         var faults = await mesh.FindFaultsAsync(Known[name]);
 
@@ -63,13 +63,13 @@ public sealed class HarmlessWorkloadTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// A small sidecar has no room even to let all of these wait, and refuses some. That must cost no other call, during the overload or
-    /// after it (envoyproxy/envoy#21923).
+    /// A smaller sidecar has no room for all of these, and refuses some. That must cost no other call, during the overload or after
+    /// it (envoyproxy/envoy#21923).
     /// </summary>
     [Fact]
     public async Task OtherCalls_BesideAndAfterUploadsBeyondTheRange_AllSucceed()
     {
-        await using var mesh = await WorkloadMesh.StartAsync(NeighborRoute.Sidecars, Smallest, output);
+        await using var mesh = await WorkloadMesh.StartAsync(NeighborRoute.Sidecars, ProxyLimits.FloodMebibytes, output);
         var uploads = new Workload(WorkloadProtocol.Http1, CallKind.Upload, 3000, Arrival.Burst) { Bytes = 100_000 };
 
         var beside = await mesh.FindFaultsAsync(uploads, isBeyondTheRange: true);
@@ -101,17 +101,12 @@ public sealed class HarmlessWorkloadTests(ITestOutputHelper output)
     }
 
     /// <summary>What docs/guides/sizing.md promises. Without kmux and at the ingress, each connection has TLS of its own.</summary>
-    private static WorkloadRange RangeOf(NeighborRoute route, int sidecarMebibytes)
+    private static WorkloadRange RangeOf(NeighborRoute route, int sidecarMebibytes) => (sidecarMebibytes, route) switch
     {
-        var (calls, transfers) = route switch
-        {
-            NeighborRoute.SidecarsWithoutKmux => (300, 100),
-            NeighborRoute.Ingress => (750, 300),
-            _ => (1200, 300),
-        };
-        var scale = sidecarMebibytes / Smallest;
-        return new WorkloadRange(calls * scale, transfers * scale);
-    }
+        (Smallest, _) => new WorkloadRange(100, 20),
+        (_, NeighborRoute.SidecarsWithoutKmux or NeighborRoute.Ingress) => new WorkloadRange(3000, 1000),
+        _ => new WorkloadRange(5000, 1500),
+    };
 
     private static int Number(string variable, int fallback) =>
         Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : fallback;

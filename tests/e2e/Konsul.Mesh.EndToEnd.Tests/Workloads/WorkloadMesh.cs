@@ -20,7 +20,7 @@ internal sealed class WorkloadMesh(NeighborMesh mesh, bool hasTls, ITestOutputHe
         {
             App = WorkloadApp.HandleAsync,
             SidecarLimits = ProxyLimits.Of(sidecarMebibytes),
-            GatewayLimits = ProxyLimits.Of(sidecarMebibytes * ProxyLimits.GatewayMebibytes / ProxyLimits.SidecarMebibytes),
+            GatewayLimits = ProxyLimits.Of(sidecarMebibytes),
             HasIngressTls = hasTls,
             Configure = ProtectAsync,
         };

@@ -7,7 +7,6 @@ using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Gateways.Caching;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
-using Konsul.Mesh.Transport.Buffers;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
@@ -39,15 +38,12 @@ public class CacheFillTests : IAsyncLifetime
 
     protected virtual Version Version => HttpVersion.Version11;
 
-    protected virtual BufferBudget Buffers => new();
-
     public async ValueTask InitializeAsync()
     {
         var options = Sidecar.LongTimeouts with
         {
             ResponseCacheBytes = CacheBytes,
             CompressesResponses = true,
-            Buffers = Buffers,
             ClientKeepAlive = TimeSpan.FromHours(1),
             RequestIdleTimeout = IdleTimeout,
         };
@@ -314,20 +310,6 @@ public class CacheFillTests : IAsyncLifetime
             Assert.Equal(4, _gateway.Engine.PurgeResponseCache(null, null, null));
 
             Assert.Equal(("konsul; fwd=miss", "konsul; fwd=miss"), (await DownloadAsync("/chunked"), await DownloadAsync("/chunked")));
-        }
-    }
-
-    /// <summary>Under a memory limit the general path writes behind, through one more stream.</summary>
-    public sealed class WithAMemoryLimit : CacheFillTests
-    {
-        protected override BufferBudget Buffers
-        {
-            get
-            {
-                var budget = new BufferBudget();
-                budget.Resize(1L << 40, otherBytes: 0);
-                return budget;
-            }
         }
     }
 }

@@ -19,8 +19,7 @@ public sealed class CacheMemoryTests
     public async Task Cache_UnderAMemoryLimit_IsSmallerAndGivesWay()
     {
         using var certs = new CertFactory();
-        var budget = new BufferBudget();
-        budget.Resize(48 * MiB, otherBytes: 20 * MiB);
+        var budget = new BufferBudget().Using(20, ofMebibytes: 48);
         await using var app = await FakeApp.StartAsync(async context =>
         {
             (context.Response.Headers.CacheControl, context.Response.ContentLength) = ("max-age=600", File.Length);
@@ -41,7 +40,7 @@ public sealed class CacheMemoryTests
         Assert.InRange(CachedBytes(), 4 * MiB, 8 * MiB);
         Assert.EndsWith("leaves the cache 8 MiB.", Assert.Single(gateway.Engine.FindSettingErrors()).Reason, StringComparison.Ordinal);
 
-        budget.Resize(48 * MiB, otherBytes: 40 * MiB);
+        budget.Using(33, ofMebibytes: 48);
         await Eventually.TrueAsync(() => CachedBytes() < 4.1 * MiB, () => CachedBytes());
 
         double CachedBytes() => double.Parse(gateway.MetricLines(Size).Single().Split(' ')[^1], CultureInfo.InvariantCulture);

@@ -13,7 +13,7 @@ namespace Konsul.Mesh.Proxy.Core.Tests.Gateways;
 public sealed class OptionalWorkMemoryTests : IDisposable
 {
     private const int Mebibyte = 1024 * 1024;
-    private const int BudgetBytes = 16 * Mebibyte;
+    private const int BudgetBytes = 12 * Mebibyte;
 
     private readonly CertFactory _certs = new();
 
@@ -72,7 +72,7 @@ public sealed class OptionalWorkMemoryTests : IDisposable
     [InlineData(Lane.Pipeline)]
     public async Task SlowResponses_BeyondTheBudget_PassUncompressed(Lane lane)
     {
-        // New requests may take 3/4 of this budget. That admits so many, but does not hold as many encoders.
+        // There is no room for so many encoders.
         const int Calls = 40;
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var app = await FakeApp.StartAsync(async http =>
@@ -108,9 +108,7 @@ public sealed class OptionalWorkMemoryTests : IDisposable
 
     private async Task<Sidecar> StartAsync(Lane lane, int appPort)
     {
-        const int Limit = 64 * Mebibyte;
-        var buffers = new BufferBudget();
-        buffers.Resize(Limit, otherBytes: Limit - (Limit / 8) - BudgetBytes);
+        var buffers = new BufferBudget().Using(20, ofMebibytes: 48);
         var options = Sidecar.LongTimeouts with { Buffers = buffers, FastestLane = lane, CompressesResponses = true };
         var gateway = await Sidecar.StartAsync(_certs, "web", options);
         await gateway.AddUnmeshedUpstreamAsync("api", appPort);

@@ -27,8 +27,7 @@ public sealed class TransitBudgetTests
     [Fact]
     public void TryReserve_NearTheMemoryLimit_AllowsOnlySmallBodies()
     {
-        var buffers = new BufferBudget();
-        buffers.Resize(64 * MiB, otherBytes: 52 * MiB);
+        var buffers = new BufferBudget().Using(40);
         var (budget, body) = (new TransitBudget(128 * MiB, buffers), new CachedBody());
         budget.Enter(body);
 

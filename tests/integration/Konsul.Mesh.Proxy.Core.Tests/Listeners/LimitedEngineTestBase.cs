@@ -46,7 +46,7 @@ public abstract class LimitedEngineTestBase : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        var monitor = new BufferMonitor(64 * MiB, Budget, new Collector(Usage, Budget.Pool, TimeProvider.System), Budget.Pool);
+        var monitor = new BufferMonitor(64 * MiB, Budget, new Collector(Usage, Budget.Pool, TimeProvider.System));
         monitor.Sample(TimeSpan.Zero);
         _monitor = SampleAsync(monitor);
         var app = await FakeApp.StartAsync(async context =>
@@ -56,6 +56,7 @@ public abstract class LimitedEngineTestBase : IAsyncLifetime
             if (context.Request.Path == "/upload")
             {
                 UploadBegan.TrySetResult();
+                await (context.Request.Query.ContainsKey("unread") ? TransfersEnd.Task : Task.CompletedTask);
             }
 
             await context.Request.Body.CopyToAsync(Stream.Null);
@@ -88,17 +89,15 @@ public abstract class LimitedEngineTestBase : IAsyncLifetime
     {
         while (await _samples.WaitForNextTickAsync())
         {
-            monitor.Sample(TimeSpan.Zero);
+            monitor.Sample(_samples.Period);
         }
     }
 
-    /// <summary>Leaves room only for what overtakes the queue.</summary>
-    /// <returns>The bytes that it holds.</returns>
-    private protected long Fill()
+    /// <summary>Sets the gauge, and waits for its next reading. The lines are at 42.7 and 48 MiB.</summary>
+    private protected Task UseAsync(int mebibytes)
     {
-        var held = Budget.Size * 13 / 16;
-        Budget.AddHeld(held);
-        return held;
+        Usage.Bytes = (long)mebibytes * MiB;
+        return Eventually.TrueAsync(() => Budget.Reading.Used == Usage.Bytes, () => Budget.Reading);
     }
 
     private protected Sidecar Keep(Sidecar proxy)

@@ -14,6 +14,41 @@ public sealed class MemorySheddingTests : LimitedEngineTestBase
     /// <summary>Only event loops count sockets.</summary>
     private ProxyEngineOptions CountingSockets => Limited with { EventLoops = 2 };
 
+    [Theory]
+    [InlineData("Fast")]
+    [InlineData("Pipeline")]
+    public async Task FirstLine_RefusesOnlyTheClientThatPilesUpCalls(string lane)
+    {
+        var (gateway, _) = await StartCallerAsync(Limited with { FastestLane = Enum.Parse<Lane>(lane) });
+        var port = await gateway.AddIngressAsync(usesTls: false);
+        await UseAsync(45);
+
+        var transfers = (await SendAsync(port, Crowd, Transfer)).ConvertAll(client => client.ReadAsync());
+        const int Refusals = Crowd - OpenCalls.MaxPerClient;
+        await Eventually.TrueAsync(() => transfers.Count(response => response.IsCompleted) == Refusals, () => Budget.Calls.Refused);
+        var bystander = new MessageStream(await ConnectAsync(Bystander, port));
+        Assert.Equal(200, (await bystander.RequestAsync(Small))?.Status);
+        await Eventually.TrueAsync(() => gateway.Engine.MemoryShortage is { Dropped: Refusals }, () => gateway.Engine.MemoryShortage);
+
+        TransfersEnd.SetResult();
+        var responses = await Task.WhenAll(transfers);
+        Assert.Equal(OpenCalls.MaxPerClient, responses.Count(response => response?.Status == 200));
+        Assert.Equal(Refusals, responses.Count(response => response is { Status: 503 } && response["x-konsul-response-flags"] == "OM"));
+    }
+
+    [Fact]
+    public async Task Calls_BelowTheFirstLine_AreNotLimited()
+    {
+        var (web, port) = await StartCallerAsync(Limited);
+        await UseAsync(42);
+
+        var transfers = await SendAsync(port, Crowd, Transfer);
+        await Eventually.TrueAsync(() => ListenerOf(web).Accepted == Crowd, () => ListenerOf(web));
+        TransfersEnd.SetResult();
+
+        Assert.All(await Task.WhenAll(transfers.Select(client => client.ReadAsync())), response => Assert.Equal(200, response?.Status));
+    }
+
     [Fact]
     public async Task Shares_BehindALoadBalancer_GoByTheClientThatItNames()
     {
@@ -25,8 +60,7 @@ public sealed class MemorySheddingTests : LimitedEngineTestBase
             Assert.Equal(200, (await idle.ReadAsync())?.Status);
         }
 
-        Usage.Bytes = 48 * MiB;
-        await Eventually.TrueAsync(() => Budget.ConnectionPressure >= Pressure.Refuse, () => Budget.Size);
+        await UseAsync(45);
         var newcomer = Assert.Single(await SendAsync(port, 1, HeaderOf("192.0.2.2") + Small));
 
         Assert.Equal(200, (await newcomer.ReadAsync())?.Status);
@@ -48,8 +82,8 @@ public sealed class MemorySheddingTests : LimitedEngineTestBase
         }
 
         Usage.Bytes = 56 * MiB;
-        await Eventually.TrueAsync(() => gateway.Metrics.Bounds.Memory.Value > 100, () => Budget.Size);
-        Usage.Bytes = 23 * MiB;
+        await Eventually.TrueAsync(() => gateway.Metrics.Bounds.Memory.Value > 100, () => Budget.Reading);
+        await UseAsync(23);
 
         Assert.Equal(200, (await bystander.RequestAsync(Small))?.Status);
     }
@@ -63,12 +97,12 @@ public sealed class MemorySheddingTests : LimitedEngineTestBase
     {
         var (web, port) = await StartCallerAsync(Limited with { FastestLane = Enum.Parse<Lane>(lane), EventLoops = 1 });
         var upload = await ConnectAsync(Hoarder, port);
-        await upload.WriteAsync("POST /upload HTTP/1.1\r\nHost: app\r\nContent-Length: 100000000\r\n\r\nfirst"u8.ToArray());
+        await upload.WriteAsync("POST /upload?unread HTTP/1.1\r\nHost: app\r\nContent-Length: 100000000\r\n\r\nfirst"u8.ToArray());
         await UploadBegan.Task.WaitAsync(Eventually.DefaultTimeout);
 
         if (isShed)
         {
-            Budget.AddHeld(64 * MiB);
+            await UseAsync(56);
             await Assert.ThrowsAsync<IOException>(() => upload.WriteAsync(new byte[50 * MiB]).AsTask());
         }
         else
@@ -83,18 +117,11 @@ public sealed class MemorySheddingTests : LimitedEngineTestBase
     }
 
     [Theory]
-    [InlineData(32, false, 1)]
-    [InlineData(40, false, 0)]
-    [InlineData(64, true, 1)]
-    [InlineData(96, true, 0)]
-    public async Task MemoryLimit_BelowTheMinimum_IsASettingError(int mebibytes, bool hasHotRestart, int expected)
+    [InlineData(40, 1)]
+    [InlineData(48, 0)]
+    public async Task MemoryLimit_BelowTheMinimum_IsASettingError(int mebibytes, int expected)
     {
-        var budget = new BufferBudget();
-        budget.Resize(mebibytes * MiB, otherBytes: 23 * MiB);
-        if (hasHotRestart)
-        {
-            budget.HotRestart.Enable();
-        }
+        var budget = new BufferBudget().Using(23, mebibytes);
 
         var proxy = Keep(await Sidecar.StartAsync(Certs, "web", Limited with { Buffers = budget }));
 

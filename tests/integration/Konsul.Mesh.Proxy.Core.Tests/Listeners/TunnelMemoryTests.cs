@@ -36,22 +36,18 @@ public sealed class TunnelMemoryTests : LimitedEngineTestBase
     }
 
     [Fact]
-    public async Task Upgrades_AtAFullSource_CannotAllOvertakeInTurn()
+    public async Task Upgrades_AtAFullSource_CountAsOpenCalls()
     {
         await using var app = await StartAppAsync();
-        var (_, web, port) = await StartPairAsync(app.Port, source: CountingSockets, destination: Unlimited);
+        var (_, _, port) = await StartPairAsync(app.Port, source: CountingSockets, destination: Unlimited);
         await FillWithTunnelsAsync(port);
 
-        // A flow has at most 32 slots, and an open tunnel keeps its own.
-        for (var opened = 0; !IsOneParked(); opened++)
+        for (var opened = 0; opened < OpenCalls.MaxPerClient; opened++)
         {
-            Assert.InRange(opened, 0, Crowd);
-            var client = Assert.Single(await SendAsync(port, 1, Upgrade));
-            var response = client.ReadAsync();
-            await Eventually.TrueAsync(() => response.IsCompleted || IsOneParked(), () => "it is neither served nor parked");
+            Assert.Equal(101, await StatusOfUpgradeAsync(port));
         }
 
-        bool IsOneParked() => web.Engine.MemoryShortage is { Waiting: > 0 };
+        Assert.Equal(503, await StatusOfUpgradeAsync(port));
     }
 
     private static Task<FakeApp> StartAppAsync() => FakeApp.StartAsync(async http =>
@@ -77,8 +73,7 @@ public sealed class TunnelMemoryTests : LimitedEngineTestBase
             Assert.Equal(101, (await tunnels[^1].ReadAsync())?.Status);
         }
 
-        Usage.Bytes = 48 * MiB;
-        await Eventually.TrueAsync(() => Budget.ConnectionPressure >= Pressure.Refuse, () => Budget.Size);
+        await UseAsync(45);
         return tunnels;
     }
 

@@ -14,31 +14,6 @@ public sealed class SeparateEnginesTests : IDisposable
 
     public void Dispose() => _certs.Dispose();
 
-    [Fact]
-    public async Task FullBudget_OfOneEngine_DelaysOnlyItsOwnCalls()
-    {
-        var (full, free) = (LimitedBudget(), LimitedBudget());
-        await using var app = await FakeApp.SayingAsync("api");
-        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port, ServiceProtocol.Http, With(new BufferBudget()));
-        await using var web = await Sidecar.StartAsync(_certs, "web", With(full));
-        await using var shop = await Sidecar.StartAsync(_certs, "shop", With(free));
-        var webPort = await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
-        var shopPort = await shop.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort));
-        using var client = new HttpClient();
-        full.AddHeld(full.MemoryLimit);
-
-        var delayed = client.GetAsync($"http://127.0.0.1:{webPort}/");
-        await Eventually.TrueAsync(() => full.Admission.Count == 1, () => "the call is not queued");
-        using var served = await client.GetAsync($"http://127.0.0.1:{shopPort}/");
-
-        Assert.Equal(HttpStatusCode.OK, served.StatusCode);
-        Assert.False(delayed.IsCompleted);
-        full.AddHeld(-full.MemoryLimit);
-        full.Admission.Advance(TimeSpan.Zero);
-        using var late = await delayed;
-        Assert.Equal(HttpStatusCode.OK, late.StatusCode);
-    }
-
     [Theory]
     [InlineData(ServiceProtocol.Http)]
     [InlineData(ServiceProtocol.Tcp)]
@@ -82,11 +57,4 @@ public sealed class SeparateEnginesTests : IDisposable
     private static ProxyEngineOptions With(BufferBudget budget) => Sidecar.LongTimeouts with { Buffers = budget };
 
     private static int BlocksOf(BufferBudget budget) => budget.Pool.Lent + budget.Pool.Kept;
-
-    private static BufferBudget LimitedBudget()
-    {
-        var budget = new BufferBudget();
-        budget.Resize(64 << 20, otherBytes: 0);
-        return budget;
-    }
 }

@@ -2,6 +2,8 @@ using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 
 namespace Konsul.Mesh.Proxy.Tests.Registration;
 
@@ -31,6 +33,29 @@ public sealed class AppHttpCheckTests
     }
 
     [Fact]
+    public async Task Sidecar_OfAnAppOnASocket_RegistersAndChecksThatSocket()
+    {
+        using var certificates = new CertFactory();
+        using var folder = new TemporaryFolder();
+        var path = Path.Join(folder.Path, "app.sock");
+        await using var server = await FakeServer.StartAsync(certificates);
+        server.Resources = server.WebResources(FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
+        await using var proxy = await RunningProxy.StartAsync(
+            "--server", server.Address, "--service", "web", "--service-socket", path, "--check-http", "/h", "--check-interval", "1s");
+
+        var registration = (await server.RequestAsync("PUT /v1/agent/service/register")).Json();
+        Assert.Equal(path, (string?)registration["Connect"]!["SidecarService"]!["Proxy"]!["LocalServiceSocketPath"]);
+        await server.RequestAsync("PUT /v1/agent/check/update", r => (string?)r.Json()["Output"] == $"{path} does not exist");
+
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().UseUrls($"http://unix:{path}");
+        await using var app = builder.Build();
+        app.Run(http => Task.FromResult(http.Response.StatusCode = http.Request.Path == "/h" ? 200 : 404));
+        await app.StartAsync();
+        await server.RequestAsync("PUT /v1/agent/check/update", r => (string?)r.Json()["Status"] == "passing");
+    }
+
+    [Fact]
     public async Task CheckAsync_AppHangs_KeepsTheLastResultUntilTheTimeout()
     {
         var (time, response, interval) = (new ManualTimeProvider(), Task.CompletedTask, TimeSpan.FromSeconds(10));
@@ -53,6 +78,8 @@ public sealed class AppHttpCheckTests
     [InlineData("--service a --service-port 1 --check-http :99999/h", "must be /PATH or :PORT/PATH")]
     [InlineData("--service a --service-port 1 --check-http /h --check-timeout 0s", "between 1s and 1h")]
     [InlineData("--service a --service-port 1 --check-interval 5s", "requires --check-http")]
+    [InlineData("--service a --service-socket app.sock", "must be an absolute path")]
+    [InlineData("--sidecar-for a --service-socket /app.sock", "requires --service")]
     [InlineData("--sidecar-for a --service-tags v1", "requires --service")]
     public async Task Run_InvalidOption_NamesTheCause(string options, string reason) =>
         Assert.Contains(reason, (await RunningProxy.RunAsync($"sidecar {options}".Split(' '))).Error, StringComparison.Ordinal);

@@ -26,7 +26,7 @@ public sealed class AppProbeTests : IDisposable
     {
         await FillAsync();
 
-        var check = AppProbe.CheckAsync(Port, _time, TestContext.Current.CancellationToken);
+        var check = AppProbe.CheckAsync(Port, socketPath: null, _time, TestContext.Current.CancellationToken);
         await _time.FireAsync(ConnectTimeout);
         await _time.ArmedAsync(ConnectTimeout);
         foreach (var _ in _waiting)
@@ -42,7 +42,7 @@ public sealed class AppProbeTests : IDisposable
     {
         await FillAsync();
 
-        var check = AppProbe.CheckAsync(Port, _time, TestContext.Current.CancellationToken);
+        var check = AppProbe.CheckAsync(Port, socketPath: null, _time, TestContext.Current.CancellationToken);
         await _time.FireAsync(ConnectTimeout);
         await _time.FireAsync(ConnectTimeout);
 

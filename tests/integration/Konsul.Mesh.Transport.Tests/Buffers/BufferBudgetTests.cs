@@ -1,116 +1,73 @@
-using System.Runtime.CompilerServices;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.Transport.Buffers;
 
 namespace Konsul.Mesh.Transport.Tests.Buffers;
 
+/// <summary>Under a limit of 240 MiB, the lines are at 160 and 180 MiB.</summary>
 public sealed class BufferBudgetTests : IProcessMemory
 {
     private const int MiB = 1024 * 1024;
+    private const int Limit = 240 * MiB;
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
     private readonly BufferBudget _budget = new();
-    private readonly BlockPool _pool;
+    private readonly Collector _collector;
     private readonly BufferMonitor _monitor;
     private long _inUse = 23 * MiB;
     private long _garbage;
 
     public BufferBudgetTests()
     {
-        _pool = new BlockPool(_budget);
-        _monitor = new BufferMonitor(64 * MiB, _budget, new Collector(this, _pool, new ManualTimeProvider()), _pool);
+        _collector = new Collector(this, _budget.Pool, new ManualTimeProvider());
+        _monitor = new BufferMonitor(Limit, _budget, _collector);
         _monitor.Sample(Second);
     }
 
     [Theory]
-    [InlineData(23, 32)]
-    [InlineData(39, 16)]
-    [InlineData(63, 2)]
-    public async Task Size_IsWhatTheRestOfTheProcessLeaves(int inUse, int expected)
+    [InlineData(159, Pressure.None)]
+    [InlineData(160, Pressure.Refuse)]
+    [InlineData(179, Pressure.Refuse)]
+    [InlineData(180, Pressure.Reset)]
+    public void Pressure_FollowsTheGaugeUpAndDown(int inUse, Pressure expected)
     {
         _inUse = inUse * MiB;
         _monitor.Sample(Second);
+        Assert.Equal(expected, _budget.Pressure);
 
-        Assert.Equal(expected * MiB, _budget.Size);
-        Assert.True(await EnterAsync());
-    }
-
-    [Fact]
-    public async Task Burst_IsPacedButConcurrencyIsNotLimited()
-    {
-        var requests = Enumerable.Range(0, 1000).Select(_ => EnterAsync()).ToList();
-        Assert.InRange(_budget.Admission.Count, 700, 900);
-
-        for (var i = 0; i < 20; i++)
-        {
-            _monitor.Sample(Second / 20);
-        }
-
-        Assert.Equal(0, _budget.Admission.Count);
-        Assert.DoesNotContain(false, await Task.WhenAll(requests));
-    }
-
-    [Fact]
-    public async Task Upload_WaitsOnlyAtTheLastLevel()
-    {
-        _budget.AddHeld(32 * MiB);
-        Assert.True(await EnterAsync(Work.Upload));
-
-        _budget.AddHeld(5 * MiB);
-        var waiting = EnterAsync(Work.Upload);
-        Assert.Equal(1, _budget.Admission.Count);
-
-        _budget.AddHeld(-5 * MiB);
+        _inUse = 23 * MiB;
         _monitor.Sample(Second);
-        Assert.True(await waiting);
-    }
-
-    [Fact]
-    public void ProcessNearItsLimit_MayHoldOnlyAPartOfWhatIsFree()
-    {
-        _inUse = 59 * MiB;
-        _monitor.Sample(Second);
-        _budget.AddHeld(MiB);
-        Assert.NotEqual(Pressure.Reset, _budget.Pressure);
-
-        _budget.AddHeld(MiB);
-        Assert.Equal(Pressure.Reset, _budget.Pressure);
+        Assert.Equal(Pressure.None, _budget.Pressure);
     }
 
     [Theory]
-    [InlineData(23, 1500, false, false)]
-    [InlineData(36, 1500, true, false)]
-    [InlineData(33, 2000, true, true)]
-    [InlineData(40, 2000, true, true)]
-    [InlineData(52, 300, false, false)]
-    public void Connections_ThatTakeTheBudget_AreClosedAndThenNotAccepted(int inUse, int sockets, bool closes, bool stops)
+    [InlineData(500, false)]
+    [InlineData(520, true)]
+    public void ManySockets_WhileMemoryIsPlentiful_ChangeNothing(int inUse, bool savesMemory)
     {
-        _inUse = inUse * MiB;
-        _budget.AddSockets(sockets);
-        _monitor.Sample(Second);
+        _budget.AddSockets(10_000);
+        _budget.Update(1024 * MiB, new MemoryReading(inUse * MiB, Room: 1024 * MiB));
 
-        Assert.Equal((closes, stops), (_budget.ConnectionPressure >= Pressure.Queue, _budget.ConnectionPressure >= Pressure.Refuse));
+        Assert.Equal(savesMemory, _budget.SavesMemory);
+        Assert.Equal(savesMemory ? MiB / 4 : MiB, _budget.InitialWindow(MiB, divisor: 4096));
     }
 
     [Fact]
-    public void Garbage_WithoutAnyBuffers_IsCollectedWhileThereIsRoom()
+    public void OtherProcesses_InTheCgroup_LowerTheLines()
     {
-        _garbage = 25 * MiB;
-        _monitor.Sample(Second);
-        Assert.Equal(0, _garbage);
+        using var folder = new TemporaryFolder();
+        File.WriteAllText(Path.Join(folder.Path, "memory.stat"), $"anon {(23 + 90) * MiB}\nfile {100 * MiB}\nsock {7 * MiB}\n");
+        using var usage = CgroupUsageFile.TryOpen(new CgroupMemory(folder.Path, Limit));
 
-        _inUse = 48 * MiB;
-        _monitor.Sample(Second);
-        _garbage = 6 * MiB;
-        _monitor.Sample(Second);
-        Assert.Equal(6 * MiB, _garbage);
+        new BufferMonitor(Limit, _budget, _collector, usage).Sample(Second);
+
+        Assert.Equal((30 * MiB, 100 * MiB), (_budget.Reading.Used, _budget.Reading.RefusalLine));
     }
 
     [Fact]
-    public void Overdraft_ResetsNoMoreStalledStreamsThanNeeded()
+    public void SecondLine_ResetsNoMoreStalledStreamsThanNeeded()
     {
         var (small, large, reading) = (new Reader(_budget, 10_000), new Reader(_budget, 50_000), new Reader(_budget, 90_000));
         _monitor.Sample(Second);
-        _budget.AddHeld((36 * MiB) + 1);
+        _inUse = (180 * MiB) + 1;
         reading.Ring.Take(new byte[1]);
         _monitor.Sample(Second);
 
@@ -118,73 +75,59 @@ public sealed class BufferBudgetTests : IProcessMemory
     }
 
     [Fact]
-    public void Garbage_IsCollectedBeforeAnyReset()
+    public void Garbage_IsCollectedBeforeAnythingIsRefusedOrReset()
     {
         var stalled = new Reader(_budget, 10_000);
         _monitor.Sample(Second);
-        _budget.AddHeld(30 * MiB);
-        _garbage = 8 * MiB;
+        _garbage = 200 * MiB;
         _monitor.Sample(Second);
 
-        Assert.Equal((0, 10_000), (_garbage, stalled.Ring.Count));
+        Assert.Equal((0, 10_000, Pressure.None), (_garbage, stalled.Ring.Count, _budget.Pressure));
     }
 
     [Fact]
-    public void StalledStream_WithinTheBudget_IsResetOnlyForAWaitingRequest()
+    public void StalledStream_BelowTheSecondLine_IsNeverReset()
     {
         var stalled = new Reader(_budget, 10_000);
-        _budget.AddHeld(30 * MiB);
+        _inUse = 179 * MiB;
         _monitor.Sample(Second);
         _monitor.Sample(TimeSpan.FromHours(1));
-        for (var i = 0; i < 100; i++)
-        {
-            _ = EnterAsync();
-        }
 
-        _monitor.Sample(BufferMonitor.StallTimeout - Second);
         Assert.Equal(10_000, stalled.Ring.Count);
-
-        _monitor.Sample(Second);
-        Assert.Equal(0, stalled.Ring.Count);
     }
 
     [Fact]
-    public void FreeBlocks_BeyondTheBudget_AreDroppedWithoutHarmToTheirNeighbors()
+    public void FreeBlocks_AtTheFirstLine_AreDroppedWithoutHarmToTheirNeighbors()
     {
-        var blocks = Enumerable.Range(0, 200).Select(_ => _pool.Rent(BlockPool.LargeBlock)).ToList();
+        var blocks = Enumerable.Range(0, 200).Select(_ => _budget.Pool.Rent(BlockPool.LargeBlock)).ToList();
         blocks.ForEach(b => b.Memory.Span.Fill(1));
         blocks.Where((_, i) => i % 2 == 0).ToList().ForEach(b => b.Dispose());
-        _budget.AddHeld(_budget.Size);
+        _inUse = 160 * MiB;
 
-        using var other = _pool.Rent(BlockPool.BulkBlock);
+        _monitor.Sample(Second);
 
-        Assert.Equal(0, _pool.Kept);
+        Assert.Equal(0, _budget.Pool.Kept);
         Assert.All(blocks.Where((_, i) => i % 2 == 1), b => Assert.Equal(BlockPool.LargeBlock, b.Memory.Span.Count((byte)1)));
     }
 
     [Fact]
-    public void AbandonedBlock_ReturnsToTheBudget()
+    public void OpenCalls_AreLimitedForEachClientAndDestination()
     {
-        Abandon();
-        GC.Collect();
-        GC.WaitForPendingFinalizers();
-        Assert.Equal(0, _budget.Used);
+        var open = Enumerable.Range(0, OpenCalls.MaxPerClient).Select(_ => _budget.Calls.TryOpen("web", "api")).ToList();
 
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        void Abandon()
-        {
-            var block = _pool.Rent(BlockPool.BulkBlock);
-            Assert.Equal(BlockPool.BulkBlock, _budget.Used);
-            GC.KeepAlive(block);
-        }
+        Assert.DoesNotContain(null, open);
+        Assert.Null(_budget.Calls.TryOpen("web", "api"));
+        Assert.NotNull(_budget.Calls.TryOpen("web", "db"));
+        Assert.NotNull(_budget.Calls.TryOpen("shop", "api"));
+
+        open[0]!.Dispose();
+        Assert.NotNull(_budget.Calls.TryOpen("web", "api"));
+        Assert.Equal(1, _budget.Calls.Refused);
     }
 
     long IProcessMemory.PrivateBytes() => _inUse + _garbage;
 
     void IProcessMemory.ReleaseUnused() => _garbage = 0;
-
-    private async Task<bool> EnterAsync(Work? work = null) =>
-        await _budget.Admission.WaitAsync(work ?? Work.Request, client: this, flow: null, default) is not null;
 
     private sealed class Reader : IResettable
     {

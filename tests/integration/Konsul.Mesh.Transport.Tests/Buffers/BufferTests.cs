@@ -31,8 +31,7 @@ public sealed class BufferTests
     [Fact]
     public void DroppedBlock_ThatAnOldSliceKeepsAlive_IsUsedAgain()
     {
-        var budget = new BufferBudget();
-        budget.Resize(64 << 20, otherBytes: 27 << 20);
+        var budget = new BufferBudget().Using(27);
         HashSet<Memory<byte>> oldSlices = [];
 
         for (var i = 0; i < 100; i++)

@@ -28,14 +28,17 @@ public sealed class CgroupMemoryTests : IDisposable
     [Theory]
     [InlineData("0::/a/b", "a", "memory.max", "anon 100\nfile 5000\nkernel 900\nsock 20\nslab_unreclaimable 3\nanon_thp 100", 123)]
     [InlineData("4:memory:/a/b", "memory/a", "memory.limit_in_bytes", "rss 1\nshmem 1\ntotal_cache 50\ntotal_rss 100\ntotal_shmem 2", 102)]
-    public void ReadUsage_AddsWhatTheLimitedAncestorCannotReclaim(
+    public void Usage_AddsWhatTheLimitedAncestorCannotReclaim(
         string membership, string folder, string limitFile, string statistics, long expected)
     {
         Write("proc/self/cgroup", membership);
         Write($"sys/fs/cgroup/{folder}/{limitFile}", "1000");
         Write($"sys/fs/cgroup/{folder}/memory.stat", statistics);
 
-        Assert.Equal(expected, CgroupMemory.Find(_root.FullName)?.ReadUsage());
+        using var usage = CgroupUsageFile.TryOpen(CgroupMemory.Find(_root.FullName)!);
+        var (processes, kernel) = usage!.Read();
+
+        Assert.Equal(expected, processes + kernel);
     }
 
     private void Write(string file, string text)

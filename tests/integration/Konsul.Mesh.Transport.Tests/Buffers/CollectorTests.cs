@@ -35,42 +35,13 @@ public sealed class CollectorTests : IProcessMemory
     [Fact]
     public void TwoCallers_WithTheSameGarbage_CauseOnePause()
     {
-        var (monitor, trimmer) = (new BufferMonitor(64 * MiB, _budget, _collector, _budget.Pool), new IdleTrimmer(_collector, _time));
+        var (monitor, trimmer) = (new BufferMonitor(64 * MiB, _budget, _collector), new IdleTrimmer(_collector, _time));
         (_garbage, _collections) = (30 * MiB, 0);
 
         monitor.Sample(Second);
         trimmer.Sample(TimeSpan.Zero);
 
         Assert.Equal(1, _collections);
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(2)]
-    [InlineData(4)]
-    public void FreeBlocks_WhetherFilledOrNot_LeaveTheBudgetAsItWas(int filledMebibytes)
-    {
-        var monitor = new BufferMonitor(128 * MiB, _budget, _collector, _budget.Pool);
-        monitor.Sample(Second);
-        var withoutBlocks = _budget.Size;
-
-        var blocks = Enumerable.Range(0, 4 * MiB / BlockPool.BulkBlock).Select(_ => _budget.Pool.Rent(BlockPool.BulkBlock)).ToList();
-        blocks.ForEach(block => block.Dispose());
-        _garbage = filledMebibytes * MiB;
-        monitor.Sample(Second);
-
-        Assert.Equal(4 * MiB, _budget.Pool.KeptBytes);
-        Assert.Equal(withoutBlocks, _budget.Size);
-    }
-
-    [Fact]
-    public void ReadingTheLevel_CollectsNothing()
-    {
-        _budget.Resize(64 * MiB, otherBytes: 60 * MiB);
-        _budget.Measure = () => Assert.Fail("The process was measured.");
-        _budget.AddHeld(8 * MiB);
-
-        Assert.Equal((Pressure.Reset, Pressure.None), (_budget.Pressure, _budget.ConnectionPressure));
     }
 
     long IProcessMemory.PrivateBytes() => (23 * MiB) + _garbage;

@@ -13,13 +13,12 @@ public sealed class DormantMonitorTests : IProcessMemory
 
     public DormantMonitorTests()
     {
-        _monitor = new BufferMonitor(64 * MiB, _budget, new Collector(this, _budget.Pool, TimeProvider.System), _budget.Pool);
+        _monitor = new BufferMonitor(64 * MiB, _budget, new Collector(this, _budget.Pool, TimeProvider.System));
         _monitor.Sample(Elapsed);
     }
 
     [Theory]
     [InlineData("socket")]
-    [InlineData("request")]
     [InlineData("buffer")]
     public void Activity_EndsTheRest(string activity)
     {
@@ -29,9 +28,6 @@ public sealed class DormantMonitorTests : IProcessMemory
         {
             case "socket":
                 _budget.AddSockets(1);
-                break;
-            case "request":
-                _budget.Admission.TryEnter(Work.Request);
                 break;
             default:
                 _budget.Pool.Rent(BlockPool.LargestBlock);
@@ -44,9 +40,9 @@ public sealed class DormantMonitorTests : IProcessMemory
     [Fact]
     public void Monitor_AfterActivity_SamplesOnceMoreBeforeItRests()
     {
-        _budget.AddHeld(1);
+        _budget.AddSockets(1);
 
-        Assert.Equal(Elapsed, _monitor.SampleAndRest(Elapsed, longest: Timeout.InfiniteTimeSpan));
+        Assert.Equal(BufferMonitor.Interval, _monitor.SampleAndRest(Elapsed, longest: Timeout.InfiniteTimeSpan));
     }
 
     [Fact]
@@ -64,7 +60,7 @@ public sealed class DormantMonitorTests : IProcessMemory
             return Task.FromResult(resting.IsCompleted);
         });
 
-        Assert.Equal(TimeSpan.FromMilliseconds(50), await resting);
+        Assert.Equal(BufferMonitor.Interval, await resting);
     }
 
     long IProcessMemory.PrivateBytes() => 23 * MiB;

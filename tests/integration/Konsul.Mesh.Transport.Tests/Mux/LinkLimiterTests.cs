@@ -23,7 +23,7 @@ public sealed class LinkLimiterTests : IDisposable
     }
 
     [Theory]
-    [InlineData(400, 45, false)]
+    [InlineData(400, 42, false)]
     [InlineData(300, 52, false)]
     [InlineData(400, 52, true)]
     public void IsFull_NeedsManyLinksAndLittleMemory(int links, int usedMebibytes, bool expected) =>
@@ -31,10 +31,7 @@ public sealed class LinkLimiterTests : IDisposable
 
     private LinkLimiter Open(int count, int usedMebibytes, byte kind, bool hasStream)
     {
-        var (budget, time) = (new BufferBudget(), new ManualTimeProvider());
-        budget.Resize(64 << 20, usedMebibytes << 20);
-        budget.AddSockets(count);
-        budget.Sockets.AddTlsSessions(count);
+        var (budget, time) = (new BufferBudget().Using(usedMebibytes), new ManualTimeProvider());
         var limiter = new LinkLimiter(budget);
         for (var i = 0; i < count; i++)
         {

@@ -7,23 +7,7 @@ namespace Konsul.Mesh.Transport.Tests.Mux;
 public sealed class MuxBudgetTests
 {
     private const int MiB = 1024 * 1024;
-    private readonly BufferBudget _buffers = new();
-
-    public MuxBudgetTests() => _buffers.Resize(64 * MiB, otherBytes: 28 * MiB);
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Windows_OfManyStreams_StayWithinTheBudgetAndReturnIt(bool isUpload)
-    {
-        var path = Path(0.5, 1e9);
-        var flows = Enumerable.Range(0, 150).Select(_ => path.Open(isUpload)).ToList();
-        flows.ForEach(f => path.Transfer(f, 100_000));
-
-        Assert.InRange(flows.Sum(f => f.Receiving.Window), 8 * MiB, _buffers.Size);
-        flows[0].Receiver.Fail(MuxCode.Lost, []);
-        Assert.Equal(0, _buffers.Used);
-    }
+    private readonly BufferBudget _buffers = new BufferBudget().Using(28);
 
     [Theory]
     [InlineData("", false)]
@@ -35,11 +19,11 @@ public sealed class MuxBudgetTests
         var flow = path.Open(isUpload);
         path.Transfer(flow, MiB);
 
-        _buffers.AddHeld(_buffers.Size);
+        _buffers.Using(45);
         path.Transfer(flow, 3 * MiB);
-        Assert.Equal(BufferBudget.MinChunk, flow.Receiving.Window);
+        Assert.Equal(MuxLimits.FirstCredit, flow.Receiving.Window);
 
-        _buffers.AddHeld(-_buffers.Size);
+        _buffers.Using(28);
         path.Transfer(flow, MiB);
         Assert.InRange(flow.Receiving.Window, MiB / 2, MiB);
     }
@@ -64,22 +48,11 @@ public sealed class MuxBudgetTests
         await other.Called.WriteAsync(new byte[1]);
         await other.Caller.ReadExactlyAsync(new byte[1]);
 
-        _buffers.Holders.Sample(TimeSpan.Zero);
+        _buffers.Holders.Age(TimeSpan.Zero);
         _buffers.Holders.Shed(MiB, TimeSpan.Zero);
 
         await Assert.ThrowsAsync<MuxException>(() => reader.ReadAsync(new byte[1]).AsTask());
         await Assert.ThrowsAsync<MuxException>(() => writer.WriteAsync(new byte[MiB]).AsTask());
-        await link.OpenAsync();
-    }
-
-    [Fact]
-    public async Task IdleStream_ThatGetsBulkDataWhileOverdrawn_IsShedWithoutASample()
-    {
-        await using var link = await TestLink.StartAsync(options: new MuxOptions(_buffers));
-        var (_, writer) = await link.OpenAsync();
-        _buffers.AddHeld(64 * MiB);
-
-        await Assert.ThrowsAsync<MuxException>(() => writer.WriteAsync(new byte[MiB]).AsTask().WaitAsync(TimeSpan.FromSeconds(30)));
         await link.OpenAsync();
     }
 

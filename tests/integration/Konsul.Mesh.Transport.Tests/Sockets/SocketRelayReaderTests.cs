@@ -150,7 +150,7 @@ public sealed class SocketRelayReaderTests : IAsyncLifetime
     private static List<SplicePipe> RentAllPipes()
     {
         List<SplicePipe> pipes = [];
-        while (pipes.Count <= 16 && SplicePipe.TryRent(new BufferBudget()) is { } pipe)
+        while (pipes.Count <= 16 && SplicePipe.TryRent() is { } pipe)
         {
             pipes.Add(pipe);
         }

@@ -6,13 +6,6 @@ namespace Konsul.Mesh.TestKit.Neighbors;
 /// <summary>How a <see cref="NeighborMesh"/> is built. The proxies' other options have their defaults.</summary>
 public sealed record NeighborSetup(NeighborRoute Route)
 {
-    /// <summary>
-    /// The neighbors' crowds do not fit the chart's limit for a sidecar, and a proxy cannot tell them from the bystanders, which have the
-    /// same address. Every proxy therefore gets the limit of a gateway, unless the run asks for another one than the chart's.
-    /// </summary>
-    public static ProxyLimits DefaultLimits =>
-        ProxyLimits.Default == ProxyLimits.Chart ? ProxyLimits.Of(ProxyLimits.GatewayMebibytes) : ProxyLimits.Default;
-
     /// <summary>The proxies' <c>--fastest-lane</c>.</summary>
     public string Lane { get; init; } = "fast";
 
@@ -22,9 +15,9 @@ public sealed record NeighborSetup(NeighborRoute Route)
     /// <summary>The handler of the HTTP app and of the gRPC app.</summary>
     public RequestDelegate App { get; init; } = NeighborApp.HandleAsync;
 
-    public ProxyLimits SidecarLimits { get; init; } = DefaultLimits;
+    public ProxyLimits SidecarLimits { get; init; } = ProxyLimits.Default;
 
-    public ProxyLimits GatewayLimits { get; init; } = DefaultLimits;
+    public ProxyLimits GatewayLimits { get; init; } = ProxyLimits.Default;
 
     /// <summary>Whether the ingress gateway's listeners for HTTP and gRPC have TLS.</summary>
     public bool HasIngressTls { get; init; }

@@ -3,21 +3,24 @@ using System.Globalization;
 namespace Konsul.Mesh.TestKit.Processes;
 
 /// <summary>
-/// The memory limit and the event loops that tests and benchmarks give a proxy. A limit selects another accept and admission path, and
-/// every pod has one, so the default is the Helm chart's. <c>ProxyLimitsTests</c> holds these figures to the chart.
+/// The memory limit and the event loops that tests and benchmarks give a proxy. Every pod has a limit, so the default is the Helm
+/// chart's. <c>ProxyLimitsTests</c> holds these figures to the chart.
 /// </summary>
 public sealed record ProxyLimits
 {
     /// <summary>Sets <see cref="Default"/>: <c>chart</c>, <c>none</c>, or the MiB of every proxy.</summary>
     public const string Variable = "PROXY_LIMITS";
 
-    public const int SidecarMebibytes = 128;
+    public const int SidecarMebibytes = 1024;
 
-    /// <summary>The smallest limit that the manual gives figures for. It was the default up to 0.4.0.</summary>
+    /// <summary>The smallest limit at which a proxy survives a flood.</summary>
+    public const int FloodMebibytes = 256;
+
+    /// <summary>The smallest limit for ordinary traffic.</summary>
     public const int SmallSidecarMebibytes = 64;
 
     public const int AgentMebibytes = 128;
-    public const int GatewayMebibytes = 256;
+    public const int GatewayMebibytes = 1024;
     public const int SidecarEventLoops = 2;
 
     /// <summary>
@@ -25,9 +28,6 @@ public sealed record ProxyLimits
     /// loaded, and gets so much more, which leaves it about the same room for buffers and connections.
     /// </summary>
     public const int JitMebibytes = 48;
-
-    /// <summary>What the manual tells users to add for the second process of a hot restart.</summary>
-    private const int HotRestartMebibytes = 32;
 
     private int? _mebibytes;
 
@@ -70,8 +70,7 @@ public sealed record ProxyLimits
             return null;
         }
 
-        var forHotRestart = arguments.Contains("--hot-restart") ? HotRestartMebibytes : 0;
-        return _mebibytes ?? (inChart + forHotRestart);
+        return _mebibytes ?? inChart;
     }
 
     public override string ToString()

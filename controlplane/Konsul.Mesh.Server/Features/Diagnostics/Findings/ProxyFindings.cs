@@ -108,15 +108,14 @@ internal sealed class ProxyFindings(MeshFacts facts)
             $"The last connection from {facts.Names(failed)} to its app failed: {failed.Key}",
             "Start the app, or correct the port that its sidecar forwards to.");
 
-    /// <summary>A shortage is an error once it fails calls, and a warning while it only delays them.</summary>
     public IEnumerable<Finding> ShortOfMemory(IReadOnlyList<ServiceInstance> proxies) =>
         from proxy in proxies
         let shortage = facts.ReportOf(proxy)?.Status.MemoryShortage
-        where shortage is not null
+        where shortage is { Dropped: > 0 }
         select new Finding(
-            shortage.Dropped > 0 ? Outcome.Error : Outcome.Warning,
+            Outcome.Error,
             $"{facts.Name(proxy)} is short of memory at its limit of {shortage.LimitBytes >> 20} MiB. "
-            + $"Requests and connections: {shortage.Waiting} waiting, {shortage.Dropped} refused or reset in the last 30s.",
+            + $"It has refused or reset {shortage.Dropped} requests and connections in the last 30s.",
             "Raise its memory limit, or stop the client that causes it. Its log names the remote client that holds the most memory.");
 
     private static string FixOf(string kind) => kind switch

@@ -24,6 +24,9 @@ public sealed class FastPathTests
     [InlineData(Get, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n1\r\na\r\n0\r\n\r\n", Lane.Fast)]
     [InlineData("GET /a/../b HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Fast)]
     [InlineData("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", Ok, Lane.Fast)]
+    [InlineData("GET / HTTP/1.1\r\nHost: x\r\nX-Name: Zo\u00c3\u00ab\r\n\r\n", Ok, Lane.Fast)]
+    [InlineData("GET / HTTP/1.1\r\nHost: x\r\nKeep-Alive: 5\r\nProxy-Connection: close\r\n\r\n", Ok, Lane.Fast)]
+    [InlineData("GET / HTTP/1.0\r\nHost: x\r\n\r\n", Ok, Lane.Fast)]
     [InlineData(Get, Failing, Lane.Fast)]
     [InlineData(Get, Unusual, Lane.Fast)]
     [InlineData("PROPFIND / HTTP/1.1\r\nHost: x\r\n\r\n", Ok, Lane.Pipeline)]
@@ -89,7 +92,7 @@ public sealed class FastPathTests
     {
         await using var pair = await StartAsync(_certs, Options(Lane.Fast), (request, sidecar) => sidecar.WriteAsync(request["a"] switch
         {
-            "response" => Ok.Replace("Date: x", "Date: \u00e4"),
+            "response" => Ok.Replace("Date: x", "Date: a\tb"),
             "retry" => "HTTP/1.1 409 Conflict\r\nContent-Length: 0\r\n\r\n",
             _ => Ok,
         }));
@@ -98,7 +101,7 @@ public sealed class FastPathTests
             new RouteRule { Shares = [All], Retry = new RetryPolicy { NumRetries = 1, OnStatusCodes = [409] } });
         (string Reason, string Start)[] cases =
         [
-            ("request_headers", "GET / HTTP/1.1\r\nX-Odd: \u00e4"), ("request_line", "PURGE / HTTP/1.1"), ("route", "GET /route HTTP/1.1"),
+            ("request_headers", "GET / HTTP/1.1\r\nX-Odd: a\tb"), ("request_line", "PURGE / HTTP/1.1"), ("route", "GET /route HTTP/1.1"),
         ];
 
         foreach (var (reason, start) in cases.Prepend(("response", "GET / HTTP/1.1")).Prepend(("retry", "GET / HTTP/1.1")))

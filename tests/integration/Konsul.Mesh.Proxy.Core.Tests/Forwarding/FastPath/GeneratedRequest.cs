@@ -58,6 +58,8 @@ internal sealed record GeneratedRequest(string Method, string Bytes)
         "Connection: Upgrade, HTTP2-Settings", "Sec-Fetch-Mode: navigate", "TE: trailers, gzip", "Trailer: X-Sum",
         "Authorization: Bearer a", "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "tracestate: a=1",
         "X-Request-Id: 1", $"X-Long: {new string('l', 5000)}", $"Cookie: big={new string('c', 11_000)}",
+        "X-Name: voil\u00c3\u00a0", "Cookie: a=\u00c3\u0085sa", "Origin: \u00ff\u007f", "Accept: \u0085", "Proxy-Connection: keep-alive",
+        "Keep-Alive: timeout=5, max=9", Many(80), Many(197), Many(300),
     ];
 
     private static readonly string[] Hosts = ["Host: x", "Host: x", "host: api.x:80", "Host: [::1]:80", "Host: a b", "Host: x:99999999", "Host: x/", "Host: \u00e4", "Host: u@x", ""];
@@ -85,7 +87,7 @@ internal sealed record GeneratedRequest(string Method, string Bytes)
     {
         var method = IsOdd() ? Pick(Methods) : chance.Next(3) == 0 ? Pick(WithBody) : "GET";
         var target = IsOdd() ? Pick(Targets) : Targets[chance.Next(8)];
-        List<string> lines = [$"{method} {target} HTTP/1.1", IsOdd() ? Pick(Hosts) : Hosts[0]];
+        List<string> lines = [$"{method} {target} HTTP/1.{(chance.Next(10) == 0 ? 0 : 1)}", IsOdd() ? Pick(Hosts) : Hosts[0]];
         lines.AddRange(Enumerable.Range(0, chance.Next(4)).Select(_ => chance.Next(3) == 0 ? Pick(Fields) : Fields[0]));
 
         // Only requests that are never retried may get no response. Only one client gets retries, because they race for a shared budget.
@@ -112,4 +114,6 @@ internal sealed record GeneratedRequest(string Method, string Bytes)
         bool IsOdd() => chance.Next(6) == 0;
         string Pick(string[] all) => all[chance.Next(all.Length)];
     }
+
+    private static string Many(int fields) => string.Join("\r\n", Enumerable.Range(0, fields).Select(i => $"X-{i}: {i}"));
 }

@@ -92,7 +92,7 @@ public class IngressComparisonTests
                 new RouteRule { Shares = [LanePair.All], Retry = new RetryPolicy { NumRetries = 1, OnStatusCodes = [503] } });
             await LimitAsync(run, 2);
             var request = $"PUT / | host: api.example.com | authorization: Bearer {token} | x-forwarded-for: 192.0.2.1 | content-length: #";
-            foreach (var responses in new[] { ["503 Down", "200 OK"], new[] { "200 OK | x-odd: \u00e4" } })
+            foreach (var responses in new[] { ["503 Down", "200 OK"], new[] { "200 OK | x-odd: a\tb" } })
             {
                 var client = await run.SendAsync(request, "hello");
                 foreach (var response in responses)
@@ -193,7 +193,7 @@ public class IngressComparisonTests
             }
         }
 
-        await FetchAsync(run, GetGzip, $"{Html} | x-odd: \u00e4", Body(5000));
+        await FetchAsync(run, GetGzip, $"{Html} | x-odd: a\tb", Body(5000));
         await FetchAsync(run, GetGzip, Html, Body(5000), trailers: "x-sum: 1");
         await FetchAsync(run, $"{GetGzip} | te: trailers", Html, Body(5000), trailers: "x-sum: 1");
     });

@@ -230,9 +230,9 @@ public sealed class InterruptedUploadTests
         (string Head, string Body)[] requests =
         [
             ("POST / | content-length: #", Upload), ("GET /a", ""), ("POST /", Upload), ("POST / | content-length: #", lookalike),
-            ("GET / | x-odd: \u00e4", ""), ("POST /", $"0\r\n\r\n{lookalike}"), ("HEAD /", ""), ("GET /b", ""),
+            ("GET / | x-odd: a\tb", ""), ("POST /", $"0\r\n\r\n{lookalike}"), ("HEAD /", ""), ("GET /b", ""),
         ];
-        foreach (var response in new[] { Ok, $"{Ok} | x-odd: \u00e4" })
+        foreach (var response in new[] { Ok, $"{Ok} | x-odd: a\tb" })
         {
             List<Exchange> clients = [];
             foreach (var (head, body) in requests)

@@ -71,6 +71,12 @@ internal sealed class MessageStream(Stream stream) : IDisposable
             return trailers;
         }
 
+        if (head["transfer-encoding"] is null && head["content-length"] is null && head["connection"] == "close" && head.Status > 0)
+        {
+            received(_unread + await new StreamReader(stream, Encoding.Latin1).ReadToEndAsync().WaitAsync(Eventually.DefaultTimeout));
+            return trailers;
+        }
+
         if (head["transfer-encoding"] is null)
         {
             await CopyAsync(int.Parse(head["content-length"] ?? "0"), received);

@@ -53,6 +53,6 @@ public sealed partial class PlainFieldsTests
             Enumerable.Range(0, head.Length), n => Assert.Null(Fields.TryCopy(head.AsSpan(0, n), 0, new MessageBuffer(budget), out _)));
     }
 
-    [GeneratedRegex(@"\A(?<name>[-!#$%&'*+.^_`|~0-9A-Za-z]+): ([!-~]([ -~]*[!-~])?)?\r\n\z")]
+    [GeneratedRegex(@"\A(?<name>[-!#$%&'*+.^_`|~0-9A-Za-z]+): ([!-~\x80-\xff]([ -~\x80-\xff]*[!-~\x80-\xff])?)?\r\n\z")]
     private static partial Regex PlainLine();
 }

@@ -15,7 +15,7 @@ public sealed partial class Http2ServerTests
     [Fact]
     public async Task SmallWindow_UnderAMemoryLimit_IsEnforcedOnceAcknowledged()
     {
-        using var rig = new ServerRig(Public with { Buffers = Budget(otherMiB: 0) });
+        using var rig = new ServerRig(Public with { Buffers = new BufferBudget().Using(0) });
         using var early = await rig.OpenAsync(1, endStream: false);
         Assert.Equal("", await rig.ExchangeAsync(Times(4, _ => Frame(Data, 0, 1, new byte[65_535 / 5]))));
         Assert.Equal("", await rig.ExchangeAsync([.. Frame(Settings, 1, 0), .. Frame(Data, EndStream, 1, new byte[65_535 / 5])]));
@@ -23,7 +23,7 @@ public sealed partial class Http2ServerTests
 
         using var late = await rig.OpenAsync(3, endStream: false);
 
-        Assert.Equal("", await rig.ExchangeAsync(Frame(Data, 0, 3, new byte[8192])));
+        Assert.Equal("", await rig.ExchangeAsync(Frame(Data, 0, 3, new byte[BufferBudget.SmallChunk])));
         Assert.Equal("GoAway 3 FlowControl", await rig.ExchangeAsync(Frame(Data, 0, 3, 1)));
     }
 
@@ -31,7 +31,7 @@ public sealed partial class Http2ServerTests
     [Fact]
     public async Task EarlyStream_WhoseReaderWaits_GetsTheDefaultWindowOnce()
     {
-        using var rig = new ServerRig(Public with { Buffers = Budget(otherMiB: 0) });
+        using var rig = new ServerRig(Public with { Buffers = new BufferBudget().Using(0) });
         using var early = await rig.OpenAsync(1, endStream: false);
         Assert.Equal("", await rig.ExchangeAsync(Frame(Settings, 1, 0)));
         using var late = await rig.OpenAsync(3, endStream: false);
@@ -40,7 +40,7 @@ public sealed partial class Http2ServerTests
 
         var (update, increment) = (await rig.ReadAsync())!.Value;
         Assert.Equal(1, update.Stream);
-        Assert.Equal(Number(65_535 - 8192), increment);
+        Assert.Equal(Number(65_535 - BufferBudget.SmallChunk), increment);
         Assert.Equal("", await rig.ExchangeAsync(Frame(Data, 0, 1, new byte[100])));
         await rig.SendAsync([.. Frame(Data, EndStream, 1), .. Frame(Data, EndStream, 3)]);
         Assert.Equal([100, 0], (await reading).Select(body => body.Length));
@@ -49,10 +49,9 @@ public sealed partial class Http2ServerTests
     [Theory]
     [InlineData(0, true)]
     [InlineData(56, false)]
-    public async Task Output_ThatIsNotRead_IsQueuedOnlyWhileTheBudgetHasRoom(int otherMiB, bool isQueued)
+    public async Task Output_ThatIsNotRead_IsQueuedOnlyWhileTheBudgetHasRoom(int usedMebibytes, bool isQueued)
     {
-        var budget = Budget(otherMiB);
-        budget.AddHeld(2 << 20);
+        var budget = new BufferBudget().Using(usedMebibytes);
         using var rig = new ServerRig(Public with { Buffers = budget }, wrap: s => new Tap(s) { IsWriteBlocked = true });
         await rig.SendAsync(Request(1, endStream: true));
         using var stream = await rig.AcceptAsync();
@@ -94,12 +93,5 @@ public sealed partial class Http2ServerTests
         Assert.False(stream.HasPeerEnded);
         Assert.Equal("", await rig.ExchangeAsync(frame[^4..]));
         Assert.Equal("the start and the rest", Show(await ReadToEndAsync(stream)));
-    }
-
-    private static BufferBudget Budget(int otherMiB)
-    {
-        var budget = new BufferBudget();
-        budget.Resize(64 << 20, otherMiB << 20);
-        return budget;
     }
 }

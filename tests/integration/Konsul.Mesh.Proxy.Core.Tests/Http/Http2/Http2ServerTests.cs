@@ -91,20 +91,17 @@ public sealed partial class Http2ServerTests
     }
 
     [Fact]
-    public async Task Window_UnderAMemoryLimit_DrawsOnTheBudgetUntilTheStreamIsShed()
+    public async Task Stream_ThatIsShed_IsResetAndFreesItsData()
     {
-        var budget = new BufferBudget();
-        budget.Resize(64 << 20, otherBytes: 0);
+        var budget = new BufferBudget().Using(0);
         using var rig = new ServerRig(Defaults with { Buffers = budget });
         using var stream = await rig.OpenAsync(1, endStream: false);
         await rig.ExchangeAsync([.. Times(4, _ => Frame(Data, 0, 1, new byte[16_000]))]);
 
         Assert.Equal(48_000, await stream.ReadAsync(new byte[48_000]));
-        var (credit, unreadBlocks) = ((3 * 65_535) - 16_000, 2 * BlockPool.LargeBlock);
-        Assert.Equal(credit + unreadBlocks, budget.Used);
 
         Assert.True(((IResettable)stream).TryReset());
-        Assert.Equal(("WindowUpdate 1|Reset 1 EnhanceYourCalm", 0), (await rig.ExchangeAsync(), budget.Used));
+        Assert.Equal(("WindowUpdate 1|Reset 1 EnhanceYourCalm", 0), (await rig.ExchangeAsync(), stream.Available));
         await Assert.ThrowsAsync<IOException>(() => stream.ReadAsync(new byte[1]).AsTask());
     }
 

@@ -60,12 +60,11 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
         Assert.Matches("^Warning .*shop.pem has expired", Text(Services(facts).Certificates(TimeSpan.FromHours(72))));
     }
 
-    [Theory]
-    [InlineData(12u, 0ul, "Warning api-sidecar-proxy .* is short of memory at its limit of 64 MiB.* 12 waiting, 0 refused")]
-    [InlineData(0u, 3ul, "Error .* 0 waiting, 3 refused or reset")]
-    public async Task Memory_ThatAProxyLacks_IsAnErrorOnceItFailsCalls(uint waiting, ulong dropped, string expected)
+    [Fact]
+    public async Task Memory_ThatAProxyLacks_IsAnError()
     {
-        var shortage = new MemoryShortageStatus { LimitBytes = 64 << 20, Waiting = waiting, Dropped = dropped };
+        var shortage = new MemoryShortageStatus { LimitBytes = 64 << 20, Dropped = 3 };
+        var expected = "Error api-sidecar-proxy .* is short of memory at its limit of 64 MiB.* refused or reset 3 requests";
 
         Assert.Matches($"^{expected}", Text(Services(await FactsAsync(shortage: shortage)).Memory()));
         Assert.Empty(Services(await FactsAsync()).Memory());
