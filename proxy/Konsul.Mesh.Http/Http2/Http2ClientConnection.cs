@@ -23,10 +23,11 @@ internal sealed class Http2ClientConnection : Http2Connection
     /// <summary>1xx responses per request.</summary>
     private const int MaxInterim = 32;
 
-    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>The resets that a connection sends at most, if all its streams are canceled. Netty closes it after more.</summary>
     private const int MaxResets = 200;
+
+    /// <summary>How long the connection's window may stand still before its stalled uploads give way.</summary>
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
     private const int MaxReservedCredit = 128 * 1024;
     private static readonly TimeSpan SettingsTimeout = TimeSpan.FromSeconds(20);
     private readonly TaskCompletionSource _ready = new();

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Konsul.Mesh.TestKit;
-using Konsul.Mesh.Transport.Buffers;
 using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.Http2Wire;
 using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.ServerRig;
 
@@ -61,7 +60,7 @@ public sealed class SharedConnectionTests
         }
 
         await messages.Writer.WriteAsync(new byte[1024]);
-        await _time.AdvanceUntilAsync("a reset", BufferMonitor.StallTimeout / 10, () => reset.Task.IsCompleted);
+        await _time.AdvanceUntilAsync("a reset", Http2ClientConnection.StallTimeout / 10, () => reset.Task.IsCompleted);
         Assert.Equal(3, await reset.Task);
         await ReceivedAsync((1, 1), Reserve + 1024);
 
