@@ -17,7 +17,6 @@ internal static class WebSocketFigures
     private const int MaxCount = 1600;
     private const string MaxRatio = "<= 1.1";
 
-    /// <summary>A proxy that is short of memory parks a connection. This allows it to collect its garbage and serve it after all.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(12);
 
     private static readonly byte[] Message = """{"type":6}"""u8.ToArray();

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
+using Konsul.Mesh.Http.Http2;
 using Konsul.Mesh.TestKit;
+
 using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.Http2Wire;
 using static Konsul.Mesh.Proxy.Core.Tests.Http.Http2.ServerRig;
 
