@@ -18,11 +18,18 @@ public sealed class UnfinishedHandshakes : IDisposable
     {
         var hello = await RecordHelloAsync();
         var crowd = new UnfinishedHandshakes();
-        while (crowd._connections.Count < count)
+        for (var i = 0; i < count; i++)
         {
-            var connection = await ConnectAsync(source, port, CancellationToken.None);
-            crowd._connections.Add(connection);
-            await connection.WriteAsync(hello.AsMemory(0, hello.Length * helloPercent / 100));
+            try
+            {
+                var connection = await ConnectAsync(source, port, CancellationToken.None);
+                crowd._connections.Add(connection);
+                await connection.WriteAsync(hello.AsMemory(0, hello.Length * helloPercent / 100));
+            }
+            catch (Exception e) when (e is IOException or SocketException { SocketErrorCode: SocketError.ConnectionReset })
+            {
+                // The proxy resets those beyond their address's share.
+            }
         }
 
         return crowd;
