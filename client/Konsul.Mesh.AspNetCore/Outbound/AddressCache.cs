@@ -24,7 +24,7 @@ internal sealed class AddressCache(Func<string, Task<IPAddress[]>> resolve, Time
     private readonly ConcurrentDictionary<string, Lazy<Task<Resolution>>> _lookups = new(StringComparer.Ordinal);
 
     /// <returns>A failure only if the host has never resolved.</returns>
-    /// <exception cref="TaskCanceledException">The first lookup outlasts the timeout, which .NET's handler reports the same way.</exception>
+    /// <exception cref="TaskCanceledException">The first lookup outlasts the timeout. .NET's handler reports it so too.</exception>
     public ValueTask<Resolution> GetAsync(string host, TimeSpan timeout, CancellationToken cancellation)
     {
         var age = _entries.TryGetValue(host, out var known) ? time.GetElapsedTime(known.CheckedAt) : TimeSpan.MaxValue;

@@ -4,6 +4,7 @@ using System.Net;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
@@ -83,7 +84,7 @@ public sealed class ProbeLimitTests : IAsyncDisposable
         await StartAsync(HealthCheckKind.Http);
         await ProbeAsync(HealthCheckKind.Http, "/health");
 
-        await _api.EndedAsync(requests: 10);
+        await Eventually.TrueAsync(() => Enum.GetValues<Lane>().Sum(_api.RequestsIn) >= 10, () => "fewer than ten probes have ended");
 
         Assert.Equal(["/health"], _paths);
     }
