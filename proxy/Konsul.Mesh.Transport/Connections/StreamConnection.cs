@@ -67,6 +67,7 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
         _stream = stream;
         ConnectionId = id;
         ConnectionClosed = _closed.Token;
+        socket?.WasShed = SignalClosed;
         _carrier = carrier;
         RemoteEndPoint = DualStack.Unmap(carrier.ClientEndPoint);
         var onLoop = socket as LoopStream;

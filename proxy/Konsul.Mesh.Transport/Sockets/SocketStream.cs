@@ -44,6 +44,9 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     /// <summary>Whether <see cref="Shed"/> has ended it, so that its failure is not the peer's doing.</summary>
     public bool IsShed { get; private set; }
 
+    /// <summary>For an owner that would not notice, because it waits for its upstream and neither reads nor writes.</summary>
+    internal Action? WasShed { get; set; }
+
     /// <exception cref="IOException">The connection is broken.</exception>
     public bool IsDataAvailable => Peek(stackalloc byte[1]) > 0;
 
@@ -67,6 +70,7 @@ public abstract class SocketStream(BufferBudget budget) : DuplexStream
     {
         IsShed = true;
         Reset();
+        WasShed?.Invoke();
     }
 
     /// <summary>getsockopt(2), with the platform's own numbers.</summary>
