@@ -1,3 +1,5 @@
+using Konsul.Mesh.TestKit.Processes;
+
 namespace Konsul.Mesh.Bench.Pairs;
 
 /// <summary>Makes a pair by its name, or says in one sentence why it cannot.</summary>

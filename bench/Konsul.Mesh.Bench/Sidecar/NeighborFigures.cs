@@ -2,6 +2,7 @@ using Konsul.Mesh.Bench.Control;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Report;
 using Konsul.Mesh.TestKit.Neighbors;
+using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.Bench.Sidecar;
 

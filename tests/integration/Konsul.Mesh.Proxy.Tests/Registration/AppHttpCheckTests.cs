@@ -4,6 +4,7 @@ using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Tests.Registration;
 
@@ -50,7 +51,7 @@ public sealed class AppHttpCheckTests
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls($"http://unix:{path}");
         await using var app = builder.Build();
-        app.Run(http => Task.FromResult(http.Response.StatusCode = http.Request.Path == "/h" ? 200 : 404));
+        app.Run(http => http.Response.WriteAsync("ok"));
         await app.StartAsync();
         await server.RequestAsync("PUT /v1/agent/check/update", r => (string?)r.Json()["Status"] == "passing");
     }
