@@ -98,6 +98,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     public override CancellationToken ConnectionClosed { get; set; }
 
+    /// <summary>Whether a response is under way whose end the client may learn only from the close, as in HTTP/1.0.</summary>
+    public bool IsUnframed { get; set; }
+
     public override EndPoint? LocalEndPoint { get => field ??= _carrier.LocalEndPoint; set; }
 
     public override EndPoint? RemoteEndPoint { get; set; }
@@ -175,9 +178,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
     {
         if (Interlocked.Exchange(ref _aborted, 1) == 0)
         {
-            if (_isRelaying)
+            if (_isRelaying || IsUnframed)
             {
-                // A tunnel has no framing that would show the peer that it was cut short.
+                // Nothing else would show the peer that the data was cut short.
                 _socket?.Reset();
                 (_stream as MuxStream)?.Reset();
             }

@@ -160,7 +160,11 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 
     void IFastPathClient.AllowHalfClose() => _client.BeginRequest(grace: TimeSpan.MaxValue);
 
-    void IFastPathClient.Abort() => _client.Abort();
+    void IFastPathClient.Abort()
+    {
+        _client.IsUnframed = _request is { Plain.IsHttp10: true };
+        _client.Abort();
+    }
 
     void IFastPathClient.Complete(bool isAborted, Task? upload, long now)
     {

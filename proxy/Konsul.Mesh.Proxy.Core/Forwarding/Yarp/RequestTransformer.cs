@@ -37,6 +37,7 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
         HttpContext httpContext, HttpResponseMessage proxyResponse, CancellationToken cancellationToken)
     {
         // The forwarder comes here only after it has copied the body.
+        context.Carrier?.IsUnframed = false;
         context.EndResponse();
         context.TrailingGrpcStatus = context.IsGrpc ? GrpcStatus.OfTrailers(proxyResponse) : null;
         return context.Body.Exists || HttpProtocol.IsHttp2(context.Protocol)
@@ -148,6 +149,7 @@ internal sealed class RequestTransformer(RequestContext context) : HttpTransform
         (response.Content, context.BytesRelayed) = (new CountingContent(context, response.Content), 0);
         if (!hasLength)
         {
+            context.Carrier?.IsUnframed = HttpProtocol.IsHttp10(context.Protocol);
             WrapStreamedBody(response, fields);
         }
 

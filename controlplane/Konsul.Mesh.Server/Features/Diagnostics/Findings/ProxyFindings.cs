@@ -116,7 +116,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
             Outcome.Error,
             $"{facts.Name(proxy)} is short of memory at its limit of {shortage.LimitBytes >> 20} MiB. "
             + $"It has refused or reset {shortage.Dropped} requests and connections in the last 30s.",
-            "Raise its memory limit, or stop the client that causes it. Its log names the remote client that holds the most memory.");
+            "Raise its memory limit, or stop the client that causes it. That client's refused calls have the flag OM.");
 
     private static string FixOf(string kind) => kind switch
     {

@@ -17,6 +17,27 @@ public sealed class FastPathTests
     private readonly CertFactory _certs = new();
 
     [Theory]
+    [InlineData(Lane.Fast)]
+    [InlineData(Lane.Pipeline)]
+    public async Task Http10Response_ThatBreaks_EndsWithAReset(Lane lane)
+    {
+        var breaks = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var pair = await LanePair.StartAsync(_certs, Options(lane), async (_, sidecar) =>
+        {
+            await sidecar.WriteAsync("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nfirst\r\n");
+            await breaks.Task;
+            throw new EndOfStreamException();
+        });
+        using var client = await pair.ConnectAsync();
+        await client.WriteAsync("GET / HTTP/1.0\r\nHost: x\r\n\r\n");
+        var head = new Message(await client.UntilAsync("\r\n\r\nfirst"), "");
+
+        breaks.SetResult();
+
+        await Assert.ThrowsAsync<IOException>(() => client.ReadBodyAsync(head, _ => { }));
+    }
+
+    [Theory]
     [InlineData(Get, Ok, Lane.Fast)]
     [InlineData("DELETE /a?b HTTP/1.1\r\nHost: x:1\r\nsec-fetch-mode: cors\r\n\r\n", "HTTP/1.1 204 No Content\r\n\r\n", Lane.Fast)]
     [InlineData("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc", Ok, Lane.Fast)]
