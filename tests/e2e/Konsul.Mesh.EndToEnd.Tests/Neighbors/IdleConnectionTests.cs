@@ -28,14 +28,15 @@ public sealed class IdleConnectionTests(ITestOutputHelper output) : LimitedProxy
     }
 
     [Fact]
-    public async Task Sidecar_WithIdleEventStreams_ServesSmallCalls()
+    public async Task Sidecar_WithIdleEventStreams_ServesAnotherPeer()
     {
         await StartLimitedSidecarAsync("api", await StartAppAsync(), "http");
-        var port = await AddCallerAsync("web");
+        var (hoarder, bystander) = (await AddCallerAsync("hoarder"), await AddCallerAsync("bystander"));
 
-        await VerifyAsync(8000, cancel => CallAsync(NeighborApp.Watch, cancel), cancel => CallAsync(NeighborApp.Echo, cancel));
+        await VerifyAsync(
+            8000, cancel => CallAsync(hoarder, NeighborApp.Watch, cancel), cancel => CallAsync(bystander, NeighborApp.Echo, cancel));
 
-        async Task CallAsync(string path, CancellationToken cancel) =>
+        async Task CallAsync(int port, string path, CancellationToken cancel) =>
             await GetAsync(Keep(await NeighborPorts.ConnectAsync(port, cancel)), path, cancel);
     }
 

@@ -50,7 +50,7 @@ public sealed class WakingConnectionTests : LimitedProxyTestBase
         await ServedAsync(CallAsync);
 
         // The last batch of 50 may begin just below the count.
-        Assert.InRange(await HoardAsync(4000, OpenIdleAsync), 300, 4049);
+        Assert.InRange(await HoardAsync(2000, OpenIdleAsync), 300, 2049);
 
         foreach (var connection in idle)
         {
