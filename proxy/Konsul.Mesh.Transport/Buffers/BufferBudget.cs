@@ -43,7 +43,7 @@ public sealed class BufferBudget
     public Pressure Pressure => _pressure;
 
     /// <summary>Whether so many sockets are open that buffers of the usual size could take the rest of the limit.</summary>
-    public bool IsCrowded => !_reading.IsPlentiful && Volatile.Read(ref _sockets) > MemoryLimit / MemoryPerSocket;
+    public bool IsCrowded => !_reading.IsPlentiful && OpenSockets > MemoryLimit / MemoryPerSocket;
 
     /// <summary>Whether new buffers are to be small.</summary>
     public bool SavesMemory => Pressure > Pressure.None || IsCrowded;
@@ -53,6 +53,8 @@ public sealed class BufferBudget
 
     /// <summary>Frees this many bytes for something other than buffers, if they would cross a line. Null without a monitor.</summary>
     public Action<long>? MakeRoom { get; internal set; }
+
+    internal int OpenSockets => Volatile.Read(ref _sockets);
 
     /// <summary>Wakes the monitor of an idle process.</summary>
     internal ActivitySignal Activity { get; } = new();

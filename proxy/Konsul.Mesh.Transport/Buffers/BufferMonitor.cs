@@ -135,7 +135,7 @@ public sealed class BufferMonitor(long memoryLimit, BufferBudget budget, Collect
     private MemoryReading Read()
     {
         var own = collector.ResidentBytes();
-        var (processes, kernel) = cgroup?.Read() ?? default;
+        var (processes, kernel) = cgroup?.Read(budget.OpenSockets) ?? default;
         var others = Math.Max(0, processes - own);
         return new MemoryReading(Used: own + kernel, Room: memoryLimit - others);
     }

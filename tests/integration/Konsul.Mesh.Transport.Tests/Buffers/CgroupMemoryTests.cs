@@ -36,9 +36,22 @@ public sealed class CgroupMemoryTests : IDisposable
         Write($"sys/fs/cgroup/{folder}/memory.stat", statistics);
 
         using var usage = CgroupUsageFile.TryOpen(CgroupMemory.Find(_root.FullName)!);
-        var (processes, kernel) = usage!.Read();
+        var (processes, kernel) = usage!.Read(openSockets: 0);
 
         Assert.Equal(expected, processes + kernel);
+    }
+
+    [Theory]
+    [InlineData(1000, 4_000_000)]
+    [InlineData(10, 10 * BufferBudget.SocketCost)]
+    public void Usage_OfVersion1_HasTheKernelMemoryThatSocketsCanExplain(int openSockets, long expected)
+    {
+        Write("own/memory.stat", "rss 1\ntotal_rss 100");
+        Write("own/memory.kmem.usage_in_bytes", "4000000");
+
+        using var usage = CgroupUsageFile.TryOpen(new CgroupMemory(Path.Join(_root.FullName, "own"), Limit: 1000));
+
+        Assert.Equal((100, expected), usage!.Read(openSockets));
     }
 
     private void Write(string file, string text)
