@@ -15,10 +15,10 @@ internal sealed record HttpCheckOptions(ProbeOptions Probe, TimeSpan Interval)
         if (text is null)
             return null;
 
-        var isOwnPort = text[0] == '/';
-        var url = isOwnPort && socketPath is null ? $"http://127.0.0.1:{servicePort}{text}" : $"http://127.0.0.1{text}";
+        var socket = text[0] == '/' ? socketPath : null;
+        var url = text[0] == '/' && socket is null ? $"http://127.0.0.1:{servicePort}{text}" : $"http://127.0.0.1{text}";
         return text[0] is '/' or ':' && Uri.TryCreate(url, UriKind.Absolute, out var target) && target is { Host: "127.0.0.1", Port: > 0 }
-            ? new HttpCheckOptions(new ProbeOptions(ProbeOptions.Http, target, timeout) { SocketPath = isOwnPort ? socketPath : null }, interval)
+            ? new HttpCheckOptions(new ProbeOptions(ProbeOptions.Http, target, timeout) { SocketPath = socket }, interval)
             : throw SidecarOptions.Usage($"option --check-http must be /PATH or :PORT/PATH, not \"{text}\"");
 
         TimeSpan Duration(string name)
