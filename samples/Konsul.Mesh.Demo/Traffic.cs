@@ -7,6 +7,10 @@ namespace Konsul.Mesh.Demo;
 internal sealed class Traffic : IAsyncDisposable
 {
     private const int Callers = 4;
+
+    /// <summary>Without it, the calls leave a small machine no time to start a program.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<string, int> _responses = new();
     private readonly ConcurrentQueue<string> _failures = new();
@@ -54,6 +58,8 @@ internal sealed class Traffic : IAsyncDisposable
             {
                 _failures.Enqueue(e.Message);
             }
+
+            await Task.Delay(Pause);
         }
     }
 }
