@@ -1,3 +1,4 @@
+using System.Globalization;
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.TestKit;
@@ -64,8 +65,12 @@ public sealed class CallTableTests
         {
             for (var i = 0; i < count; i++)
             {
-                path.AsSpan().TryWrite($"/users/{id++}/orders", out var length);
-                table.Add("GET", path.AsSpan(0, length), CallResult.Success);
+                // An interpolated string would box the number until its code is optimized.
+                var rest = path.AsSpan("/users/".Length);
+                "/users/".CopyTo(path);
+                id++.TryFormat(rest, out var digits, provider: CultureInfo.InvariantCulture);
+                "/orders".CopyTo(rest[digits..]);
+                table.Add("GET", path.AsSpan(0, "/users//orders".Length + digits), CallResult.Success);
                 if (i % 50 == 0)
                 {
                     table.Add("GET", "/users/me", CallResult.Success);
