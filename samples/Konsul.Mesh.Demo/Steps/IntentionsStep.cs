@@ -5,7 +5,9 @@ namespace Konsul.Mesh.Demo.Steps;
 
 internal sealed class IntentionsStep : IDemoStep
 {
-    public string Title => "Intentions: deny blocks web, open streams included; allow restores it";
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(1);
+
+    public string Title => "Intentions: deny blocks web within a second, open streams included; allow restores it";
 
     public async Task<IReadOnlyList<string>> RunAsync(DemoMesh mesh, CancellationToken cancellation)
     {
@@ -23,6 +25,8 @@ internal sealed class IntentionsStep : IDemoStep
         await UntilAsync(mesh, succeeds: false, cancellation);
         var refused = clock.Elapsed;
         var cut = await streamCut.WaitAsync(TimeSpan.FromSeconds(10), cancellation);
+        StepFailedException.Unless(refused < Limit, $"requests were denied only after {refused.TotalMilliseconds:0} ms");
+        StepFailedException.Unless(cut < Limit, $"the open stream was closed only after {cut.TotalMilliseconds:0} ms");
 
         clock.Restart();
         await mesh.Server.SetIntentionAsync("web", "api", "allow");
