@@ -3,6 +3,7 @@ using Konsul.Mesh.Bench;
 using Konsul.Mesh.Bench.Cluster;
 using Konsul.Mesh.Bench.Control;
 using Konsul.Mesh.Bench.Library;
+using Konsul.Mesh.Bench.Overload;
 using Konsul.Mesh.Bench.Pairs;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Proxyless;
@@ -24,6 +25,12 @@ if (args is [StockYarp.Command, .. var rest])
 if (args is [GrpcApp.Command, .. var ports])
 {
     await GrpcApp.RunAsync(ports);
+    return 0;
+}
+
+if (args is [BusyApp.DotnetCommand, var port])
+{
+    await BusyApp.RunDotnetAsync(port);
     return 0;
 }
 

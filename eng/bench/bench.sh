@@ -58,8 +58,8 @@ fi
 
 # shellcheck source=eng/tools/third-party.sh
 . eng/tools/third-party.sh
-if [ "${1:-}" = proxyless ]; then
-  install_grpc_python
+[ "${1:-}" != proxyless ] || install_grpc_python
+if [[ "${1:-}" = proxyless || "${1:-}" = sidecar && "${PARTS:-flood-node}" == *flood-node* ]]; then
   find_node || echo "could not install Node.js $node_version"
 fi
 if [[ "${1:-pairs}" =~ ^(pairs|all)$ && "${PAIRS:-traefik}" == *traefik* && "${LOADS:-ingress}" == *ingress* ]]; then

@@ -224,6 +224,7 @@ public sealed class ProxyEngine : IAsyncDisposable
         _parts.Memory.Dispose();
         _parts.Identity.Dispose();
         _paths.InboundTls.Dispose();
+        _parts.Concurrency.Dispose();
         _parts.Tokens.Dispose();
         _parts.Reporting.Dispose();
         _parts.Gateway.Dispose();
@@ -251,6 +252,7 @@ public sealed class ProxyEngine : IAsyncDisposable
         _parts.Peering.Sweep();
         _parts.Egress.Sweep(Current, _parts.Authorization.Intentions.Connections);
         _parts.RateLimits.Sweep();
+        _parts.Concurrency.Sweep();
         _parts.Tokens.Sweep();
         _parts.Clusters.Sweep();
         _paths.ConnectionMemory.Sweep();

@@ -20,6 +20,7 @@ IDemoStep[] steps =
     new LibraryStep(),
     new ControlPlaneOutageStep(),
     new MetricsStep(),
+    new FairQueueStep(),
     new LiveTrafficStep(),
     new GuardedChangeStep(),
 ];

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Bench.Everyday;
+using Konsul.Mesh.Bench.Overload;
 using Konsul.Mesh.Bench.Parts;
 using Konsul.Mesh.Bench.Relay;
 using Konsul.Mesh.Bench.Report;
@@ -46,6 +47,8 @@ internal static class SidecarParts
         new("upstreams", [], UpstreamFigures.RunAsync) { OwnLimits = LimitsNote.Unlimited },
         new("regex-routes", ["nginx", "wrk"], RegexRouteFigures.RunAsync),
         .. BalancerFigures.Parts,
+        .. FloodFigures.Parts,
+        new("queue-cpu", ["nginx", "openssl", "wrk"], QueueCostFigures.RunAsync),
         new("websockets", [], WebSocketFigures.RunAsync),
         new("route-settings", ["nginx", "wrk"], RouteSettingFigures.RunAsync),
         new("gzip", ["nginx", "wrk"], GzipFigures.RunAsync),

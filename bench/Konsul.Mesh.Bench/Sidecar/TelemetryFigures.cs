@@ -13,7 +13,6 @@ namespace Konsul.Mesh.Bench.Sidecar;
 internal static class TelemetryFigures
 {
     private const int Connections = 64;
-    private const int RoundsPerStart = 10;
     private const int Paths = 1_000_000;
     private const string PathScript = """
         local path, id = nil, 0
@@ -53,7 +52,7 @@ internal static class TelemetryFigures
                 bin, setup.For("off"), null, cancel, arguments: ["--report-traffic", "false"]);
             await using var server = await KonsulServer.StartAsync(bin, setup.Folder, run.Time, cancel);
             await using var on = await KonsulPair.StartAsync(bin, setup.For("on"), server, cancel, arguments: tracing);
-            rounds.AddRange(await AlternateAsync([off, on], load, run, cancel));
+            rounds.AddRange(await PairOverhead.AlternateAsync([off, on], load, run, cancel));
             sampled.Add(await SampledPercentAsync(on, cancel));
             var edges = await Http.Client.GetStringAsync(new Uri(server.Api, "mesh/traffic/edges"), cancel);
             if (!edges.Contains("\"web\"", StringComparison.Ordinal) || sampled[^1] == 0)
@@ -67,7 +66,8 @@ internal static class TelemetryFigures
             new("CPU per request without reports and tracing", "µs", Spread.Of(rounds.Select(r => r.Off)), null),
             new("CPU per request with reports and 1% tracing", "µs", Spread.Of(rounds.Select(r => r.On)), null),
             new("requests with an exported span", "%", Spread.Of(sampled), null),
-            new($"added CPU, mean of {rounds.Count} rounds with its 95% confidence interval", "%", Overhead(rounds), "under 3%"),
+            new($"added CPU, mean of {rounds.Count} rounds with its 95% confidence interval", "%",
+                PairOverhead.Of(rounds), "under 3%"),
         ];
     }
 
@@ -94,31 +94,6 @@ internal static class TelemetryFigures
             (await Wrk.ScriptAsync(pairs.Konsul.Address("/"), Connections, 6 * Sample, script, Body.Api.Path + path, cancel)).Requests;
     }
 
-    /// <summary>A pair's CPU is read around the whole round, since it exports and reports in the other's turn too.</summary>
-    private static async Task<List<(double, double)>> AlternateAsync(
-        KonsulPair[] pairs, Workload load, PartRun run, CancellationToken cancel)
-    {
-        foreach (var pair in pairs)
-        {
-            await Http.WaitForAsync(pair.Outbound, pair.Address(Body.Small), TimeSpan.FromSeconds(15), run.Time, cancel);
-        }
-
-        List<(double, double)> rounds = [];
-        for (var round = 0; round <= RoundsPerStart; round++)
-        {
-            var (cpu, requests) = (Array.ConvertAll(pairs, pair => pair.CpuMicroseconds()), new long[2]);
-            foreach (var i in new[] { round % 2, 1 - (round % 2) })
-            {
-                requests[i] = (await load.RunAsync(pairs[i], Sample, run.Folder, run.Time, cancel)).Requests;
-            }
-
-            rounds.Add(((pairs[0].CpuMicroseconds() - cpu[0]) / requests[0], (pairs[1].CpuMicroseconds() - cpu[1]) / requests[1]));
-        }
-
-        // The first one is the warm-up.
-        return rounds[1..];
-    }
-
     private static async Task<double> SampledPercentAsync(KonsulPair pair, CancellationToken cancel)
     {
         var page = await Http.Client.GetStringAsync(new Uri($"http://127.0.0.1:{pair.AdminPorts.Outbound}/metrics"), cancel);
@@ -126,19 +101,5 @@ internal static class TelemetryFigures
 
         double Sum(string series) => page.Split('\n').Where(line => line.StartsWith(series, StringComparison.Ordinal))
             .Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
-    }
-
-    /// <summary>The geometric mean of the rounds' ratios, in percent above 1, with Student's t interval.</summary>
-    private static Spread Overhead(List<(double Off, double On)> rounds)
-    {
-        var logs = rounds.ConvertAll(r => Math.Log(r.On / r.Off));
-        var (mean, freedom) = (logs.Average(), logs.Count - 1);
-        var error = Math.Sqrt(logs.Sum(x => (x - mean) * (x - mean)) / freedom / logs.Count);
-
-        // Within 1% of the 97.5th percentile of t from 9 degrees of freedom on.
-        var margin = (1.96 + (2.6 / freedom)) * error;
-        return new Spread(Percent(mean), Percent(mean - margin), Percent(mean + margin));
-
-        static double Percent(double log) => 100 * (Math.Exp(log) - 1);
     }
 }

@@ -34,11 +34,15 @@ internal static class InboundSettings
         var proxy = sidecar.Proxy!;
         var (own, common) = (entries.Defaults(service), entries.ProxyDefaults());
         var settings = ProxyConfigMap.Layered(proxy, own, common);
+        var concurrencyLimit = entries.ConcurrencyLimitOf(service);
         return listener with
         {
             MaxConnections = Number("max_inbound_connections"),
             ConnectTimeout = TimeSpan.FromMilliseconds(Math.Min(Number("local_connect_timeout_ms"), MaxMilliseconds)),
             RequestTimeout = TimeSpan.FromMilliseconds(Math.Min(Number("local_request_timeout_ms"), MaxMilliseconds)),
+            ConcurrencyLimit = ConcurrencyRules.NumberOf(concurrencyLimit),
+            FindsConcurrencyLimit = concurrencyLimit == ConcurrencyRules.Automatic,
+            CallerPriority = own is null ? [] : [.. ConcurrencyRules.CallersOf(own)],
             AccessLogs = common?.AccessLogs,
             IsPermissive = IsPermissive(entries, service, sidecar, listener.IsPod),
             Exposed =

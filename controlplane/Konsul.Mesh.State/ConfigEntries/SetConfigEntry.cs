@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
+using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State.Commands;
 
 namespace Konsul.Mesh.State.ConfigEntries;
@@ -21,6 +22,8 @@ public sealed record SetConfigEntry : ConfigCommand
 
     public override WritePriority Priority() =>
         Entry is ServiceIntentions intentions && intentions.Sources.Any(IsDenial) ? WritePriority.Essential : WritePriority.Ordinary;
+
+    public override string? RequiredFeature() => ConcurrencyRules.AreUsedBy(Entry) ? ServerFeatures.ConcurrencyLimit : null;
 
     private static bool IsDenial(SourceIntention source) =>
         source.Action == "deny" || source.Permissions.Any(permission => permission.Action == "deny");

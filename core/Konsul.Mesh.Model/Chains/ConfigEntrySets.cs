@@ -17,6 +17,10 @@ public static class ConfigEntrySets
     public static ServiceResolver? Resolver(this IConfigEntrySet entries, string service) =>
         entries.Find(ServiceResolver.KindWord, service) as ServiceResolver;
 
+    /// <summary>As it was written: the service's own, else the mesh's, else empty.</summary>
+    public static string ConcurrencyLimitOf(this IConfigEntrySet entries, string service) =>
+        entries.Defaults(service)?.ConcurrencyLimit is { Length: > 0 } own ? own : entries.ProxyDefaults()?.ConcurrencyLimit ?? "";
+
     public static ServiceDefaults? Defaults(this IConfigEntrySet entries, string service) =>
         entries.Find(ServiceDefaults.KindWord, service) as ServiceDefaults;
 

@@ -11,6 +11,8 @@ internal static class DefaultsRules
     public static ServiceDefaults Check(ServiceDefaults entry)
     {
         Modes(entry.Mode, entry.MutualTlsMode, entry.MeshGateway, entry.TransparentProxy, entry.Expose);
+        ConcurrencyRules.CheckLimit(entry.ConcurrencyLimit);
+        ConcurrencyRules.CheckCallers(entry);
         Rule.OneOf("BalanceInboundConnections", entry.BalanceInboundConnections, "exact_balance");
         Extensions(entry.EnvoyExtensions.Select(e => e.Name));
         if (entry.Destination is { } destination)
@@ -34,6 +36,7 @@ internal static class DefaultsRules
     {
         Modes(entry.Mode, entry.MutualTlsMode, entry.MeshGateway, entry.TransparentProxy, entry.Expose);
         Extensions(entry.EnvoyExtensions.Select(e => e.Name));
+        ConcurrencyRules.CheckLimit(entry.ConcurrencyLimit);
         ResolverRules.Policy("FailoverPolicy", entry.FailoverPolicy);
         Rule.OneOf("PrioritizeByLocality.Mode", entry.PrioritizeByLocality?.Mode ?? "", "none", "failover");
         if (entry.Config.TryGetValue("protocol", out var protocol))

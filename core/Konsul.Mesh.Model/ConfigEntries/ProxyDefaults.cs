@@ -40,6 +40,13 @@ public sealed record ProxyDefaults : ConfigEntry
     /// <summary>Serves some paths of each app without mTLS or intentions, for probes and metrics.</summary>
     public ExposeConfig? Expose { get; init; }
 
+    /// <summary>
+    /// Limits the requests that each instance of every service works on at once. It is a number, <c>auto</c> for a limit that each
+    /// instance finds when it is overloaded, or <c>none</c>.
+    /// </summary>
+    /// <field mark="extension" default="`none`"/>
+    public string ConcurrencyLimit { get; init => field = value ?? ""; } = "";
+
     /// <summary>Configures the access log of every proxy.</summary>
     public AccessLogsConfig? AccessLogs { get; init; }
 

@@ -68,6 +68,20 @@ public sealed record ServiceDefaults : ConfigEntry
     /// <field default="no limit"/>
     public int LocalRequestTimeoutMs { get; init; }
 
+    /// <summary>
+    /// Limits the requests that each instance works on at once. Further ones wait before the app, and their callers take turns. It is a
+    /// number, <c>auto</c> for a limit that each instance finds when it is overloaded, or <c>none</c>.
+    /// </summary>
+    /// <field mark="extension" default="from `proxy-defaults`, else `none`"/>
+    public string ConcurrencyLimit { get; init => field = value ?? ""; } = "";
+
+    /// <summary>
+    /// Ranks the callers whose requests wait at <c>ConcurrencyLimit</c>, the most important one first. The others come last. A caller is
+    /// <c>NAME</c>, <c>NAMESPACE/NAME</c> or either with <c>@PEER</c>.
+    /// </summary>
+    /// <field mark="extension"/>
+    public ImmutableArray<string> CallerPriority { get; init => field = value.IsDefault ? [] : value; } = [];
+
     /// <summary>Envoy uses it to spread connections over its threads.</summary>
     /// <field mark="inert" values="exact_balance"/>
     public string BalanceInboundConnections { get; init => field = value ?? ""; } = "";

@@ -42,6 +42,15 @@ public sealed record InboundListener
     /// <summary>Measured from the request headers to the end of the response; zero for no limit.</summary>
     public TimeSpan RequestTimeout { get; init; }
 
+    /// <summary>The requests that the app works on at once; 0 for no fixed limit.</summary>
+    public int ConcurrencyLimit { get; init; }
+
+    /// <summary>Whether the proxy finds such a limit when the app is overloaded.</summary>
+    public bool FindsConcurrencyLimit { get; init; }
+
+    /// <summary>The qualified names of the callers whose waiting requests go first, in that order.</summary>
+    public ImmutableArray<string> CallerPriority { get; init => field = value.IsDefaultOrEmpty ? [] : value; } = [];
+
     /// <summary>Whether captured plaintext connections are relayed to the app's port or, in a pod, to any port.</summary>
     public bool IsPermissive { get; init; }
 

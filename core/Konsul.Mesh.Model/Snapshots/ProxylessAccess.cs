@@ -78,6 +78,7 @@ public static class ProxylessAccess
         (inbound?.MaxConnections > 0, "MaxInboundConnections"),
         (inbound?.ConnectTimeout.Ticks > 0, "LocalConnectTimeoutMs"),
         (inbound?.RequestTimeout.Ticks > 0, "LocalRequestTimeoutMs"),
+        (inbound is { ConcurrencyLimit: > 0 } or { FindsConcurrencyLimit: true }, "ConcurrencyLimit"),
         (inbound is { IsPermissive: true }, "permissive mTLS"),
         (inbound is { Exposed.IsEmpty: false }, "Expose"));
 

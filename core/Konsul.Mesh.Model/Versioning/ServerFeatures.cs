@@ -5,6 +5,9 @@ namespace Konsul.Mesh.Model.Versioning;
 /// <summary>The features that servers announce. The names are stored and exchanged between releases, so they never change.</summary>
 public static class ServerFeatures
 {
+    /// <summary><c>ConcurrencyLimit</c> and <c>CallerPriority</c> in config entries. Proxies announce it too.</summary>
+    public const string ConcurrencyLimit = "concurrency_limit";
+
     /// <summary>Forgetting the past values of a key.</summary>
     public const string KvPurge = "kv_purge";
 
@@ -31,5 +34,5 @@ public static class ServerFeatures
 
     /// <summary>The features of this build.</summary>
     public static ImmutableArray<string> Current { get; } =
-        [.. Baseline.AddRange(KvPurge, HistoryCompaction, LiveRestore, TrialEvidence).Order(StringComparer.Ordinal)];
+        [.. Baseline.AddRange(ConcurrencyLimit, KvPurge, HistoryCompaction, LiveRestore, TrialEvidence).Order(StringComparer.Ordinal)];
 }

@@ -54,6 +54,8 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
         (ExportedService exported, "Name") when entries.Defaults(exported.Name)?.Destination is not null =>
             "a Destination cannot be exported",
         (AccessLogsConfig { Enabled: false }, _) => "AccessLogs.Enabled is not set",
+        (ServiceDefaults, "CallerPriority") when entries.ConcurrencyLimitOf(entry.Name) is "" or ConcurrencyRules.None =>
+            "ConcurrencyLimit is not set, so no request waits unless a sidecar has --max-app-connections",
         (ServiceDefaults { ExternalSni.Length: > 0 }, "MeshGateway") => "mesh gateways cannot route an ExternalSNI",
         (TransparentProxyConfig, "OutboundListenerPort") when entry is ServiceDefaults { Mode: "direct" } => "Mode is direct",
         (ServiceDefaults { Mode: "direct", MutualTlsMode: "permissive" }, "MutualTLSMode") => "Mode is direct",
@@ -95,6 +97,7 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
     private string? ByProtocol(Setting s) => (s.Owner, s.Name) switch
     {
         (ServiceDefaults, "LocalRequestTimeoutMs" or "RateLimits") or (ServiceResolver, "RequestTimeout")
+            or (ServiceDefaults { ConcurrencyLimit: not ConcurrencyRules.None }, "ConcurrencyLimit" or "CallerPriority")
             or (LinkedService, "DisableAutoHostRewrite") or (IngressService, "RequestHeaders" or "ResponseHeaders")
             or (PassiveHealthCheck, "MaxGatewayFailures") or (EdgePolicy, "MaxRequestBytes" or "Compress")
             or (AttachedRule { Route: not { Response: not null } and not { Fault: not null } }, "Route")
@@ -119,6 +122,7 @@ internal sealed class InertSettings(ConfigEntry entry, IConfigEntrySet entries)
     private string? ByProxyKind(Setting s) => (s.Owner, s.Name) switch
     {
         (ServiceDefaults, "MaxInboundConnections" or "LocalConnectTimeoutMs" or "LocalRequestTimeoutMs" or "Expose")
+            or (ServiceDefaults { ConcurrencyLimit: not ConcurrencyRules.None }, "ConcurrencyLimit" or "CallerPriority")
             or (ServiceDefaults { MutualTlsMode: "permissive" }, "MutualTLSMode") or (ServiceDefaults { Mode: "transparent" }, "Mode") =>
             IsGateway ? $"it applies to sidecars, and {entry.Name} is a gateway"
             : IsExternal(entry.Name) ? $"it applies to sidecars, and {entry.Name} is behind a terminating gateway"

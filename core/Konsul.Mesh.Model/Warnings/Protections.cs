@@ -58,8 +58,9 @@ public static class Protections
         TerminatingGateway gateway =>
             gateway.Services.Select(service => new EntryPoint(new("service", service.Name), [new("CAFile", service.CaFile.Length > 0)])),
         ServiceIntentions intentions => [new(Subject.WholeEntry, [new("JWT", RequiresJwt(intentions))])],
-        ServiceDefaults service => [new(Subject.WholeEntry, [Of(service.EnvoyExtensions), Of(service.RateLimits?.InstanceLevel)])],
-        ProxyDefaults common => [new(Subject.WholeEntry, [Of(common.EnvoyExtensions)])],
+        ServiceDefaults service =>
+            [new(Subject.WholeEntry, [Of(service.EnvoyExtensions), Of(service.RateLimits?.InstanceLevel), Of(service.ConcurrencyLimit)])],
+        ProxyDefaults common => [new(Subject.WholeEntry, [Of(common.EnvoyExtensions), Of(common.ConcurrencyLimit)])],
         RateLimit limit => [new(Subject.WholeEntry, [new("Limits", !limit.Limits.IsEmpty)])],
         MeshConfig mesh => [new(Subject.WholeEntry, Of(mesh.TransparentProxy ?? new()))],
         _ => [],
@@ -92,6 +93,9 @@ public static class Protections
 
     private static Protection Of(InstanceRateLimit? limit) =>
         new("RateLimits", limit is { RequestsPerSecond: > 0 } or { Routes.IsEmpty: false });
+
+    /// <summary>A change to <c>none</c> is deliberate, so only the loss of the field counts.</summary>
+    private static Protection Of(string concurrencyLimit) => new("ConcurrencyLimit", concurrencyLimit.Length > 0);
 
     private static bool RequiresJwt(ServiceIntentions intentions) =>
         IsRequired(intentions.Jwt) || intentions.Sources.SelectMany(source => source.Permissions).Any(rule => IsRequired(rule.Jwt));

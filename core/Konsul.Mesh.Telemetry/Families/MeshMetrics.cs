@@ -14,6 +14,7 @@ public sealed class MeshMetrics(MetricRegistry registry)
     private readonly Lazy<AuthorizationMetrics> _authorization = new(() => new AuthorizationMetrics(registry));
     private readonly Lazy<TokenMetrics> _tokens = new(() => new TokenMetrics(registry));
     private readonly Lazy<RateLimitMetrics> _rateLimits = new(() => new RateLimitMetrics(registry));
+    private readonly Lazy<ConcurrencyMetrics> _concurrency = new(() => new ConcurrencyMetrics(registry));
     private readonly Lazy<RedisMetrics> _redis = new(() => new RedisMetrics(registry));
     private readonly Lazy<SessionMetrics> _sessions = new(() => new SessionMetrics(registry));
     private readonly Lazy<ResponseCacheMetrics> _responseCache = new(() => new ResponseCacheMetrics(registry));
@@ -44,6 +45,8 @@ public sealed class MeshMetrics(MetricRegistry registry)
     public TokenMetrics Tokens => _tokens.Value;
 
     public RateLimitMetrics RateLimits => _rateLimits.Value;
+
+    public ConcurrencyMetrics Concurrency => _concurrency.Value;
 
     public RedisMetrics Redis => _redis.Value;
 

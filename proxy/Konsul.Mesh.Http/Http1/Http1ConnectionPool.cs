@@ -24,7 +24,6 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     private readonly Func<CancellationToken, ValueTask<Stream>> _dial;
     private readonly TimeProvider _time;
     private readonly IdleConnections _idle;
-    private readonly SemaphoreSlim? _permits;
 
     /// <param name="dial">Opens a connection, within its own time limit.</param>
     /// <param name="time">Ages idle connections.</param>
@@ -34,10 +33,9 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         _dial = dial;
         _time = time;
         _idle = new IdleConnections(options.MaxIdleConnections, options.IdleTimeout, time);
-        _permits = options.MaxConnections == int.MaxValue ? null : new SemaphoreSlim(options.MaxConnections);
     }
 
-    /// <summary>The event loop that a new connection would use. Defaults to the calling loop.</summary>
+    /// <summary>The loop whose connections are preferred, to avoid waking another thread. Defaults to the calling loop.</summary>
     public Func<EventLoop?> Nearest { get; init; } = static () => EventLoop.Current;
 
     /// <summary>Opens a connection without waiting, such as a kmux stream, or returns null.</summary>
@@ -49,9 +47,6 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     public TimeSpan ContinueTimeout => _options.ContinueTimeout;
 
     internal bool IsRetired => _idle.IsDisposed;
-
-    /// <summary>Prefers the nearest loop's connections, to avoid waking another thread. With a connection limit, any is used.</summary>
-    private EventLoop? Home => _permits is null ? Nearest() : null;
 
     /// <summary>Stops pooling connections. Current and later requests are still served.</summary>
     public void Retire() => _idle.Dispose();
@@ -71,16 +66,11 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
     /// they have just used, because their next requests would otherwise have to queue among the newcomers for new ones.
     /// </param>
     /// <param name="cancellation">Aborts the connection.</param>
-    /// <returns>Null if none is available, or the pool has a connection limit.</returns>
+    /// <returns>Null if none is available.</returns>
     public Http1Exchange? TryBegin(bool onlyOnce, bool isNewClient, CancellationToken cancellation)
     {
-        if (_permits is not null)
-        {
-            return null;
-        }
-
         var sparesEstablished = isNewClient && EventLoop.Current is { Background.IsInBurst: true };
-        if (!_idle.TryTake(onlyOnce ? SafeReuseWindow : _options.IdleTimeout, Home, out var connection, sparesEstablished))
+        if (!_idle.TryTake(onlyOnce ? SafeReuseWindow : _options.IdleTimeout, Nearest(), out var connection, sparesEstablished))
         {
             connection = TryOpen?.Invoke() is { } stream ? CreateConnection(stream) : null;
         }
@@ -89,11 +79,10 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         return connection is null ? null : Begin(connection, cancellation);
     }
 
-    /// <summary>Begins a raw exchange on a new connection. The pool must have no connection limit.</summary>
+    /// <summary>Begins a raw exchange on a new connection.</summary>
     /// <exception cref="IOException">The connection failed.</exception>
-    public async ValueTask<Http1Exchange> DialAsync(CancellationToken dialing, CancellationToken cancellation) => _permits is null
-        ? Begin(CreateConnection(await _dial(dialing)), cancellation)
-        : throw new InvalidOperationException("A raw exchange does not count against the connection limit.");
+    public async ValueTask<Http1Exchange> DialAsync(CancellationToken dialing, CancellationToken cancellation) =>
+        Begin(CreateConnection(await _dial(dialing)), cancellation);
 
     public void Return(Http1Connection connection)
     {
@@ -109,21 +98,6 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         {
             _idle.Put(connection);
         }
-
-        _permits?.Release();
-    }
-
-    public void Discard(Http1Connection connection, bool abort)
-    {
-        connection.Close(abort);
-        _permits?.Release();
-    }
-
-    /// <summary>An upgraded connection no longer counts against the pool's limit.</summary>
-    internal UpgradedContent Detach(Http1Connection connection)
-    {
-        _permits?.Release();
-        return connection.Detach();
     }
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -184,19 +158,14 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
 
     private async ValueTask<Http1Connection> TakeAsync(HttpRequestMessage request, bool fresh, CancellationToken cancellation)
     {
-        if (_permits is not null)
-        {
-            await _permits.WaitAsync(cancellation);
-        }
-
         request.Options.TryGetValue(PinKey, out var pin);
         if (!fresh && pin?.Take(this) is { } pinned)
         {
             return pinned;
         }
 
-        if (!fresh && pin is null
-            && _idle.TryTake(HttpSyntax.IsSafe(request.Method.Method) ? _options.IdleTimeout : SafeReuseWindow, Home, out var connection))
+        var longestIdle = HttpSyntax.IsSafe(request.Method.Method) ? _options.IdleTimeout : SafeReuseWindow;
+        if (!fresh && pin is null && _idle.TryTake(longestIdle, Nearest(), out var connection))
         {
             return connection;
         }
@@ -207,13 +176,7 @@ public sealed class Http1ConnectionPool : HttpMessageHandler
         }
         catch (IOException e)
         {
-            _permits?.Release();
             throw new HttpRequestException(HttpRequestError.ConnectionError, e.Message, e);
-        }
-        catch
-        {
-            _permits?.Release();
-            throw;
         }
     }
 

@@ -37,7 +37,7 @@ public sealed partial class Http1Exchange
 
         _responseEnded = _released = true;
         var response = CreateMessage(request);
-        response.SetContent(pool.Detach(connection), options);
+        response.SetContent(connection.Detach(), options);
         return response;
     }
 

@@ -279,7 +279,7 @@ public sealed partial class Http1Exchange(Http1ConnectionPool pool, Http1Connect
         }
         else
         {
-            pool.Discard(connection, abort: !_isResponseWhole || _request != RequestPart.Whole);
+            connection.Close(abort: !_isResponseWhole || _request != RequestPart.Whole);
         }
     }
 

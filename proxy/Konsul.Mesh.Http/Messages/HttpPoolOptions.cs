@@ -5,9 +5,6 @@ namespace Konsul.Mesh.Http.Messages;
 /// <summary>Limits and timeouts of a connection pool. The HTTP/2 pool uses only the last four.</summary>
 public sealed record HttpPoolOptions
 {
-    /// <summary>Connections in use at once; further requests queue. <see cref="int.MaxValue"/> means unlimited.</summary>
-    public required int MaxConnections { get; init; }
-
     public required int MaxIdleConnections { get; init; }
 
     public required TimeSpan IdleTimeout { get; init; }

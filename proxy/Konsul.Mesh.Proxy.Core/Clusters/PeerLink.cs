@@ -43,8 +43,7 @@ internal sealed class PeerLink
         {
             var slots = options.ConnectionsPerPeer == 1 ? 1 : Math.Max(options.EventLoops, options.ConnectionsPerPeer);
             var links = Links(slots, TlsRules.Kmux, fallback: SslApplicationProtocol.Http2);
-            var streams = new Http1ConnectionPool(
-                pool with { MaxConnections = int.MaxValue, MaxIdleConnections = int.MaxValue }, links.OpenAsync, time)
+            var streams = new Http1ConnectionPool(pool with { MaxIdleConnections = int.MaxValue }, links.OpenAsync, time)
             {
                 Nearest = () => links.Nearest,
                 TryOpen = links.TryOpenNearest,
@@ -71,7 +70,7 @@ internal sealed class PeerLink
         _dedicated = new(() => new DialQueue());
         _http1 = new(() =>
         {
-            var handler = new Http1ConnectionPool(pool with { MaxConnections = int.MaxValue }, ConnectHttp1Async, time)
+            var handler = new Http1ConnectionPool(pool, ConnectHttp1Async, time)
             {
                 Lifetime = lifetime,
             };

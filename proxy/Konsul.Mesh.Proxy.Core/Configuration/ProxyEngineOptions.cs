@@ -98,8 +98,8 @@ public sealed record ProxyEngineOptions
     /// </summary>
     public TimeSpan LocalIdleTimeout { get; init; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>The limit on active HTTP/1.1 connections to the local app; excess requests queue. Default unlimited.</summary>
-    public int MaxLocalConnections { get; init; } = int.MaxValue;
+    /// <summary>The requests that the local app works on at once, unless its service has a lower limit. Default none.</summary>
+    public int? ConcurrencyLimit { get; init; }
 
     /// <summary>Unused HTTP/1.1 connections to the local app that are kept. Default 4096.</summary>
     public int MaxIdleLocalConnections { get; init; } = 4096;
@@ -285,7 +285,6 @@ public sealed record ProxyEngineOptions
 
     internal HttpPoolOptions ToPoolOptions() => new()
     {
-        MaxConnections = MaxLocalConnections,
         MaxIdleConnections = MaxIdleLocalConnections,
         IdleTimeout = LocalIdleTimeout,
         ContinueTimeout = LocalContinueTimeout,

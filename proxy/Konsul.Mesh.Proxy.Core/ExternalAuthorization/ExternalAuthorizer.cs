@@ -48,7 +48,7 @@ internal sealed class ExternalAuthorizer(
     {
         // A peer's request is on the wrong path only if it raced with the check's arrival. The flag lets its sidecar retry.
         if (!CanRun(checks, request))
-            return LocalReply.Unavailable(ResponseFlag.UO, "the authorization settings have changed");
+            return LocalReply.Unavailable(ResponseFlag.NR, "the authorization settings have changed");
 
         var loop = EventLoop.Current;
         var (body, reply) = GeneralPath.ContextOf(request) is { } context ? await ReadBodyAsync(context, checks) : default;

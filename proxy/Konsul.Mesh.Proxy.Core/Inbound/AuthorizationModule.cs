@@ -19,7 +19,7 @@ internal sealed class AuthorizationModule : IDisposable
     private readonly OpenTcpConnections _relays;
     private readonly CallShedder _shedder;
 
-    /// <summary>Connections to the authorizers that listen on loopback. The limit on connections to the app does not apply.</summary>
+    /// <summary>Connections to the authorizers that listen on loopback.</summary>
     private readonly AppPool _localAuthorizers;
 
     /// <param name="route">Finds an authorizer that is a service of the mesh by its host.</param>
@@ -30,7 +30,7 @@ internal sealed class AuthorizationModule : IDisposable
     {
         var time = context.Time;
         _relays = relays;
-        var ofAuthorizers = context.Options with { MaxLocalConnections = int.MaxValue, HostedApp = null, AppSource = IPAddress.Any };
+        var ofAuthorizers = context.Options with { HostedApp = null, AppSource = IPAddress.Any };
         _localAuthorizers = new AppPool(ofAuthorizers, sockets, time, context.Log);
         Intentions = new ConnectionAuthorizer(identity, time);
         _shedder = new CallShedder(Intentions, relays, time);

@@ -9,6 +9,7 @@ using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Transport.Loops;
 using Microsoft.AspNetCore.Http;
@@ -16,7 +17,10 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>Requests from peers: authorize, rate limit, then send to the local app or a terminating gateway's external service.</summary>
+/// <summary>
+/// Requests from peers: authorize and rate limit, then wait for a turn at the local app, or send to a terminating gateway's external
+/// service.
+/// </summary>
 internal sealed class InboundPipeline(
     ForwardingServices services, RateLimiter rateLimiter, AppPool apps, OutboundPipeline outbound, AuthorizationMetrics metrics,
     ExternalAuthorizer authorizer)
@@ -24,7 +28,8 @@ internal sealed class InboundPipeline(
 {
     private const int MaxAttempts = 3;
 
-    private readonly ProbeResponder _probes = new(rateLimiter, apps, authorizer, services.Time);
+    private readonly ProbeResponder _probes = new(rateLimiter, apps, authorizer, services.Concurrency, services.Time);
+    private readonly ConcurrencyStage _concurrency = new(services.Concurrency);
 
     public override RequestDestination Resolve(ProxyRequest request) => new(request.Connection.ExternalService);
 
@@ -36,13 +41,7 @@ internal sealed class InboundPipeline(
         }
 
         var isForExternalService = request.Destination.Cluster is not null;
-        if (isForExternalService)
-        {
-            return outbound.NeedsGeneralPath(request);
-        }
-
-        var limitsAppConnections = Services.Options.MaxLocalConnections != int.MaxValue && !request.IsGrpc;
-        return limitsAppConnections ? FallbackReason.Endpoint : null;
+        return isForExternalService ? outbound.NeedsGeneralPath(request) : null;
     }
 
     public override async PooledTask<LocalReply?> RunAsync(ProxyRequest request)
@@ -85,19 +84,32 @@ internal sealed class InboundPipeline(
 
         IdentifyPeer(request);
         var isHttp2 = !request.IsUpgrade && await apps.UsesHttp2Async(port, request.IsGrpc, request.IsFromHttp2, request.Aborted);
-        var app = isHttp2 ? apps.Http2(port) : apps.Http11(port);
-        using var timeouts = RequestTimeouts.Of(request.IsUpgrade ? default : port.RequestTimeout, default, Services.Time.OnCurrentLoop());
+        var timeout = request.IsUpgrade ? default : port.RequestTimeout;
+        using var timeouts = RequestTimeouts.Of(timeout, default, Services.Time.OnCurrentLoop());
         timeouts?.Begin();
-        for (var attempt = 1; ; attempt++)
+        if (!_concurrency.TryEnter(request) && await _concurrency.WaitAsync(request, timeout) is { } shed)
         {
-            // Retry only a request that raced with the app closing an idle connection. Other retries are left to the caller's sidecar,
-            // which can try other instances.
-            var result = await request.SendAsync(app, timeouts);
-            if (result.Error == ForwarderError.None || attempt == MaxAttempts || !request.CanReplay
-                || result.Classify(timeouts) != AttemptOutcome.Unprocessed)
+            return shed;
+        }
+
+        try
+        {
+            var app = isHttp2 ? apps.Http2(port) : apps.Http11(port);
+            for (var attempt = 1; ; attempt++)
             {
-                return result.Finish(request, "the app", timeouts);
+                // Retry only a request that raced with the app closing an idle connection. Other retries are left to the caller's
+                // sidecar, which can try other instances.
+                var result = await request.SendAsync(app, timeouts);
+                if (result.Error == ForwarderError.None || attempt == MaxAttempts || !request.CanReplay
+                    || result.Classify(timeouts) != AttemptOutcome.Unprocessed)
+                {
+                    return result.Finish(request, "the app", timeouts);
+                }
             }
+        }
+        finally
+        {
+            request.LeaveApp(CallResult.Unanswered, isAbandoned: request.Flag is ResponseFlag.DC or ResponseFlag.UT);
         }
     }
 

@@ -3,13 +3,15 @@ using Konsul.Mesh.Proxy.Core.ExternalAuthorization;
 using Konsul.Mesh.Proxy.Core.Forwarding.Pipeline;
 using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 using Konsul.Mesh.Telemetry.Families;
 using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Inbound;
 
-/// <summary>Responds to callers' active health checks for a service that has rate limits. See <see cref="SharedProbes"/>.</summary>
-internal sealed class ProbeResponder(RateLimiter rateLimiter, AppPool apps, ExternalAuthorizer authorizer, TimeProvider time)
+/// <summary>Responds to callers' active health checks for a service that has limits. See <see cref="SharedProbes"/>.</summary>
+internal sealed class ProbeResponder(
+    RateLimiter rateLimiter, AppPool apps, ExternalAuthorizer authorizer, ConcurrencyLimiter concurrency, TimeProvider time)
 {
     private static readonly LocalReply Healthy = LocalReply.FromRoute(StatusCodes.Status200OK, [], []);
     private static readonly LocalReply Unhealthy = LocalReply.FromRoute(StatusCodes.Status503ServiceUnavailable, [], []);
@@ -23,7 +25,8 @@ internal sealed class ProbeResponder(RateLimiter rateLimiter, AppPool apps, Exte
     /// <returns>Null if the request is to be forwarded like any other.</returns>
     public ProbeRequest? Find(ProxyRequest request)
     {
-        if (!rateLimiter.LimitsRequestsTo(request.Connection.Service) || request.Header(HeaderRules.Probe) is not [{ } mark])
+        var hasLimits = concurrency.IsOn || rateLimiter.LimitsRequestsTo(request.Connection.Service);
+        if (!hasLimits || request.Header(HeaderRules.Probe) is not [{ } mark])
         {
             return null;
         }

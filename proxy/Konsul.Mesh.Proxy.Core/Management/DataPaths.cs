@@ -51,7 +51,8 @@ internal sealed class DataPaths : IDisposable
         _exposedApps = new AppPool(options, parts.Sockets, time, log);
 
         // Requests. The inbound pipeline of a terminating gateway and the ingress pipeline both end in the outbound one.
-        var services = new ForwardingServices(options, parts.Tokens, parts.Tracer, reporter, metrics.Retries, drain, time, random);
+        var services = new ForwardingServices(
+            options, parts.Tokens, parts.Tracer, reporter, metrics.Retries, parts.Concurrency, drain, time, random);
         var mirrors = new RequestMirror(identity, options.Buffers, metrics.Mirrors, time, log);
         var sender = new RetryingSender(identity, time) { SuccessorOf = plaintext.SuccessorOf };
         var outbound = new OutboundPipeline(services, host => model.Current.Route(host), sender, mirrors, hosts, plaintext);

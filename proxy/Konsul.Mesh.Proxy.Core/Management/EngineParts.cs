@@ -11,6 +11,7 @@ using Konsul.Mesh.Proxy.Core.Listeners;
 using Konsul.Mesh.Proxy.Core.Outbound;
 using Konsul.Mesh.Proxy.Core.Outbound.Egress;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
+using Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Transport.Loops;
 using Konsul.Mesh.Transport.Sockets;
@@ -31,6 +32,7 @@ internal sealed class EngineParts
         metrics.Registry.SeriesRoom = room.Series;
         Tokens = new TokenProviders(time, metrics.Tokens, log, room);
         RateLimits = new RateLimitModule(context);
+        Concurrency = new ConcurrencyLimiter(options.ConcurrencyLimit, metrics.Concurrency, time);
         Reporting = new ReportingModule(context, Identity);
         Gateway = new GatewayModule(context, RateLimits.Redis);
         if (options.Tracing is { } tracing)
@@ -64,6 +66,9 @@ internal sealed class EngineParts
     public TokenProviders Tokens { get; }
 
     public RateLimitModule RateLimits { get; }
+
+    /// <summary>The limit on the requests that the app works on at once.</summary>
+    public ConcurrencyLimiter Concurrency { get; }
 
     public ReportingModule Reporting { get; }
 

@@ -115,6 +115,7 @@ internal sealed class SnapshotApplier(EngineParts parts, DataPaths paths, Listen
         parts.Identity.Peerings.Publish(next.TrustBundle.Peers, next.Exports);
         PublishTokenProviders(next);
         parts.RateLimits.Publish(next);
+        parts.Concurrency.Publish(next.Inbound);
         parts.Reporting.Publish(next);
         parts.Tracer?.Start(next.Service, parts.Context.Options.InstanceId);
         parts.Authorization.Publish(next);

@@ -26,7 +26,4 @@ internal enum FallbackReason
 
     /// <summary>The route or listener uses a feature that only YARP's path has.</summary>
     Route,
-
-    /// <summary>The upstream is an external service, or an app with a connection limit.</summary>
-    Endpoint,
 }

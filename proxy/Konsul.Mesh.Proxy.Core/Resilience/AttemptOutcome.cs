@@ -12,6 +12,9 @@ internal enum AttemptOutcome
     /// <summary>The request was refused before it was processed.</summary>
     Unprocessed,
 
+    /// <summary>The same, because the instance is overloaded. Only another instance is tried, within the retry budget.</summary>
+    Shed,
+
     /// <summary>The connection failed before a response. The request may have been processed.</summary>
     Reset,
 

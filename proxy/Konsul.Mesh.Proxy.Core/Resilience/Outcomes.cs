@@ -1,4 +1,5 @@
 using System.Net;
+using Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 using Konsul.Mesh.Telemetry.Families;
 using Yarp.ReverseProxy.Forwarder;
 
@@ -19,6 +20,17 @@ internal static class Outcomes
 
     /// <summary>Includes statuses such as 404 and 429, which are successes for outlier detection.</summary>
     public static bool IsError(int status, int? grpcStatus) => status >= (int)HttpStatusCode.BadRequest || grpcStatus > 0;
+
+    /// <summary>What the head of a response says about the service's load.</summary>
+    public static CallResult ResultOf(int status, int? grpcStatus)
+    {
+        if (!IsError(status, grpcStatus))
+        {
+            return CallResult.Answered;
+        }
+
+        return OfHead(status, grpcStatus) == Outcome.GatewayFailure ? CallResult.Unanswered : CallResult.Inconclusive;
+    }
 
     /// <summary>Follows Envoy's mapping of gRPC to HTTP statuses. Client errors are not failures.</summary>
     public static Outcome OfGrpc(int status) => status switch

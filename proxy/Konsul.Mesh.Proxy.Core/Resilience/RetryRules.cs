@@ -55,7 +55,7 @@ internal sealed class RetryRules
 
     public bool Allow(AttemptOutcome outcome, Idempotency request) => outcome switch
     {
-        AttemptOutcome.Unsent or AttemptOutcome.Unprocessed or AttemptOutcome.RetriableResponse => true,
+        AttemptOutcome.Unsent or AttemptOutcome.Unprocessed or AttemptOutcome.Shed or AttemptOutcome.RetriableResponse => true,
         AttemptOutcome.Reset or AttemptOutcome.TimedOut => request switch
         {
             Idempotency.Safe => true,
@@ -81,8 +81,9 @@ internal sealed class RetryRules
         {
             return flags switch
             {
-                // Connect failure, no healthy endpoint, overload, no route or no identity.
-                "UF" or "UH" or "UO" or "OM" or "NR" or "NI" => AttemptOutcome.Unprocessed,
+                // Connect failure, no healthy endpoint, lack of memory, no route or no identity.
+                "UF" or "UH" or "OM" or "NR" or "NI" => AttemptOutcome.Unprocessed,
+                "UO" => AttemptOutcome.Shed,
                 "UC" when Allow(AttemptOutcome.Reset, request) => AttemptOutcome.Reset,
                 _ => AttemptOutcome.Final,
             };

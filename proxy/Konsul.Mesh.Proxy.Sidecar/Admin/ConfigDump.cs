@@ -123,7 +123,7 @@ internal static class ConfigDump
     {
         if (snapshot.Inbound is { } inbound)
         {
-            yield return new JsonObject
+            var dump = new JsonObject
             {
                 ["name"] = ResourceNames.Inbound,
                 ["address"] = inbound.Address,
@@ -133,6 +133,13 @@ internal static class ConfigDump
                 ["localAddress"] = inbound.LocalAddress,
                 ["localPort"] = inbound.LocalPort,
             };
+            if (inbound.FindsConcurrencyLimit || inbound.ConcurrencyLimit > 0)
+            {
+                dump["concurrencyLimit"] = inbound.FindsConcurrencyLimit ? "auto" : inbound.ConcurrencyLimit;
+                dump["callerPriority"] = new JsonArray([.. inbound.CallerPriority.Select(caller => JsonValue.Create(caller))]);
+            }
+
+            yield return dump;
         }
 
         foreach (var listener in snapshot.Outbound)

@@ -41,8 +41,9 @@ internal static class LimitOptions
         Count("max-useless-frames",
             "Ingress: burst of HTTP/2 control frames and empty frames that a client may send, net of response frames",
             Defaults.MaxUselessFrames, (o, n) => o with { MaxUselessFrames = n }),
-        Count("max-app-connections", "Maximum active HTTP/1.1 connections to the app; further requests are queued; default: unlimited",
-            null, (o, n) => o with { MaxLocalConnections = n }),
+        Count("max-app-connections",
+            "Requests that the app works on at once, as with the service's ConcurrencyLimit; the lower one holds; default: unlimited",
+            null, (o, n) => o with { ConcurrencyLimit = n }),
         (OptionSpec.Integer(
             "event-loops", "Number of event loop threads; 0 uses the .NET thread pool; default: one per core", null, 0, 1024),
             (options, values, option) => values.IntegerOrNull(option) is { } number ? options with { EventLoops = number } : options),

@@ -45,7 +45,7 @@ export const statColumns: Column<{ Stats: CallStats }>[] = [
 const flagMeanings: Record<string, string | undefined> = {
   UH: 'No healthy upstream',
   UF: 'Upstream connection failure',
-  UO: 'Circuit breaker overflow',
+  UO: 'Circuit breaker or concurrency limit reached',
   OM: 'Proxy short of memory',
   UC: 'Upstream closed the connection',
   UT: 'Upstream timeout',

@@ -16,6 +16,7 @@ internal sealed class CallChecks
     private readonly MeshFacts _facts;
     private readonly TrafficSnapshot _traffic;
     private readonly Func<string, string, bool> _includes;
+    private readonly IEnumerable<Finding> _overloads;
     private readonly List<(CallFindings.FailingCalls Calls, CallExplainer? Explainer)> _failing;
 
     /// <param name="traffic">The last ten minutes.</param>
@@ -25,7 +26,9 @@ internal sealed class CallChecks
         (_facts, _traffic) = (facts, traffic);
         _includes = (source, destination) =>
             facts.Sees.Service(source) && facts.Sees.Service(destination) && (includes(source) || includes(destination));
-        var found = new CallFindings(facts, traffic).Find(_includes).OrderByDescending(calls => calls.Finding.Status);
+        var findings = new CallFindings(facts, traffic);
+        _overloads = findings.Overloads.All(includes);
+        var found = findings.Find(_includes).OrderByDescending(calls => calls.Finding.Status);
         _failing = [.. found.Select((calls, i) => (calls, i < MaxExplained ? ExplainerOf(calls) : null))];
     }
 
@@ -34,6 +37,7 @@ internal sealed class CallChecks
 
     public IEnumerable<Finding> All() => _failing
         .Select(failing => WithCause(failing.Calls, failing.Explainer))
+        .Concat(_overloads)
         .Concat(new StoppedCalls(_facts, _traffic).Find(_includes));
 
     private CallExplainer? ExplainerOf(CallFindings.FailingCalls calls) =>
@@ -58,6 +62,7 @@ internal sealed class CallChecks
 
         var isCertain = cause.Status == Outcome.Error;
         var label = isCertain ? "Cause" : "Possible cause";
-        return finding with { Details = [$"{label}: {cause.Message}", .. cause.Details], Fix = isCertain ? cause.Fix : finding.Fix };
+        string[] details = [.. finding.Details, $"{label}: {cause.Message}", .. cause.Details];
+        return finding with { Details = details, Fix = isCertain ? cause.Fix : finding.Fix };
     }
 }

@@ -230,8 +230,8 @@ internal sealed class DiagnosticsEndpoints(
         var facts = await FactsAsync(context, source, external is null ? destination : "");
         var call = new CallExplainer(facts, source, destination, query);
         await ResolveAsync(facts, [call.Path], context.Aborted);
-        var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1), about: [source])).ToList();
         string[] reached = [destination, .. call.Path.Clusters.Select(c => c.PeeredService)];
+        var steps = call.Explain(traffic.Snapshot(TimeSpan.FromMinutes(1), about: [source, .. reached])).ToList();
         var causes = WithCauses(steps[^1].Result, facts, context.Access, facts.Aliases.Resolve(source, facts.Sees), reached, call.Request);
 
         // The endpoints step gives a rejected version's evidence too.

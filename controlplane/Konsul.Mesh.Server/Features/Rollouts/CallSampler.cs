@@ -35,6 +35,8 @@ internal sealed class CallSampler(
     private readonly ILookup<string, string>? _predicted = request.Predicted?.ToLookup(p => p.Source, p => p.Destination);
     private readonly Dictionary<CallGroup, SortedDictionary<long, TrafficStats>> _groups = [];
     private readonly HashSet<(int Scope, string Service)> _reporters = [];
+    private readonly ReceivedLoad _load = new(traffic);
+    private readonly Dictionary<(int Scope, string Destination), List<(long From, long To)>> _floods = [];
     private bool _lacksLatency;
 
     /// <summary>What counts of one end's view of an edge.</summary>
@@ -94,6 +96,8 @@ internal sealed class CallSampler(
             : [];
         if (traffic.Window.Gaps.Any(gap => gap.To.ToUnixTimeMilliseconds() > From && reporters.Contains(gap.Subject)))
             notes.Add($"Some traffic reports of {datacenter} are missing. `konsulctl stat` lists the gaps.");
+        if (_floods.Values.Any(floods => floods.Count > 0))
+            notes.Add("Calls to a service are not judged while another caller floods it.");
         if (_lacksLatency)
             notes.Add("Some calls of proxyless clients are judged without their routes and exact latency, which no proxy reports.");
         return new([.. groups], [.. nacks.SelectMany(EvidenceOf).DistinctBy(nack => nack.Group.Source)], notes)
@@ -156,6 +160,22 @@ internal sealed class CallSampler(
     }
 
     private bool IsSkipped(long start, long end) => request.Skipped.Any(p => start < _now - p.EndAgeMs && end > _now - p.StartAgeMs);
+
+    /// <summary>When another caller has overloaded the destination. A change to this caller's calls is not what delays them then.</summary>
+    private List<(long From, long To)> FloodsByOthers(int index, string destination)
+    {
+        var scope = request.Scopes[index];
+        if (scope.Source is null)
+            return [];
+        return CollectionsMarshal.GetValueRefOrAddDefault(_floods, (index, destination), out _) ??=
+        [
+            .. from identity in _aliases.IdentitiesOf(destination)
+               from period in _load.Overloads(identity, since: From)
+               let flooder = CallerLoad.FlooderAmong(_load.Callers(identity, period))
+               where flooder is not null && !scope.IsFrom(flooder.Caller, _aliases)
+               select (period.From - _reportIntervalMs, period.To + _reportIntervalMs),
+        ];
+    }
 
     /// <summary>Whether an edge had calls in the time of the baseline, so that the change is not what leads there.</summary>
     private bool Predates(TrafficSnapshot.Series series)
@@ -266,10 +286,12 @@ internal sealed class CallSampler(
 
         _reporters.Add((index, series.Owner));
         var groups = route is null ? GroupsOf(index, edge, view) : [new(datacenter, index, Route: route)];
+        var floods = FloodsByOthers(index, edge.Destination);
         var stats = new TrafficStats();
         for (var record = series.Read(); record.MoveNext();)
         {
-            if (record.Start < From || IsSkipped(record.Start, record.End))
+            var (start, end) = (record.Start, record.End);
+            if (start < From || IsSkipped(start, end) || floods.Exists(flood => start < flood.To && end > flood.From))
                 continue;
             stats.Clear();
             var reports = (double)(record.End - record.Start) / _reportIntervalMs;

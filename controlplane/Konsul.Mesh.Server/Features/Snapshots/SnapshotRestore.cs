@@ -4,10 +4,12 @@ using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts.Snapshots;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Catalog;
 using Konsul.Mesh.State.Cluster;
+using Konsul.Mesh.State.Federation;
 using Konsul.Mesh.State.Restores;
 using Konsul.Mesh.State.Snapshots;
 using Konsul.Mesh.State.Usage;
@@ -139,6 +141,10 @@ internal sealed class SnapshotRestore(
         {
             throw memory.Refusal(e.Size);
         }
+
+        var pastEntries = store.View.History.All.Select(revision => revision.Entry);
+        if (ReplicatedRecords.Use(store.View, ServerFeatures.ConcurrencyLimit) || pastEntries.Any(ConcurrencyRules.AreUsedBy))
+            await state.Features.RequireAsync(ServerFeatures.ConcurrencyLimit, cancellation);
 
         var prepared = await prepare(store.View, cancellation);
         if (!ReferenceEquals(prepared, store.View))

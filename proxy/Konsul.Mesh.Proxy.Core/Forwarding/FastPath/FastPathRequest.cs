@@ -109,6 +109,8 @@ internal sealed class FastPathRequest : FastPathRequestView
         return TimeSpan.MaxValue;
     }
 
+    public override bool IsUploading() => Sender.Upload is { IsReceived: false };
+
     public override void EditResponse(Action<IHeaderEditor> edit) => _response.Edits = edit + _response.Edits;
 
     public override PooledTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)

@@ -80,8 +80,7 @@ internal readonly record struct AttemptResult(ForwarderError Error, Exception? C
             new(StatusCodes.Status504GatewayTimeout, ResponseFlag.UT, $"request to {upstream} timed out"),
         ForwarderError.RequestCanceled or ForwarderError.RequestBodyCanceled or ForwarderError.ResponseBodyCanceled
             or ForwarderError.ResponseBodyClient or ForwarderError.UpgradeRequestClient or ForwarderError.UpgradeResponseClient
-            or ForwarderError.UpgradeRequestCanceled or ForwarderError.UpgradeResponseCanceled =>
-            new(StatusCodes.Status502BadGateway, ResponseFlag.DC, "the client canceled the request"),
+            or ForwarderError.UpgradeRequestCanceled or ForwarderError.UpgradeResponseCanceled => LocalReply.Canceled,
         _ => BadGateway($"{upstream} closed the connection before the response was complete"),
     };
 

@@ -27,6 +27,8 @@ internal sealed record LocalReply(int Status, ResponseFlag Flag, string Reason)
 
     public static LocalReply ShortOfMemory { get; } = Unavailable(ResponseFlag.OM, "the proxy is short of memory");
 
+    public static LocalReply Canceled { get; } = new(StatusCodes.Status502BadGateway, ResponseFlag.DC, "the client canceled the request");
+
     public static LocalReply BodyTooLarge { get; } =
         new(StatusCodes.Status413PayloadTooLarge, ResponseFlag.DPE, "the request body is too large")
         {

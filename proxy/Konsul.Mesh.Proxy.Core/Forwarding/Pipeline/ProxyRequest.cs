@@ -11,6 +11,8 @@ using Konsul.Mesh.Proxy.Core.HttpRules;
 using Konsul.Mesh.Proxy.Core.Jwt;
 using Konsul.Mesh.Proxy.Core.Requests;
 using Konsul.Mesh.Proxy.Core.Resilience;
+using Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
+using Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 using Konsul.Mesh.Proxy.Core.Routing;
 using Konsul.Mesh.Proxy.Core.Tracing;
 using Konsul.Mesh.Telemetry.Families;
@@ -81,6 +83,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     /// <summary>Gets the status of the upstream's response before the client does.</summary>
     public Action<int>? OnStatus { get; set; }
+
+    /// <summary>Set from its arrival at the app's concurrency limit until <see cref="LeaveApp"/>.</summary>
+    public AppCall? AppCall { get; set; }
 
     /// <summary>Null unless the response may be compressed.</summary>
     public ResponseCompressor? Compressor { get; set; }
@@ -163,6 +168,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         ? ForwardedHeaders.PortOf(Header(ForwardedHeaders.Port)) ?? HostName.PortOf(Header("Host"), ClientScheme == "https")
         : listenerPort;
 
+    /// <summary>Whether the client has yet to send a part of the body. From any thread.</summary>
+    public virtual bool IsUploading() => false;
+
     public abstract StringValues ResponseHeader(string name);
 
     public abstract string? QueryValue(string name);
@@ -243,9 +251,21 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
         (_hasResponse, _respondedAt) = (true, services.Time.GetTimestamp());
         _isResponseStreamed = !hasLength;
+        LeaveApp(Outcomes.ResultOf(status, grpcStatus), isAbandoned: false);
         OnStatus?.Invoke(status);
         PeerFlag = flags is not null && Enum.TryParse(flags, out ResponseFlag flag) && Enum.GetName(flag) == flags ? flag : default;
         return true;
+    }
+
+    /// <summary>Gives up its place under the app's concurrency limit, if it still has one.</summary>
+    /// <param name="isAbandoned">Whether the app may still work on it.</param>
+    public void LeaveApp(CallResult result, bool isAbandoned)
+    {
+        if (AppCall is { } call)
+        {
+            AppCall = null;
+            services.Concurrency.End(call, result, isAbandoned);
+        }
     }
 
     /// <summary>Sets <see cref="Flag"/> unless the request has already failed for another reason.</summary>

@@ -183,7 +183,8 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             Endpoint.RecordLatency(Latency(now), Outcomes.IsError(status, grpcStatus), now);
         }
 
-        AwaitsGrpcStatus = Endpoint.ObserveHead(status, request.IsGrpc, grpcStatus, now);
+        // An instance that sheds calls is working as fast as it can. Ejecting it would only overload the others.
+        AwaitsGrpcStatus = flags is not "UO" && Endpoint.ObserveHead(status, request.IsGrpc, grpcStatus, now);
 
         var outcome = flags is null && !Rules.IsRetriableStatus(status) && !Rules.IsRetriableGrpcStatus(grpcStatus)
             ? AttemptOutcome.Final
@@ -198,7 +199,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             return false;
         }
 
-        ReleasePermit(ResultOf(status, grpcStatus));
+        ReleasePermit(Outcomes.ResultOf(status, grpcStatus));
         Timeouts?.ResponseStarted();
         return true;
     }
@@ -211,12 +212,14 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             Endpoint.Load.RecordAttempt(isRetriableFailure: true);
         }
 
-        var nothingDone = outcome is AttemptOutcome.Unsent or AttemptOutcome.Unprocessed;
+        var isShed = outcome == AttemptOutcome.Shed;
+        var nothingDone = isShed || outcome is AttemptOutcome.Unsent or AttemptOutcome.Unprocessed;
         var own = maxAttempts - 1;
         var retries = nothingDone ? Math.Max(own, Rules.MaxRetries ?? 0) : Rules.MaxRetries ?? own;
         ReleaseRetry();
         var isExtra = _tried.Count > retries;
-        if (((isExtra || request.IsRepeat) && !nothingDone) || !Rules.Allow(outcome, Idempotency) || !request.CanReplay)
+        var isLast = (isExtra && isShed) || ((isExtra || request.IsRepeat) && !nothingDone);
+        if (isLast || !Rules.Allow(outcome, Idempotency) || !request.CanReplay)
         {
             return false;
         }
@@ -231,7 +234,8 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             return false;
         }
 
-        var mayRepeat = outcome != AttemptOutcome.Unsent || Redial.IsWorthwhile(Endpoint, Started, Rules.MaxRetries is not null, time);
+        var mayRepeat = !isShed
+            && (outcome != AttemptOutcome.Unsent || Redial.IsWorthwhile(Endpoint, Started, Rules.MaxRetries is not null, time));
         var next = isExtra ? _cluster!.PickExtra(_hash, CollectionsMarshal.AsSpan(_tried)) : Pick(allowRepeat: mayRepeat && !isTooLate);
         if (next is null)
         {
@@ -239,7 +243,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         }
 
         var name = _cluster!.Model.Config.Name;
-        var isExempt = nothingDone || OnlyMovesLoad(next);
+        var isExempt = (nothingDone && !isShed) || OnlyMovesLoad(next);
         if (!isExempt && !(_holdsRetrySlot = _cluster.Circuit.TryRetry()))
         {
             metrics.Refused(name).Inc();
@@ -254,16 +258,6 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
             : backoff > TimeSpan.Zero ? backoff
             : BackOff.Before(retry, random.NextDouble());
         return true;
-    }
-
-    private static CallResult ResultOf(int status, int? grpcStatus)
-    {
-        if (!Outcomes.IsError(status, grpcStatus))
-        {
-            return CallResult.Answered;
-        }
-
-        return Outcomes.OfHead(status, grpcStatus) == Outcome.GatewayFailure ? CallResult.Unanswered : CallResult.Inconclusive;
     }
 
     /// <summary>Whether a retry on this endpoint is exempt from the <see cref="RetryBudget"/>.</summary>

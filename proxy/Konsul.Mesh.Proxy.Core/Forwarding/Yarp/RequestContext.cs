@@ -193,6 +193,8 @@ internal sealed class RequestContext : ProxyRequest
         Carrier?.EndRequest();
     }
 
+    public override bool IsUploading() => !Body.IsReceived;
+
     public override IHeaderEditor EditHeaders() => new HeaderDictionaryEditor(RequestHeaders);
 
     public override void RewriteTarget(string target) => _request.RawTarget = target;

@@ -4,7 +4,7 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 /// <remarks>
 /// It steers the latency to the baseline's target, which leaves a short queue that keeps the app busy. After each window the limit is
 /// multiplied by the gradient √(target / latency), or halved if calls time out. By Little's law, throughput × target calls can be in
-/// flight within the target, so the limit goes no lower than that while an old queue drains. It grows only after it has refused a call.
+/// flight within the target, so the limit goes no lower than that while an old queue drains. It grows only after it has held back a call.
 /// If halving the limit does not bring the latency down, the latency is not a queue's, and becomes the baseline.
 /// </remarks>
 internal sealed class GradientLimit
@@ -14,25 +14,19 @@ internal sealed class GradientLimit
     private const double MinGradient = 0.5;
     private const double MaxGradient = 1.5;
 
-    /// <summary>The limit is lifted when it has refused nothing for this long: with a latency near the baseline, or with any.</summary>
+    /// <summary>The limit is lifted when it has held back nothing for this long: with a latency near the baseline, or with any.</summary>
     private const double RecoveredLifetime = 2;
     private const double UnusedLifetime = 5;
 
     /// <summary>The limit is lifted when no window has ended for this long, as happens when only long polls remain.</summary>
     private const double UninformedLifetime = 20;
 
-    /// <summary>The least time for which a call keeps its slot.</summary>
-    private const double LeastSlotLifetime = 2;
-
     /// <summary>A queue has drained after this multiple of its delay, and after as many seconds.</summary>
     private const double DrainFactor = 3;
 
     private readonly LatencyBaseline _baseline;
-
-    /// <summary>When each call in flight was admitted, oldest first.</summary>
-    private readonly LinkedList<double> _slots = [];
     private double _limit;
-    private double _lastRefusal;
+    private double _lastHeldBack;
     private double _lastUpdate;
     private bool _hasQueueGone;
     private SlowSpell? _slowSpell;
@@ -42,45 +36,21 @@ internal sealed class GradientLimit
     {
         _baseline = baseline;
         _limit = Math.Max(MinLimit, window.Throughput * baseline.Target);
-        _lastRefusal = window.End;
+        _lastHeldBack = window.End;
         _lastUpdate = window.End;
     }
 
+    public double Value => _limit;
+
     /// <summary>Whether there is no longer evidence of overload.</summary>
     public bool IsObsolete(double now) =>
-        _hasQueueGone || now - _lastRefusal > UnusedLifetime || now - _lastUpdate > UninformedLifetime + _baseline.Target;
+        _hasQueueGone || now - _lastHeldBack > UnusedLifetime || now - _lastUpdate > UninformedLifetime + _baseline.Target;
 
-    /// <returns>Null if the limit is reached.</returns>
-    public LinkedListNode<double>? TryTake(double now)
-    {
-        // Long polls would otherwise come to hold every slot.
-        var slotLifetime = Math.Max(LeastSlotLifetime, 2 * _baseline.Target);
-        while (_slots.First is { } oldest && now - oldest.Value > slotLifetime)
-        {
-            _slots.RemoveFirst();
-        }
-
-        if (_slots.Count < _limit)
-        {
-            return _slots.AddLast(now);
-        }
-
-        _lastRefusal = now;
-        return null;
-    }
-
-    /// <summary>Ignores a slot that has expired, or that belongs to an earlier overload.</summary>
-    public void Return(LinkedListNode<double>? slot)
-    {
-        if (slot?.List == _slots)
-        {
-            _slots.Remove(slot);
-        }
-    }
+    public void HoldBack(double now) => _lastHeldBack = now;
 
     public void Update(in WindowSummary window)
     {
-        var hasRefused = _lastRefusal > _lastUpdate;
+        var hasHeldBack = _lastHeldBack > _lastUpdate;
         _lastUpdate = window.End;
         if (window.Latency is not { } latency)
         {
@@ -96,10 +66,10 @@ internal sealed class GradientLimit
         var gradient = Math.Clamp(Math.Sqrt(target / latency), MinGradient, MaxGradient);
         var sustainable = window.Throughput * target;
         var next = isTimingOut ? _limit * MinGradient : Math.Max(_limit * gradient, sustainable);
-        var mayGrow = hasRefused && !isSlow;
+        var mayGrow = hasHeldBack && !isSlow;
         _slowSpell = isSlow ? _slowSpell ?? new SlowSpell(window.End, _limit) : null;
         _limit = Math.Max(MinLimit, mayGrow ? next : Math.Min(next, _limit));
-        _hasQueueGone = window.End - _lastRefusal > RecoveredLifetime && _baseline.IsNear(latency);
+        _hasQueueGone = window.End - _lastHeldBack > RecoveredLifetime && _baseline.IsNear(latency);
         AcceptIfUnaffected(latency, window.End);
     }
 

@@ -12,7 +12,8 @@ namespace Konsul.Mesh.EndToEnd.Tests.Upgrades;
 public abstract partial class MixedClusterTests(LogEngine engine)
 {
     /// <summary>The server features that the previous release lacks.</summary>
-    private static readonly string[] UnreleasedFeatures = ["history_compaction", "kv_purge", "live_restore", "trial_evidence"];
+    private static readonly string[] UnreleasedFeatures =
+        ["concurrency_limit", "history_compaction", "kv_purge", "live_restore", "trial_evidence"];
 
     [Fact]
     public async Task RollingUpgrade_WithAcls_StatesStayEqualAndSidecarsKeepWorking()

@@ -24,6 +24,10 @@ public sealed class HarmlessWorkloadTests(ITestOutputHelper output)
         ["gRPC downloads"] = new(WorkloadProtocol.Grpc, CallKind.Download, 300, Arrival.Burst) { Bytes = 2 * MiB },
         ["HTTP/2 uploads"] = new(WorkloadProtocol.Http2, CallKind.Upload, 300, Arrival.Burst) { Bytes = 1_000_000 },
 
+        ["a cold start"] = Lasting(second => (int)Math.Max(5, 1000 * (6 - second))),
+        ["a dependency that gets slower"] = Lasting(second => (int)Math.Clamp(200 * (second - 4), 10, 2000)),
+        ["routes that differ a hundredfold"] = Lasting(second => (int)(second * 100) % 10 < (second < 8 ? 1 : 9) ? 1000 : 10),
+
         // istio/istio#42560
         ["long gRPC downloads"] = new(WorkloadProtocol.Grpc, CallKind.Download, 8, Arrival.Burst) { Bytes = 128 * MiB },
 
@@ -99,6 +103,10 @@ public sealed class HarmlessWorkloadTests(ITestOutputHelper output)
             Assert.Empty((await HaProxyOracle.RunAsync(workload, hasTls)).Lost);
         }
     }
+
+    /// <summary>100 calls a second, for long enough that an automatic concurrency limit could take them for an overload.</summary>
+    private static Workload Lasting(Func<double, int> appMillisecondsAt) =>
+        new(WorkloadProtocol.Http1, CallKind.Small, 2000, Arrival.Steady) { SteadySeconds = 20, AppMillisecondsAt = appMillisecondsAt };
 
     /// <summary>What docs/guides/sizing.md promises. Without kmux and at the ingress, each connection has TLS of its own.</summary>
     private static WorkloadRange RangeOf(NeighborRoute route, int sidecarMebibytes) => (sidecarMebibytes, route) switch

@@ -24,7 +24,7 @@ public enum CallKind
 
 public enum Arrival
 {
-    /// <summary>Evenly, over two seconds.</summary>
+    /// <summary>Evenly, over <see cref="Workload.SteadySeconds"/>.</summary>
     Steady,
     Burst,
 
@@ -54,6 +54,12 @@ public sealed record Workload(WorkloadProtocol Protocol, CallKind Kind, int Clie
 
     /// <summary>How long the app takes before it responds.</summary>
     public int AppMilliseconds { get; init; }
+
+    /// <summary>How long a steady arrival lasts.</summary>
+    public int SteadySeconds { get; init; } = 2;
+
+    /// <summary>Replaces <see cref="AppMilliseconds"/> for the call that is due so many seconds after the first.</summary>
+    public Func<double, int>? AppMillisecondsAt { get; init; }
 
     /// <summary>Draws one from the range that docs/guides/sizing.md promises. Half of the draws are at its edge.</summary>
     public static Workload Draw(Random random, WorkloadRange range)

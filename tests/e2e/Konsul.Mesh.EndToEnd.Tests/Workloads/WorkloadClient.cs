@@ -35,13 +35,13 @@ internal sealed class WorkloadClient(Workload workload, NeighborPorts ports, boo
         : ExchangeAsync("/workloads.App/Small", sent: 0, wanted: SmallBytes, appMilliseconds: 0, cancel);
 
     /// <param name="onOpen">Called when a stream has been served. The stream ends after the task that it returns.</param>
-    public Task CallAsync(Func<Task> onOpen, CancellationToken cancel) => workload.Kind switch
+    public Task CallAsync(int appMilliseconds, Func<Task> onOpen, CancellationToken cancel) => workload.Kind switch
     {
         CallKind.Stream => IsEcho ? HoldEchoAsync(onOpen, cancel) : HoldEventsAsync(onOpen, cancel),
         _ when IsEcho => EchoAsync(Math.Max(SmallBytes, workload.Bytes), cancel),
-        CallKind.Upload => ExchangeAsync("/workloads.App/Upload", workload.Bytes, SmallBytes, workload.AppMilliseconds, cancel),
-        CallKind.Download => ExchangeAsync("/workloads.App/Download", sent: 0, workload.Bytes, workload.AppMilliseconds, cancel),
-        _ => ExchangeAsync("/workloads.App/Query", sent: 0, SmallBytes, workload.AppMilliseconds, cancel),
+        CallKind.Upload => ExchangeAsync("/workloads.App/Upload", workload.Bytes, SmallBytes, appMilliseconds, cancel),
+        CallKind.Download => ExchangeAsync("/workloads.App/Download", sent: 0, workload.Bytes, appMilliseconds, cancel),
+        _ => ExchangeAsync("/workloads.App/Query", sent: 0, SmallBytes, appMilliseconds, cancel),
     };
 
     public void Dispose()

@@ -81,6 +81,7 @@ internal sealed class WorkloadMesh(NeighborMesh mesh, bool hasTls, ITestOutputHe
         };
         var upstreams = new { Defaults = new { Limits = limits } };
         await server.PutAsync("/v1/config", new { Kind = "service-defaults", Name = "web", UpstreamConfig = upstreams });
+        await server.PutAsync("/v1/config", new { Kind = "proxy-defaults", Name = "global", ConcurrencyLimit = "auto" });
         foreach (var service in HttpServices)
         {
             var permissions = new[] { new { Action = "allow", HTTP = new { PathPrefix = "/" } } };

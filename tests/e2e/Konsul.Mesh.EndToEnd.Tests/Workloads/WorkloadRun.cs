@@ -13,7 +13,6 @@ internal sealed class WorkloadRun
     private const int Waves = 3;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan SteadyTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SmallCallInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<string, int> _failures = [];
@@ -80,8 +79,10 @@ internal sealed class WorkloadRun
         var allOpen = Task.WhenAll(opened.Select(open => open.Task));
         await Task.WhenAll(calls.Select(async (client, i) =>
         {
-            await Task.Delay(_workload.Arrival == Arrival.Steady ? SteadyTime * i / calls.Length : TimeSpan.Zero);
-            await RecordAsync(Call, () => client.CallAsync(OnOpen, patience.Token));
+            var due = _workload.Arrival == Arrival.Steady ? (double)_workload.SteadySeconds * i / calls.Length : 0;
+            var appMilliseconds = _workload.AppMillisecondsAt?.Invoke(due) ?? _workload.AppMilliseconds;
+            await Task.Delay(TimeSpan.FromSeconds(due));
+            await RecordAsync(Call, () => client.CallAsync(appMilliseconds, OnOpen, patience.Token));
             opened[i].TrySetResult();
 
             Task OnOpen()

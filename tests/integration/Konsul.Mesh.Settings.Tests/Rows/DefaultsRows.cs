@@ -54,6 +54,8 @@ internal static class DefaultsRows
     [
         Given("!tested Config.protocol: tcp").NotIn(Http1 | Cell.Grpc | Ingress).Then(Call().Reaches(FirstApi)),
         Given("!tested Config.local_request_timeout_ms: 20").NotIn(Tcp | AnyExternal).Then(Call().HangingAt(FirstApi).Gets(Status(504))),
+        Given("!tested ConcurrencyLimit: auto").NotIn(Tcp | AnyExternal)
+            .ThenConfigures(mesh => mesh.Destination.Inbound!.FindsConcurrencyLimit, NeedsLoad),
         Given("!tested MeshGateway.Mode: local").NotIn(Local | External)
             .Then(Call().Reaches(FirstApi), RemoveLocalMeshGateway, Call().Gets(Refused)),
         Given($"!tested PrioritizeByLocality.Mode: failover; {RoundRobin} mesh mesh").WithInstances(FirstApi, SecondApi)
@@ -84,6 +86,9 @@ internal static class DefaultsRows
             .Then(Call().Reaches(FirstApi)),
         GivenHttp("!tested LocalRequestTimeoutMs: 20").WarnsIn(AnyExternal).Then(Call().HangingAt(FirstApi).Gets(Status(504))),
         Given("!tested MaxInboundConnections: 1").WarnsIn(AnyExternal).Then(OccupyAConnectionOf(FirstApi), Call().Gets(Refused)),
+        GivenHttp("!tested ConcurrencyLimit: 4, !tested CallerPriority: [web]").WarnsIn(AnyExternal)
+            .ThenConfigures(mesh => mesh.Destination.Inbound is { ConcurrencyLimit: 4, CallerPriority: ["web"] }, NeedsLoad),
+        Warns("!tested CallerPriority: [web]"),
         Given("!tested LocalConnectTimeoutMs: 7").WarnsIn(AnyExternal)
             .ThenConfigures(mesh => mesh.Destination.Inbound!.ConnectTimeout.Milliseconds == 7, NeedsBlackHole),
         Given("!tested ExternalSNI: site.test").NotIn(AnyRemote | External)

@@ -138,7 +138,8 @@ internal sealed partial class CrdGenerator(ResourceKind kind)
         type = Nullable.GetUnderlyingType(type) ?? type;
         var generic = type.IsGenericType ? type.GetGenericTypeDefinition() : null;
         var element = type.GenericTypeArguments.LastOrDefault();
-        return type == typeof(string) ? ["type: string", .. Enum(path)]
+        return path is [nameof(ServiceDefaults.ConcurrencyLimit)] ? ["x-kubernetes-int-or-string: true"]
+            : type == typeof(string) ? ["type: string", .. Enum(path)]
             : type == typeof(TimeSpan) ? ["type: string"]
             : type == typeof(bool) ? ["type: boolean"]
             : type == typeof(double) ? ["type: number"]

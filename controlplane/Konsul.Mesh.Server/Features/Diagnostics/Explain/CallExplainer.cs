@@ -17,7 +17,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 /// <item><see cref="RouteStep"/>: which route takes the request?</item>
 /// <item><see cref="EndpointsStep"/>: does the route lead to healthy instances?</item>
 /// <item><see cref="IntentionStep"/>: do intentions, JWT requirements and external authorization allow the call?</item>
-/// <item><see cref="LimitStep"/>: do rate limits reject it?</item>
+/// <item><see cref="LimitStep"/>: do rate limits or a concurrency limit reject it?</item>
 /// <item><see cref="TrafficStep"/>: what happened to the real calls of the last minute?</item>
 /// </list>
 /// An error in one step does not end the explanation, because an operator wants to see every obstacle at once. If the upstream is missing,
@@ -67,8 +67,9 @@ internal sealed class CallExplainer(MeshFacts facts, string source, string desti
         var endpoints = new EndpointsStep(facts, _call, routed).Explain();
         yield return (EndpointsStep.Name, endpoints);
         yield return (IntentionStep.Name, new IntentionStep(facts, _call, routed).Explain(observed));
-        yield return (LimitStep.Name, new LimitStep(facts, _call, routed).Explain(observed));
-        var sustained = new CallFindings(facts, traffic).Find(observed.Includes).Select(calls => calls.Finding).MaxBy(f => f.Status);
+        var calls = new CallFindings(facts, traffic);
+        yield return (LimitStep.Name, new LimitStep(facts, _call, routed, calls.Overloads).Explain(observed));
+        var sustained = calls.Find(observed.Includes).Select(failing => failing.Finding).MaxBy(f => f.Status);
 
         // That finding knows no cause, so its advice is only a guess.
         sustained = sustained is not null && endpoints.Status == Outcome.Error ? sustained with { Fix = endpoints.Fix } : sustained;

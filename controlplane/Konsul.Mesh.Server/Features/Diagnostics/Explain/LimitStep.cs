@@ -1,13 +1,15 @@
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.Chains;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 namespace Konsul.Mesh.Server.Features.Diagnostics.Explain;
 
 /// <summary>
-/// Step 6: which rate limits apply to the call, and whether they have rejected the source lately. The counters are in the proxies and in
+/// Step 6: which limits apply to the call, and whether they have rejected the source lately. The counters are in the proxies and in
 /// Redis, so a rejection is observed in the traffic reports and never predicted.
 /// </summary>
-internal sealed class LimitStep(MeshFacts facts, ResolvedCall call, RoutedCall routed)
+internal sealed class LimitStep(MeshFacts facts, ResolvedCall call, RoutedCall routed, OverloadFindings overloads)
 {
     public const string Name = "limit";
 
@@ -54,6 +56,19 @@ internal sealed class LimitStep(MeshFacts facts, ResolvedCall call, RoutedCall r
             return ignoredLimits.Append(Finding.Skipped("A proxyless server applies no rate limits."));
         if (!facts.Sees.Service(identity))
             return ignoredLimits.Append(Finding.Skipped("This token may not read the destination's identity."));
-        return ignoredLimits.Append(new LimitFindings(facts, identity, call.Path.Protocol).Of(requests, rejected));
+        var rateLimits = new LimitFindings(facts, identity, call.Path.Protocol).Of(requests, rejected);
+        return ignoredLimits.Append(rateLimits).Concat(ConcurrencyLimitOf(identity));
+    }
+
+    private IEnumerable<Finding> ConcurrencyLimitOf(string identity)
+    {
+        var limit = facts.View.Config.ConcurrencyLimitOf(identity);
+        var isQueued = call.Path.Protocol != ServiceProtocol.Tcp && call.Source != identity && facts.ProxiesOf(identity).Count > 0;
+        if (overloads.Shedding(identity) is { } shedding)
+            yield return shedding;
+        else if (isQueued && limit == ConcurrencyRules.Automatic)
+            yield return Finding.Ok($"An instance of {identity} that is overloaded finds a concurrency limit, at which callers take turns.");
+        else if (isQueued && ConcurrencyRules.NumberOf(limit) > 0)
+            yield return Finding.Ok($"An instance of {identity} has a concurrency limit of {limit}, at which callers take turns.");
     }
 }

@@ -36,7 +36,7 @@ internal sealed class TrafficStep(ResolvedCall call, RoutedCall routed)
             return Finding.Error($"{summary} None could connect.", $"Check the mesh gateways of {peer}, and the path to them.");
 
         if (sustained is { Status: Outcome.Error })
-            return sustained with { Details = [HowToSeeRequests()] };
+            return sustained with { Details = [.. sustained.Details, HowToSeeRequests()] };
 
         var refused = calls.Denied + calls.Flags.GetValueOrDefault(RateLimitedFlag);
         var fewFailed = calls.CompletionRate is null or >= HealthySuccessRate;

@@ -26,6 +26,8 @@ internal sealed class CallFindings(MeshFacts facts, TrafficSnapshot traffic)
 
     private readonly long _now = traffic.Window.To.ToUnixTimeMilliseconds();
 
+    public OverloadFindings Overloads { get; } = new(facts, traffic);
+
     /// <param name="include">Selects by source and destination.</param>
     public IEnumerable<FailingCalls> Find(Func<string, string, bool> include)
     {
@@ -76,7 +78,8 @@ internal sealed class CallFindings(MeshFacts facts, TrafficSnapshot traffic)
         {
             var flag = failure.Sum().MeshFlags.MaxBy(each => each.Value).Key;
             var (what, fix) = Describe(flag, edge.Destination);
-            return Finding.Error($"{Count(failure, edge)} failed in the mesh, because {what} ({flag}).", fix);
+            var finding = Finding.Error($"{Count(failure, edge)} failed in the mesh, because {what} ({flag}).", fix);
+            return flag is "UO" or "UT" ? WithOverload(finding, failure, edge) : finding;
         }
 
         var hasLateOnes = recent.Exists(interval => interval.Stats.CountOf(RequestOutcome.AbandonedLate) > 0);
@@ -116,8 +119,13 @@ internal sealed class CallFindings(MeshFacts facts, TrafficSnapshot traffic)
             ? (" They reach the app, which is overloaded or hangs.", $"Add instances of {edge.Destination}, or find out why it is slow.")
             : (isLocal ? $" The proxies of {edge.Destination} have not reported them." : "",
                 $"Check the firewalls and the network on the way to {edge.Destination}, and that its proxies and its app respond.");
-        return new Finding(severity, message + where, fix);
+        return WithOverload(new Finding(severity, message + where, fix), failure, edge);
     }
+
+    /// <summary>The load of a destination in another datacenter is not known here.</summary>
+    private Finding WithOverload(Finding finding, SustainedFailure failure, EdgeKey edge) => edge is { Inbound: false, Datacenter: not "" }
+        ? finding
+        : Overloads.Explain(finding, edge.Destination, (failure.Intervals[0].Start, failure.Intervals[^1].End));
 
     /// <summary>
     /// Whether the last hour has a minute in which none of the edge's calls had to wait long. If not, a client that leaves after a long

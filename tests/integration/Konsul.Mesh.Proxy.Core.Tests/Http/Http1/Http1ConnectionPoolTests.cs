@@ -247,28 +247,6 @@ public sealed partial class Http1ConnectionPoolTests
         Assert.Equal(HttpStatusCode.ExpectationFailed, response.StatusCode);
     }
 
-    [Fact]
-    public async Task MaxConnections_WhenReached_LetsRequestsWait()
-    {
-        var release = new TaskCompletionSource();
-        using var app = RawApp.Start(async c =>
-        {
-            while (await c.ReadHeadAsync() is not null)
-            {
-                await release.Task;
-                await c.WriteAsync(Ok);
-            }
-        });
-        using var client = Client(app, new ProxyEngineOptions { MaxLocalConnections = 2 });
-
-        var all = Enumerable.Range(0, 6).Select(_ => GetAsync(client)).ToList();
-        await Eventually.HoldsAsync("two connections", () => Task.FromResult(app.Connections == 2));
-        release.SetResult();
-
-        Assert.All(await Task.WhenAll(all).WaitAsync(Limit), answer => Assert.Equal("ok", answer));
-        Assert.Equal(2, app.Connections);
-    }
-
     /// <summary>The default clock is frozen, so no connection becomes idle however slow the test is.</summary>
     private static HttpMessageInvoker Client(RawApp app, ProxyEngineOptions? options = null, TimeProvider? time = null) =>
         new(new Http1ConnectionPool(

@@ -1,0 +1,18 @@
+namespace Konsul.Mesh.Proxy.Core.Resilience.Queueing;
+
+/// <summary>Where an <see cref="AppCall"/> is.</summary>
+internal enum CallStage
+{
+    Waiting,
+
+    /// <summary>It is at the app, and holds a slot.</summary>
+    Counted,
+
+    /// <summary>It went to the app without a slot, because its route serves long polls.</summary>
+    Passing,
+
+    /// <summary>It is at the app, but has been silent for so long that it no longer counts as work.</summary>
+    Parked,
+
+    Ended,
+}
