@@ -60,6 +60,7 @@ internal sealed class ConcurrencyStage(ConcurrencyLimiter limiter)
         call.Client = client is null ? IPAddress.None : ClientNetwork.Of(client);
         var clientTimeout = GrpcTimeout.SecondsOf(request.Header(GrpcTimeout.Header).ToString());
         call.Timeout = timeout > TimeSpan.Zero ? Math.Min(timeout.TotalSeconds, clientTimeout) : clientTimeout;
+        call.HasClientLeft = request.IsStreamed ? request.IsStreamReset : null;
 
         var decision = new TaskCompletionSource<Admission>();
         var scheduler = EventLoop.Current ?? PipeScheduler.ThreadPool;

@@ -124,6 +124,9 @@ public sealed class StreamConnection : ConnectionContext, IDuplexPipe, IMemoryPo
 
     public Stream Stream => _stream;
 
+    /// <summary>Whether it is a kmux stream that has closed prematurely, even if its last bytes are still unread.</summary>
+    public bool IsStreamReset => _stream is MuxStream { State.Fault: not null };
+
     /// <summary>What <see cref="Input"/> reads. Nothing else may read it before <see cref="TryDetachInput"/> has succeeded.</summary>
     public Stream InputStream => _input.Stream;
 

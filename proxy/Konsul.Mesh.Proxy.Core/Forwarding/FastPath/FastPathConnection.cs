@@ -76,6 +76,8 @@ internal sealed class FastPathConnection : IRequestInterceptor, IFastPathClient,
 
     CancellationToken IFastPathClient.Aborted => _client.ConnectionClosed;
 
+    bool IFastPathClient.IsStreamReset => _client.IsStreamReset;
+
     public InterceptResult Intercept(ReadOnlySequence<byte> bytes)
     {
         if (_client.IsWriting)

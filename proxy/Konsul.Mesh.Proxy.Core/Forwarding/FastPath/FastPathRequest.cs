@@ -111,6 +111,8 @@ internal sealed class FastPathRequest : FastPathRequestView
 
     public override bool IsUploading() => Sender.Upload is { IsReceived: false };
 
+    public override bool IsStreamReset() => _client.IsStreamReset;
+
     public override void EditResponse(Action<IHeaderEditor> edit) => _response.Edits = edit + _response.Edits;
 
     public override PooledTask<AttemptResult> SendAsync(AppClient? app, RequestTimeouts? timeouts)

@@ -8,6 +8,9 @@ internal interface IFastPathClient
     /// <summary>Canceled when the client has gone.</summary>
     CancellationToken Aborted { get; }
 
+    /// <inheritdoc cref="Transport.Connections.StreamConnection.IsStreamReset"/>
+    bool IsStreamReset => false;
+
     /// <summary>Begins to consume the request body. Called at most once per request.</summary>
     IRequestBodyReader BeginBody();
 

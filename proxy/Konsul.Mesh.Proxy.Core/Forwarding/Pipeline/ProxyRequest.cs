@@ -171,6 +171,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     /// <summary>Whether the client has yet to send a part of the body. From any thread.</summary>
     public virtual bool IsUploading() => false;
 
+    /// <summary>Whether the peer has reset its kmux stream. <see cref="Aborted"/> shows that only when the body has been read.</summary>
+    public virtual bool IsStreamReset() => false;
+
     public abstract StringValues ResponseHeader(string name);
 
     public abstract string? QueryValue(string name);

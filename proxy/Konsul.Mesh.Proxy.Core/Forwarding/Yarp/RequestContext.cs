@@ -195,6 +195,8 @@ internal sealed class RequestContext : ProxyRequest
 
     public override bool IsUploading() => !Body.IsReceived;
 
+    public override bool IsStreamReset() => Carrier is { IsStreamReset: true };
+
     public override IHeaderEditor EditHeaders() => new HeaderDictionaryEditor(RequestHeaders);
 
     public override void RewriteTarget(string target) => _request.RawTarget = target;

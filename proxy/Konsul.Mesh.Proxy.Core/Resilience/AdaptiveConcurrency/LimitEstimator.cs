@@ -36,13 +36,22 @@ internal sealed class LimitEstimator
     /// <returns>Infinity unless the service is overloaded.</returns>
     public double LimitAt(double now)
     {
-        if (_limit is not null && _limit.IsObsolete(now))
+        if (_limit?.IsObsolete(now) == true)
+        {
+            Lift();
+        }
+
+        return _limit?.Value ?? double.PositiveInfinity;
+    }
+
+    /// <summary>Ends the limit if there is one. Another needs new evidence.</summary>
+    public void Lift()
+    {
+        if (_limit is not null)
         {
             _limit = null;
             _detector = new OverloadDetector(_baseline);
         }
-
-        return _limit?.Value ?? double.PositiveInfinity;
     }
 
     /// <summary>Notes that the limit keeps a call from the service.</summary>

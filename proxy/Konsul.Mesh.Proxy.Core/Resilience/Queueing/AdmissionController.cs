@@ -25,16 +25,13 @@ internal sealed class AdmissionController
     /// <summary>The least time for which a call waits in a flood. It is short, so that another instance can still serve the call.</summary>
     private const double WaitInFlood = 0.5;
 
-    /// <summary>Shorter than a caller's, because an instance sees all calls, and its app must work off what passed meanwhile.</summary>
-    private const double DetectionSeconds = 0.5;
-
     private readonly AppSlots _slots = new();
     private readonly WaitingLine _queue = new();
     private double _fixedLimit = double.PositiveInfinity;
     private ImmutableArray<string> _priority = [];
 
     /// <summary>Null unless the limit is automatic.</summary>
-    private LimitEstimator? _estimator;
+    private AutomaticLimit? _automatic;
 
     /// <summary>That of the current or the last queue.</summary>
     private FloodDetector _flood = new(start: 0);
@@ -46,13 +43,13 @@ internal sealed class AdmissionController
     public void Configure(double fixedLimit, bool isAutomatic, ImmutableArray<string> priority, double now)
     {
         _fixedLimit = fixedLimit;
-        _estimator = isAutomatic ? _estimator ?? new LimitEstimator(DetectionSeconds) : null;
+        _automatic = isAutomatic ? _automatic ?? new AutomaticLimit() : null;
         _priority = priority;
         Dispatch(now);
     }
 
     /// <returns>Infinity while there is none.</returns>
-    public double LimitAt(double now) => Math.Ceiling(Math.Min(_fixedLimit, _estimator?.LimitAt(now) ?? double.PositiveInfinity));
+    public double LimitAt(double now) => Math.Ceiling(Math.Min(_fixedLimit, _automatic?.LimitAt(now) ?? double.PositiveInfinity));
 
     /// <returns>False if the call must wait, for which <see cref="Enqueue"/> follows.</returns>
     public bool TryStart(AppCall call, double now)
@@ -107,7 +104,7 @@ internal sealed class AdmissionController
             _flood.CountResponse();
         }
 
-        call.Estimator?.EndCall(result, waited: now - call.Since, now);
+        call.Observer?.EndCall(result, isAbandoned, call.Since, now);
         if (result == CallResult.Answered)
         {
             _slots.Answer(call, LimitAt(now), now);
@@ -127,18 +124,23 @@ internal sealed class AdmissionController
     /// <summary>Does what is due because time has passed.</summary>
     public void Tick(double now)
     {
-        _slots.ParkOverdue(LimitAt(now), now);
+        _slots.FreeOverdue(LimitAt(now), now);
         _flood.Update(_slots.UsualLatency, now);
         Dispatch(now);
 
         var waitInFlood = _flood.IsFlooded ? Math.Max(WaitInFlood, 2 * _slots.UsualLatency) : double.PositiveInfinity;
-        var mayExceedLimit = _slots.FindStall(now);
+        var (slotsOnLoan, mayBorrow) = _slots.FindLoan(now);
         List<(AppCall Call, bool IsInLongLine)> waiting = [];
         _queue.ListTo(waiting);
         foreach (var (call, isInLongLine) in waiting)
         {
+            if (DropIfUseless(call, now))
+            {
+                continue;
+            }
+
             var isExcess = Waiting > MaxWaiting || now - call.Since > waitInFlood;
-            if (IsTooLate(call, now) || (isInLongLine && isExcess))
+            if (isInLongLine && isExcess)
             {
                 Drop(call, Admission.Refused);
             }
@@ -146,21 +148,32 @@ internal sealed class AdmissionController
             {
                 Admit(call, CallStage.Passing, now);
             }
-            else if (mayExceedLimit?.Invoke(call) == true)
+            else if (_slots.Taken < LimitAt(now) + slotsOnLoan && mayBorrow(call))
             {
-                mayExceedLimit = null;
                 Admit(call, CallStage.Counted, now);
             }
         }
     }
-
-    private static bool IsTooLate(AppCall call, double now) => now - call.Since >= Math.Min(call.Timeout, LongestWait);
 
     private static void Drop(AppCall call, Admission why)
     {
         call.Line!.Remove(call, isLost: true);
         call.Stage = CallStage.Ended;
         call.OnDecided!(why);
+    }
+
+    private bool DropIfUseless(AppCall call, double now)
+    {
+        if (call.HasClientLeft?.Invoke() == true)
+        {
+            Cancel(call);
+        }
+        else if (now - call.Since >= Math.Min(call.Timeout, LongestWait))
+        {
+            Drop(call, Admission.Refused);
+        }
+
+        return call.Stage == CallStage.Ended;
     }
 
     private bool HasFreeSlot(double now)
@@ -174,11 +187,7 @@ internal sealed class AdmissionController
         while (Waiting > 0 && HasFreeSlot(now))
         {
             var call = _queue.Next();
-            if (IsTooLate(call, now))
-            {
-                Drop(call, Admission.Refused);
-            }
-            else
+            if (!DropIfUseless(call, now))
             {
                 Admit(call, CallStage.Counted, now);
             }
@@ -186,7 +195,7 @@ internal sealed class AdmissionController
 
         if (Waiting > 0)
         {
-            _estimator?.HoldBack(now);
+            _automatic?.HoldBack(now);
         }
     }
 
@@ -203,7 +212,7 @@ internal sealed class AdmissionController
     private void Start(AppCall call, CallStage stage, double now)
     {
         _slots.Start(call, stage, now);
-        call.Estimator = stage == CallStage.Counted ? _estimator : null;
-        call.Estimator?.BeginCall(now);
+        call.Observer = stage == CallStage.Counted ? _automatic : null;
+        call.Observer?.BeginCall(_slots.Taken + _slots.Overdue, now);
     }
 }

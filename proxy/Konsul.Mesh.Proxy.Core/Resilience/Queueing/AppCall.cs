@@ -1,5 +1,4 @@
 using System.Net;
-using Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 
 namespace Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 
@@ -18,11 +17,14 @@ internal sealed class AppCall
     /// <summary>The qualified name of the calling service.</summary>
     public string Caller { get; init; } = "";
 
-    /// <summary>The outside client on whose behalf the caller acts. Set it before the call waits, as the next two.</summary>
+    /// <summary>The outside client on whose behalf the caller acts. Set it before the call waits, as the next three.</summary>
     public IPAddress Client { get; set; } = IPAddress.None;
 
     /// <summary>How long a response is of any use.</summary>
     public double Timeout { get; set; } = double.PositiveInfinity;
+
+    /// <summary>For a client whose leaving may cancel nothing, because its body is unread; else null.</summary>
+    public Func<bool>? HasClientLeft { get; set; }
 
     /// <summary>Is called once, under the limiter's lock, so it must not do the work itself.</summary>
     public Action<Admission>? OnDecided { get; set; }
@@ -42,5 +44,5 @@ internal sealed class AppCall
     public LongPollRoute? PollRoute { get; set; }
 
     /// <summary>The one that has seen it begin.</summary>
-    public LimitEstimator? Estimator { get; set; }
+    public AutomaticLimit? Observer { get; set; }
 }

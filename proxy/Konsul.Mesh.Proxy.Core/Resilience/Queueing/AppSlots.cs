@@ -3,15 +3,15 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 /// <summary>Counts the calls that the app works on. Times are in seconds. Not thread-safe.</summary>
 /// <remarks>
 /// A call holds a slot until its response headers. Before those, a long poll looks like slow work, so a call is parked, and gives up its
-/// slot, only on evidence: a much later call has been answered promptly, so the app is not busy with it. Without such evidence it keeps the
-/// slot for a bounded time.
+/// slot, only on evidence: the app has promptly answered a later call while as many calls as the limit were silent, so it is not busy with
+/// those. Without such evidence a call keeps its slot for a bounded time, but lends it to other routes while it is silent.
 /// </remarks>
 internal sealed class AppSlots
 {
     /// <summary>A response within this time is prompt, and a call without one is silent.</summary>
     private const double Prompt = 1;
 
-    /// <summary>A silent call is parked when another one is answered in less than this part of its age.</summary>
+    /// <summary>A silent call is overtaken when another one is answered in less than this part of its age.</summary>
     private const double OvertakingShare = 0.1;
 
     /// <summary>The longest time for which a call keeps its slot, if it may be a long poll and if not.</summary>
@@ -20,9 +20,10 @@ internal sealed class AppSlots
 
     private const double LatencySmoothing = 1.0 / 16;
 
-    /// <summary>The calls at the app that are not parked, oldest first.</summary>
+    // The calls at the app that count or pass. Each is in one of these lists, which have the oldest first.
     private readonly LinkedList<AppCall> _work = [];
     private readonly LinkedList<AppCall> _possiblePolls = [];
+    private readonly LinkedList<AppCall> _overtaken = [];
 
     /// <summary>The lines of the calls whose clients have left, by when the app has probably finished them.</summary>
     private readonly PriorityQueue<WaitingLine?, double> _abandoned = new();
@@ -33,8 +34,13 @@ internal sealed class AppSlots
 
     public int Taken { get; private set; }
 
+    /// <summary>The calls that are <see cref="CallStage.Overdue"/>.</summary>
+    public int Overdue { get; private set; }
+
     /// <summary>The mean latency of the latest calls that held a slot to their end.</summary>
     public double UsualLatency => _usualLatency ?? Prompt;
+
+    private IEnumerable<AppCall> Open => _work.Concat(_possiblePolls).Concat(_overtaken);
 
     /// <param name="stage">Counted or passing.</param>
     public void Start(AppCall call, CallStage stage, double now)
@@ -64,15 +70,30 @@ internal sealed class AppSlots
         var overtakenAge = Math.Max(Prompt, latency / OvertakingShare);
         while (_possiblePolls.First?.Value is { } oldest && now - oldest.Since > overtakenAge)
         {
-            LongPolls.Park(oldest, limit, allowsAll: false, now);
-            Park(oldest);
+            _possiblePolls.RemoveFirst();
+            _overtaken.AddLast(oldest.Place);
+            if (double.IsInfinity(limit) || LongPolls.IsKnown(oldest.Route, now))
+            {
+                Park(oldest, limit, allowsAll: false, now);
+            }
+        }
+
+        if (_overtaken.Count >= limit)
+        {
+            while (_overtaken.First is { } first)
+            {
+                Park(first.Value, limit, allowsAll: false, now);
+            }
         }
     }
 
-    /// <summary>A blocking app goes on working after its client has left, and says nothing. So the slot lasts the usual time.</summary>
+    /// <summary>
+    /// A blocking app goes on working after its client has left, and says nothing. So the slot lasts the usual time, or as long again as
+    /// the call has taken if that is more.
+    /// </summary>
     public void Abandon(AppCall call, double now)
     {
-        var finished = call.Since + Math.Min(UsualLatency, PollLifetime);
+        var finished = call.Since + Math.Min(Math.Max(UsualLatency, 2 * (now - call.Since)), PollLifetime);
         if (call.Stage == CallStage.Counted && finished > now)
         {
             Taken++;
@@ -85,9 +106,9 @@ internal sealed class AppSlots
 
     public void End(AppCall call)
     {
+        Overdue -= call.Stage == CallStage.Overdue ? 1 : 0;
         LongPollRoutes.Leave(call);
-        Park(call);
-        call.Stage = CallStage.Ended;
+        Release(call, CallStage.Ended);
     }
 
     public void FreeAbandoned(double now)
@@ -100,10 +121,10 @@ internal sealed class AppSlots
         }
     }
 
-    /// <summary>Parks the silent calls that wait for their clients, and those that have held a slot for too long.</summary>
-    public void ParkOverdue(double limit, double now)
+    /// <summary>Frees the slots of the silent calls that wait for their clients, and of those that have held one for too long.</summary>
+    public void FreeOverdue(double limit, double now)
     {
-        foreach (var call in Silent(_work, now).Concat(Silent(_possiblePolls, now)).ToList())
+        foreach (var call in Open.Where(call => now - call.Since > Prompt).ToList())
         {
             var isUploading = call.IsUploading?.Invoke() == true;
             var isExpired = now - call.Since > (call.MayBeLongPoll ? PollLifetime : WorkLifetime);
@@ -116,39 +137,39 @@ internal sealed class AppSlots
             var isNeverPrompt = isExpired && !LongPolls.HasBeenPrompt(call.Route);
             if (call.MayBeLongPoll && (isUploading || isNeverPrompt))
             {
-                LongPolls.Park(call, limit, allowsAll: isNeverPrompt, now);
+                Park(call, limit, allowsAll: isNeverPrompt, now);
             }
             else
             {
+                Overdue++;
                 LongPollRoutes.Leave(call);
+                Release(call, CallStage.Overdue);
             }
-
-            Park(call);
         }
     }
 
     /// <summary>
-    /// While every slot is held by a silent call, one call of another route may exceed the limit. So one slow route cannot block the others,
-    /// and long polls get their evidence. A route that is not known to be prompt waits longer, as it may be slow work too.
+    /// Silent calls and known long polls lend their slots to other routes. So one slow route cannot block the others, and long polls get
+    /// their evidence. A route that is not known to be prompt may be slow work too, and borrows only if the silence is unusual.
     /// </summary>
-    /// <returns>Selects the calls that may; null if none does.</returns>
-    public Predicate<AppCall>? FindStall(double now)
+    /// <returns>The number of slots on loan, and which calls may have them.</returns>
+    public (int Slots, Predicate<AppCall> MayBorrow) FindLoan(double now)
     {
-        var counted = _work.Concat(_possiblePolls).Where(call => call.Stage == CallStage.Counted).ToList();
-        var silence = now - counted.Max(call => (double?)call.Since);
-        if (silence is not > Prompt)
-        {
-            return null;
-        }
-
-        var routes = counted.Select(call => call.Route).ToHashSet();
-        var isUnusual = silence > 2 * (_usualLatency ?? 0);
-        return call => !routes.Contains(call.Route) && (isUnusual || LongPolls.HasBeenPrompt(call.Route));
+        var lenders = Open
+            .Where(call => call.Stage == CallStage.Counted && (now - call.Since > Prompt || LongPolls.IsKnown(call.Route, now)))
+            .ToList();
+        var routes = lenders.Select(call => call.Route).ToHashSet();
+        var isUnusual = lenders.Exists(call => now - call.Since > 2 * (_usualLatency ?? 0));
+        return (lenders.Count, call => !routes.Contains(call.Route) && (isUnusual || LongPolls.HasBeenPrompt(call.Route)));
     }
 
-    private static IEnumerable<AppCall> Silent(LinkedList<AppCall> calls, double now) => calls.TakeWhile(call => now - call.Since > Prompt);
+    private void Park(AppCall call, double limit, bool allowsAll, double now)
+    {
+        LongPolls.Park(call, limit, allowsAll, now);
+        Release(call, CallStage.Parked);
+    }
 
-    private void Park(AppCall call)
+    private void Release(AppCall call, CallStage next)
     {
         if (call.Stage == CallStage.Counted)
         {
@@ -157,6 +178,6 @@ internal sealed class AppSlots
         }
 
         call.Place.List?.Remove(call.Place);
-        call.Stage = CallStage.Parked;
+        call.Stage = next;
     }
 }

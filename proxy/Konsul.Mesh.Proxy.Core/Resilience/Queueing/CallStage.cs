@@ -11,8 +11,11 @@ internal enum CallStage
     /// <summary>It went to the app without a slot, because its route serves long polls.</summary>
     Passing,
 
-    /// <summary>It is at the app, but has been silent for so long that it no longer counts as work.</summary>
+    /// <summary>It is at the app, and is taken for a long poll.</summary>
     Parked,
+
+    /// <summary>It is at the app, which may still have to work on it, but has lost its slot.</summary>
+    Overdue,
 
     Ended,
 }

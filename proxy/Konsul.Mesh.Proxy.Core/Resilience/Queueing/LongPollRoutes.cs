@@ -22,6 +22,9 @@ internal sealed class LongPollRoutes
 
     public void NotePrompt(int route) => _prompt[BitOf(route)] = true;
 
+    public bool IsKnown(int hash, double now) =>
+        _routes.TryGetValue(hash, out var route) && route.Allowance > 0 && !IsForgotten(route, now);
+
     /// <returns>Whether the call may go to the app without a slot. It then counts against its route's allowance.</returns>
     public bool TryPass(AppCall call, double now)
     {

@@ -142,7 +142,11 @@ public sealed class ConcurrencyLimitTests : IAsyncDisposable
 
         await patience.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => left);
-        await Eventually.TrueAsync(() => Waiting("web") == 0, () => Waiting("web"));
+        await Eventually.HoldsAsync("the call has left the queue", () =>
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(5));
+            return Task.FromResult(Waiting("web") == 0);
+        });
         _releases.Release(2);
         await Task.WhenAll(held, SendAsync(web, "/hold", "next"));
 

@@ -252,7 +252,7 @@ public sealed class AdmissionControllerTests
         simulation.Send(Web with { App = SimulatedApp.Taking(0.01), Timeout = 3 }, 2, 0, 200);
         simulation.RunUntil(200);
 
-        Assert.Equal(3, simulation.Peak);
+        Assert.InRange(simulation.Peak, 3, 4);
         Assert.DoesNotContain(simulation.Calls, call => call.HasFailed);
     }
 

@@ -63,8 +63,8 @@ internal sealed class OverloadFindings(MeshFacts facts, TrafficSnapshot traffic)
                 var protection = hasLimit ? "" : $" With a ConcurrencyLimit in the service-defaults of {identity}, callers take turns.";
                 return failures with
                 {
-                    Details = [$"Possible cause: {Floods(flooder, identity, callers)}"],
-                    Fix = $"{Slow(flooder)}. {failures.Fix}{protection}",
+                    Details = [$"Possible cause: {Floods(flooder, identity, callers)}{protection}"],
+                    Fix = $"{Slow(flooder)}. {failures.Fix}",
                 };
             }
         }
