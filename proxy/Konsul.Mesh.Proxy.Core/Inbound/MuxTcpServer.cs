@@ -61,7 +61,8 @@ internal sealed class MuxTcpServer : IDisposable
     /// <returns>False when the connection or memory limit is reached.</returns>
     private async Task<bool> TryServeAsync(MuxStream stream)
     {
-        var isShort = _buffers.Pressure > Pressure.None;
+        // Where connections are what takes the memory, the shares have already refused the client with the most of them.
+        var isShort = _buffers.Pressure > Pressure.None && !_listener.ConnectionMemory.IsCrowded;
         using var call = isShort ? _buffers.Calls.TryOpen(Client, destination: null) : null;
         return (!isShort || call is not null) && await _listener.TryServeAsync(() => _serve!(stream));
     }

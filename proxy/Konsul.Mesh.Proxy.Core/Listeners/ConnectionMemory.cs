@@ -13,7 +13,7 @@ internal sealed class ConnectionMemory(BufferBudget buffers, BoundMetrics bounds
     private readonly ConnectionShares _unauthenticated = new();
 
     /// <summary>While the connections take less of the limit, a shortage has another cause.</summary>
-    private bool IsCrowded => buffers.Pressure >= Pressure.Refuse && _clients.Total > buffers.MemoryLimit / 16;
+    public bool IsCrowded => buffers.Pressure >= Pressure.Refuse && _clients.Total > buffers.MemoryLimit / 16;
 
     /// <summary>Charges a new connection to its client. Those of the local app and of exposed paths are free.</summary>
     /// <returns>False if the client has used up its share.</returns>
