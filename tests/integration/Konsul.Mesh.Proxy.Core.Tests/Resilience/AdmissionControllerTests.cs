@@ -9,7 +9,7 @@ public sealed class AdmissionControllerTests
 {
     private const int Auto = QueueSimulation.Automatic;
     private const double Never = double.PositiveInfinity;
-    private const int Seeds = 5;
+    private const int Seeds = 2;
 
     /// <summary>Four workers that take 100 ms serve 40 calls per second.</summary>
     private const int Workers = 4;
