@@ -68,6 +68,9 @@ spec:
                           localPathPort: {type: integer}
                           protocol: {type: string, enum: [http, http2, ""]}
                           parsedFromCheck: {type: boolean}
+                concurrencyLimit:
+                  description: The requests that an instance works on at once, as a number, auto or none.
+                  x-kubernetes-int-or-string: true
                 accessLogs:
                   description: Where and in which format proxies log requests.
                   type: object

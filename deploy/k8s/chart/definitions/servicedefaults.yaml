@@ -189,6 +189,13 @@ spec:
                 localRequestTimeoutMs:
                   description: The timeout for a request to the application. The default is none.
                   type: integer
+                concurrencyLimit:
+                  description: The requests that an instance works on at once, as a number, auto or none.
+                  x-kubernetes-int-or-string: true
+                callerPriority:
+                  description: The callers whose waiting requests go first, in that order.
+                  type: array
+                  items: {type: string}
                 balanceInboundConnections:
                   description: Has no effect.
                   type: string
