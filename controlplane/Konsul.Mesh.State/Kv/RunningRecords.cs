@@ -10,9 +10,12 @@ public static class RunningRecords
 
     public static string DeregisteredInstances { get; } = NamespacedKey.Of(NamespacedKey.Internal, "deregistered/");
 
+    public static string InstancesInMaintenance { get; } = NamespacedKey.Of(NamespacedKey.Internal, "maintenance/");
+
     public static string Quotas { get; } = NamespacedKey.Of(NamespacedKey.System, "quotas/");
 
-    private static string[] Prefixes { get; } = [DeregisteredInstances, Quotas, NamespacedKey.Of(NamespacedKey.System, Datacenters)];
+    private static string[] Prefixes { get; } =
+        [DeregisteredInstances, InstancesInMaintenance, Quotas, NamespacedKey.Of(NamespacedKey.System, Datacenters)];
 
     internal static bool Contains(string key)
     {

@@ -16,7 +16,6 @@ namespace Konsul.Mesh.Api.Features.Workloads;
 public static class LastingMaintenance
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromDays(30);
-    private static readonly string Prefix = NamespacedKey.Of(NamespacedKey.Internal, "maintenance/");
 
     /// <summary>The commands that must precede a removal which no operator has asked for.</summary>
     public static IEnumerable<Command> Save(CatalogView catalog, Deregister removal) =>
@@ -58,5 +57,5 @@ public static class LastingMaintenance
     private static HealthCheck? CheckOf(CatalogView catalog, string node, string serviceId) => catalog.ChecksOf(node, serviceId)
         .FirstOrDefault(check => check.ServiceId == serviceId && MaintenanceCheck.Is(CatalogName.Bare(check.Namespace, check.CheckId)));
 
-    private static string KeyOf(string node, string serviceId) => $"{Prefix}{node}/{serviceId}";
+    private static string KeyOf(string node, string serviceId) => $"{RunningRecords.InstancesInMaintenance}{node}/{serviceId}";
 }

@@ -106,7 +106,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
         group proxy by error into failed
         select Finding.Warning(
             $"The last connection from {facts.Names(failed)} to its app failed: {failed.Key}",
-            "Start the app, or correct the port that its sidecar forwards to.");
+            "Start the app, or correct the port that its sidecar forwards to. For a Unix socket, let the sidecar's user write to it.");
 
     public IEnumerable<Finding> ShortOfMemory(IReadOnlyList<ServiceInstance> proxies) =>
         from proxy in proxies
