@@ -1,12 +1,14 @@
 using Konsul.Mesh.Api.Errors;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Model.Catalog;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.Versioning;
 using Konsul.Mesh.Server.Configuration;
 using Konsul.Mesh.Server.Features.Registration;
 using Konsul.Mesh.State;
 using Konsul.Mesh.State.Cluster;
 using Konsul.Mesh.State.Commands;
+using Konsul.Mesh.State.ConfigEntries;
 using Konsul.Mesh.State.Kv;
 using Konsul.Mesh.Telemetry.Families;
 using Konsul.Mesh.Telemetry.Metrics;
@@ -42,6 +44,22 @@ public sealed class FeatureGateTests
         Assert.False(_state.Features.IsEnabled(ServerFeatures.KvPurge));
         Apply(_state.Store, new RemoveServer { Id = "b" });
         Assert.True(_state.Features.IsEnabled(ServerFeatures.KvPurge));
+    }
+
+    [Fact]
+    public async Task Propose_ConcurrencySettings_WaitForEveryServer()
+    {
+        ConfigEntry[] entries =
+        [
+            new ServiceDefaults { Name = "api", ConcurrencyLimit = "4" },
+            new ServiceDefaults { Name = "api", CallerPriority = ["web"] },
+            new ProxyDefaults { Name = "global", ConcurrencyLimit = "auto" },
+        ];
+        foreach (var entry in entries)
+        {
+            var refusal = await Assert.ThrowsAsync<ApiException>(() => _state.ProposeAsync(new SetConfigEntry { Entry = entry }, default));
+            Assert.Contains("concurrency_limit", refusal.Message, StringComparison.Ordinal);
+        }
     }
 
     [Fact]
