@@ -15,7 +15,8 @@ cd "$(dirname "$0")/../.."
 minutes=${MINUTES:-120}
 [[ $minutes =~ ^[1-9][0-9]{0,3}$ ]] || { echo "test-cgroup2: MINUTES must be 1 to 9999" >&2; exit 64; }
 cases=("$@")
-[ $# -gt 0 ] || cases=(http-{downloads,uploads}-3000 {http2,tcp,ingress,ingress-warm,ingress-many-http2,ingress-tcp}-{downloads,uploads}-300)
+[ $# -gt 0 ] || cases=(http-{downloads,uploads}-3000
+  {http2,tcp,ingress,ingress-warm,ingress-many-http2,ingress-tcp}-{downloads,uploads}-300)
 bench=$PWD/artifacts/bin/Konsul.Mesh.Bench/release/Konsul.Mesh.Bench.dll
 results=artifacts/cgroup2
 

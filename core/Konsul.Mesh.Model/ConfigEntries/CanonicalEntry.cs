@@ -81,6 +81,12 @@ internal sealed class CanonicalEntry(Utf8JsonWriter writer, string? entryName = 
             OpenSettings.RefuseEmptyMember(owner.Type, member.Name, Path.ToString(), isNull);
         }
 
+        // As text, true would be the limit 1.
+        if (member.Name == nameof(ServiceDefaults.ConcurrencyLimit) && reader.TokenType is JsonTokenType.True or JsonTokenType.False)
+        {
+            throw Wrong(ref reader, $"a number, {ConcurrencyRules.Automatic} or {ConcurrencyRules.None}");
+        }
+
         if (!isNull)
         {
             Writer.WritePropertyName(member.EncodedName);

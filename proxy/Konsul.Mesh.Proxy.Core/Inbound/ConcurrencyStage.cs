@@ -38,10 +38,9 @@ internal sealed class ConcurrencyStage(ConcurrencyLimiter limiter)
             return true;
         }
 
-        var route = RouteTemplate.Of(request.Method, path, request.IsGrpc, stackalloc char[RouteLimiter.MaxLength]);
         request.AppCall = new AppCall
         {
-            Route = string.GetHashCode(route, StringComparison.Ordinal),
+            Route = RouteOf(request, caller, path),
             MayBeLongPoll = request.IsGrpc || request.Method == "GET",
             IsUploading = request.IsStreamed ? request.IsUploading : null,
             Caller = caller,
@@ -83,5 +82,21 @@ internal sealed class ConcurrencyStage(ConcurrencyLimiter limiter)
         limiter.Metrics.Refused(call.Caller).Inc(admission == Admission.Refused ? 1 : 0);
         request.Fail(reply.Flag);
         return reply;
+    }
+
+    /// <summary>A long poll often differs from a prompt call only in a parameter, such as Consul's <c>index</c>.</summary>
+    private static int RouteOf(ProxyRequest request, string caller, ReadOnlySpan<char> path)
+    {
+        var hash = new HashCode();
+        hash.Add(caller);
+        hash.Add(string.GetHashCode(RouteTemplate.Of(request.Method, path, request.IsGrpc, stackalloc char[RouteLimiter.MaxLength])));
+        var query = request.Target.Query;
+        foreach (var range in query.Split('&'))
+        {
+            var parameter = query[range];
+            hash.Add(string.GetHashCode(parameter.IndexOf('=') is >= 0 and var end ? parameter[..end] : parameter));
+        }
+
+        return hash.ToHashCode();
     }
 }

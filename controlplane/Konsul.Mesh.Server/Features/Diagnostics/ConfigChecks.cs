@@ -77,6 +77,12 @@ internal sealed class ConfigChecks(MeshFacts facts, Func<string, bool> includes)
     {
         ExportedServices exports => exports.Grants().Select(grant => grant.Pattern),
         IngressGateway or TerminatingGateway => EntryNamespaces.LocalReferences(entry),
+        ServiceDefaults defaults =>
+        [
+            .. EntryNamespaces.LocalReferences(entry),
+            .. ConcurrencyRules.CallersOf(defaults).Where(caller => !PeeredName.IsPeered(caller)),
+            entry.Name,
+        ],
         _ => EntryNamespaces.LocalReferences(entry).Append(entry.Name),
     };
 

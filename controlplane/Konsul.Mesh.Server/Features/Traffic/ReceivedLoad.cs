@@ -19,7 +19,7 @@ internal sealed class ReceivedLoad(TrafficSnapshot traffic)
 
     public IEnumerable<string> Identities => _received.Select(service => service.Key);
 
-    /// <summary>The periods after a time in which the service's instances refused requests at their concurrency limit, oldest first.</summary>
+    /// <summary>The periods after a time in which a service refused requests at its concurrency limit, oldest first.</summary>
     public List<(long From, long To)> Overloads(string identity, long since)
     {
         List<(long From, long To)> shedding = [];

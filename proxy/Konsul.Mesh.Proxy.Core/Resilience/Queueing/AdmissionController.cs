@@ -129,9 +129,9 @@ internal sealed class AdmissionController
         Dispatch(now);
 
         var waitInFlood = _flood.IsFlooded ? Math.Max(WaitInFlood, 2 * _slots.UsualLatency) : double.PositiveInfinity;
-        var (slotsOnLoan, mayBorrow) = _slots.FindLoan(now);
+        var (slotsOnLoan, tryBorrow) = _slots.FindLoan(LimitAt(now), now);
         List<(AppCall Call, bool IsInLongLine)> waiting = [];
-        _queue.ListTo(waiting);
+        _queue.ListTo(waiting, sparesUnderserved: Waiting <= MaxWaiting);
         foreach (var (call, isInLongLine) in waiting)
         {
             if (DropIfUseless(call, now))
@@ -148,7 +148,7 @@ internal sealed class AdmissionController
             {
                 Admit(call, CallStage.Passing, now);
             }
-            else if (_slots.Taken < LimitAt(now) + slotsOnLoan && mayBorrow(call))
+            else if (_slots.Taken < LimitAt(now) + slotsOnLoan && tryBorrow(call))
             {
                 Admit(call, CallStage.Counted, now);
             }

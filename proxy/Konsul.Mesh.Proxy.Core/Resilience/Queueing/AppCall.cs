@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 /// <summary>A request from its arrival until the app's response headers. Times are in seconds.</summary>
 internal sealed class AppCall
 {
-    /// <summary>A hash of its method and its path, without IDs.</summary>
+    /// <summary>A hash of its caller, its method, its path without IDs, and the names in its query.</summary>
     public required int Route { get; init; }
 
     /// <summary>Whether it is of a kind that may wait for an event instead of working.</summary>

@@ -72,7 +72,7 @@ internal sealed class AppSlots
         {
             _possiblePolls.RemoveFirst();
             _overtaken.AddLast(oldest.Place);
-            if (double.IsInfinity(limit) || LongPolls.IsKnown(oldest.Route, now))
+            if (double.IsInfinity(limit) || LongPolls.IsKnown(oldest, now))
             {
                 Park(oldest, limit, allowsAll: false, now);
             }
@@ -150,17 +150,26 @@ internal sealed class AppSlots
 
     /// <summary>
     /// Silent calls and known long polls lend their slots to other routes. So one slow route cannot block the others, and long polls get
-    /// their evidence. A route that is not known to be prompt may be slow work too, and borrows only if the silence is unusual.
+    /// their evidence. A route that is not known to be prompt may be slow too. It borrows only if the silence is unusual, and only until
+    /// its caller has one call more than the limit.
     /// </summary>
-    /// <returns>The number of slots on loan, and which calls may have them.</returns>
-    public (int Slots, Predicate<AppCall> MayBorrow) FindLoan(double now)
+    /// <returns>The number of slots on loan, and the function that gives one to a call.</returns>
+    public (int Slots, Predicate<AppCall> TryBorrow) FindLoan(double limit, double now)
     {
-        var lenders = Open
-            .Where(call => call.Stage == CallStage.Counted && (now - call.Since > Prompt || LongPolls.IsKnown(call.Route, now)))
-            .ToList();
+        var counted = Open.Where(call => call.Stage == CallStage.Counted).ToList();
+        var slotsByCaller = counted.CountBy(call => call.Caller).ToDictionary();
+        var lenders = counted.FindAll(call => now - call.Since > Prompt || LongPolls.IsKnown(call, now));
         var routes = lenders.Select(call => call.Route).ToHashSet();
         var isUnusual = lenders.Exists(call => now - call.Since > 2 * (_usualLatency ?? 0));
-        return (lenders.Count, call => !routes.Contains(call.Route) && (isUnusual || LongPolls.HasBeenPrompt(call.Route)));
+        return (lenders.Count, TryBorrow);
+
+        bool TryBorrow(AppCall call)
+        {
+            var slots = slotsByCaller.GetValueOrDefault(call.Caller);
+            var mayBorrow = !routes.Contains(call.Route) && (LongPolls.HasBeenPrompt(call.Route) || (isUnusual && slots <= limit));
+            slotsByCaller[call.Caller] = slots + (mayBorrow ? 1 : 0);
+            return mayBorrow;
+        }
     }
 
     private void Park(AppCall call, double limit, bool allowsAll, double now)

@@ -5,8 +5,8 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 /// <summary>A <see cref="LimitEstimator"/> for an instance, which can test its alarms. Times are in seconds. Not thread-safe.</summary>
 /// <remarks>
 /// An app whose dependency keeps getting slower looks exactly like one with a growing queue. But an instance's limit counts all calls, so
-/// the first one that it admits meets an app that has worked off its queue. If no call is quick even then, there was no queue, and the limit
-/// is lifted before it has cost a call. That test is void while the app may hold many calls whose clients have left.
+/// the first one that it admits meets an app that has worked off its queue. If no call is quick even then, there was no queue, and the
+/// limit is lifted before it has cost a call. That test is void while the app may hold many calls whose clients have left.
 /// </remarks>
 internal sealed class AutomaticLimit
 {

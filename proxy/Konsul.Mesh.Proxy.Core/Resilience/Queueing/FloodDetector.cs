@@ -2,9 +2,9 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 
 /// <summary>Tells a flood from a burst, for as long as a queue stands. Times are in seconds. Not thread-safe.</summary>
 /// <remarks>
-/// A long queue proves nothing: the app works off a burst, and a caller with a fixed number of calls in flight only waits longer. In a flood,
-/// clearly more calls arrive than the app answers in several windows in a row, and the excess is several windows of work. A window without
-/// any response is a pause or a cold start, after which the app may catch up.
+/// A long queue proves nothing: the app works off a burst, and a caller with a fixed number of calls in flight only waits longer. In a
+/// flood, clearly more calls arrive than the app answers in several windows in a row, and the excess is several windows of work. A window
+/// without any response is a pause or a cold start, after which the app may catch up.
 /// </remarks>
 internal sealed class FloodDetector(double start)
 {
@@ -12,7 +12,7 @@ internal sealed class FloodDetector(double start)
     private const int Persistence = 3;
     private const double ClearExcess = 1.1;
 
-    /// <summary>Refused clients may call again at once, and so keep up a flood that waiting would end. So it must be proven again.</summary>
+    /// <summary>Refused clients may call again at once, and so keep up a flood that waiting would end. So it is tested again.</summary>
     private const double VerdictLifetime = 60;
 
     private double _windowStart = start;

@@ -87,8 +87,9 @@ internal sealed class WaitingLine(WaitingLine? parent = null, object? key = null
     }
 
     /// <summary>Lists the waiting calls, each line's oldest first.</summary>
+    /// <param name="sparesUnderserved">Whether a line is never long if it waits because its equals have clearly more slots.</param>
     /// <param name="isLong">Whether this line, and each above it, is at least half as long as the longest one beside it.</param>
-    public void ListTo(List<(AppCall Call, bool IsInLongLine)> calls, bool isLong = true)
+    public void ListTo(List<(AppCall Call, bool IsInLongLine)> calls, bool sparesUnderserved, bool isLong = true)
     {
         if (_members is null)
         {
@@ -97,9 +98,11 @@ internal sealed class WaitingLine(WaitingLine? parent = null, object? key = null
         }
 
         var longest = Rotation.Max(member => (int?)member.Length);
+        var greediest = Rotation.MaxBy(member => member._slots);
         foreach (var member in Rotation)
         {
-            member.ListTo(calls, isLong && 2 * member.Length >= longest);
+            var isSpared = sparesUnderserved && member.Rank <= greediest!.Rank && member._slots + 1 < greediest._slots;
+            member.ListTo(calls, sparesUnderserved, isLong && !isSpared && 2 * member.Length >= longest);
         }
     }
 

@@ -241,7 +241,8 @@ public sealed class ConcurrencyLimitTests : IAsyncDisposable
     }
 
     /// <summary>Sends a call, and returns it when it is in the queue.</summary>
-    private async Task<Task<HttpResponseMessage>> WaitAsync(HttpClient caller, string service, string name, CancellationToken cancel = default)
+    private async Task<Task<HttpResponseMessage>> WaitAsync(
+        HttpClient caller, string service, string name, CancellationToken cancel = default)
     {
         var expected = Waiting(service) + 1;
         var call = SendAsync(caller, "/hold", name, cancel);

@@ -47,15 +47,16 @@ public sealed class AdmissionControllerTests
     [Theory]
     [InlineData(0.8, 0.5)]
     [InlineData(3, 5)]
-    public void Flood_OfSlowerCalls_LeavesTheQuietCallerItsSlots(double work, double timeout)
+    [InlineData(2, 3, 6)]
+    public void Flood_OfSlowerCalls_LeavesTheQuietCallerItsSlots(double work, double timeout, int perSecond = 70)
     {
         var web = Web with { Timeout = 5 };
         var simulation = new QueueSimulation(Workers) { Workers = Workers };
         simulation.Send(web, 5, 0, 100);
-        simulation.Send(Batch with { App = SimulatedApp.Taking(work), Route = 1, Timeout = timeout }, 70, 10, 100);
+        simulation.Send(Batch with { App = SimulatedApp.Taking(work), Route = 1, Timeout = timeout }, perSecond, 10, 100);
         simulation.RunUntil(110);
 
-        Assert.InRange(simulation.SuccessOf(web), 0.97, 1);
+        Assert.InRange(simulation.SuccessOf(web), 0.99, 1);
     }
 
     [Fact]
@@ -218,6 +219,21 @@ public sealed class AdmissionControllerTests
 
         Assert.DoesNotContain(simulation.Calls, call => call.HasFailed);
         Assert.All(simulation.Calls.Where(call => call.Sent < 190), call => Assert.InRange(WaitOf(call), 0, call.Sent < 15 ? 15 : 0.3));
+    }
+
+    [Theory]
+    [InlineData(1, "batch", Source.RandomRoute)]
+    [InlineData(2, "batch", Source.RandomRoute)]
+    [InlineData(2, "web", Source.RandomRoute)]
+    [InlineData(2, "batch", 0)]
+    public void LongPolls_WithIdsInTheirPaths_OrOnThePathOfOtherCalls_CostNoCall(int limit, string caller, int route)
+    {
+        var simulation = new QueueSimulation(limit) { Workers = limit };
+        simulation.Send(new Source(caller, SimulatedApp.Taking(8)) { Route = route, IsLongPoll = true, Timeout = 30 }, 2, 2, 100);
+        simulation.Send(Web with { Timeout = 3 }, 4, 0, 100);
+        simulation.RunUntil(140);
+
+        Assert.DoesNotContain(simulation.Calls, call => call.HasFailed);
     }
 
     [Fact]

@@ -89,7 +89,8 @@ internal sealed class QueueSimulation
 
     private void Arrive(Source source)
     {
-        var request = new AppCall { Route = source.Route, MayBeLongPoll = source.IsGet, Caller = source.Caller, Client = source.Client };
+        var route = source.Route == Source.RandomRoute ? _random.Next() : source.Route + (10 * source.Caller[0]);
+        var request = new AppCall { Route = route, MayBeLongPoll = source.IsGet, Caller = source.Caller, Client = source.Client };
         var call = new Call(source, request, Now);
         _calls.Add(call);
         if (double.IsFinite(source.Timeout))
@@ -167,6 +168,10 @@ internal sealed class QueueSimulation
     /// <summary>One kind of calls of one caller.</summary>
     public sealed record Source(string Caller, SimulatedApp App)
     {
+        /// <summary>Each call has a route of its own.</summary>
+        public const int RandomRoute = -1;
+
+        /// <summary>From 0 to 9, within its caller.</summary>
         public int Route { get; init; }
 
         public bool IsGet { get; init; } = true;

@@ -19,6 +19,7 @@ public sealed class ConcurrencyRulesTests
     [InlineData("'ConcurrencyLimit':1.5", "must be a whole number")]
     [InlineData("'ConcurrencyLimit':99999999999", "must be a whole number")]
     [InlineData("'ConcurrencyLimit':'on'", "must be a whole number")]
+    [InlineData("'ConcurrencyLimit':true", "must be a number, auto or none, got a boolean")]
     [InlineData("'CallerPriority':['*']", "CallerPriority[0]")]
     [InlineData("'CallerPriority':['web','prod/web']", "more than once")]
     public void BadValue_IsRefusedWithItsCause(string member, string message) =>

@@ -67,7 +67,7 @@ internal sealed class LimitStep(MeshFacts facts, ResolvedCall call, RoutedCall r
         if (overloads.Shedding(identity) is { } shedding)
             yield return shedding;
         else if (isQueued && limit == ConcurrencyRules.Automatic)
-            yield return Finding.Ok($"An instance of {identity} that is overloaded finds a concurrency limit, at which callers take turns.");
+            yield return Finding.Ok($"An overloaded instance of {identity} finds a concurrency limit, at which callers take turns.");
         else if (isQueued && ConcurrencyRules.NumberOf(limit) > 0)
             yield return Finding.Ok($"An instance of {identity} has a concurrency limit of {limit}, at which callers take turns.");
     }

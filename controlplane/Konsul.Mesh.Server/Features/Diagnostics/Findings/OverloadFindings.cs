@@ -38,12 +38,14 @@ internal sealed class OverloadFindings(MeshFacts facts, TrafficSnapshot traffic)
             ? Finding.Warning($"{message} {Floods(flooder, identity, callers)}", $"{Slow(flooder)}, or add instances of {identity}.")
             : Finding.Warning(
                 $"{message} No single caller has added to its load.",
-                $"Add instances of {identity}, or find out why it is slower. Raise its ConcurrencyLimit only if the app has capacity left.");
+                $"Add instances of {identity}, or find out why it is slower. Raise its ConcurrencyLimit only if it has capacity left.");
         var details = callers.Where(caller => facts.Sees.Service(caller.Caller))
             .OrderByDescending(caller => caller.Requests)
             .Take(MaxListedCallers)
             .Select(caller => $"{caller.Caller}: {caller.Refused} of {caller.Requests} requests refused");
-        return finding with { Details = [.. details] };
+        var isRanked = facts.View.Config.Defaults(identity) is { CallerPriority.IsEmpty: false };
+        var ranking = isRanked ? " A caller waits for all that come before it in CallerPriority." : "";
+        return finding with { Details = [.. details], Fix = finding.Fix + ranking };
     }
 
     /// <summary>Adds the cause to a finding about calls that are refused or not answered in time, if that is an overload.</summary>
